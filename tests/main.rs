@@ -1,27 +1,26 @@
-//! The single integration test binary. Each folder is a suite.
+//! End-to-end tests, which run the `jobq` binary. The tests of a library are in its crate.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test may panic")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+#[macro_use]
+extern crate jobq_harness;
 
 mod cli;
-mod config;
 mod daemon;
-mod eventually;
-mod memory;
-mod native;
 mod project;
-mod sandbox;
 mod server;
-mod sqlite;
-mod store;
 mod tidy;
 
-/// What the suite of the store runs on.
-fn fresh_queue() -> store::Queue {
-    store::Queue::sqlite()
-}
+use jobq_harness::Backend::{Postgres, Sqlite};
 
-/// The URL of the server that has the queues of the projects; `None`: they are in SQLite files. `JOBQ_TEST_POSTGRES` names one, to
-/// try a test on it. Those that look into the file fail there.
-fn server_of_projects() -> Option<String> {
-    std::env::var("JOBQ_TEST_POSTGRES").ok()
+fn main() -> std::process::ExitCode {
+    jobq_harness::run(&[
+        ("daemon::hosts", &[Postgres]),
+        ("daemon::drain", &[Sqlite, Postgres]),
+        ("daemon::hooks", &[Sqlite, Postgres]),
+        ("daemon::pause", &[Sqlite, Postgres]),
+        ("server::events", &[Sqlite, Postgres]),
+        ("server::reads", &[Sqlite, Postgres]),
+        ("server::writes", &[Sqlite, Postgres]),
+    ])
 }

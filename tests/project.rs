@@ -7,18 +7,10 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
+use jobq_harness::{Backend, PATIENCE, eventually, guest, postgres};
 use rusqlite::Connection;
 use serde_json::Value;
 use tempfile::TempDir;
-
-pub(crate) use crate::eventually::{PATIENCE, eventually};
-
-/// The guests; CI points `JOBQ_TEST_GUESTS` to freshly built ones.
-pub(crate) fn guest(name: &str) -> PathBuf {
-    let committed = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/guests");
-    let dir = std::env::var_os("JOBQ_TEST_GUESTS").map_or_else(committed, PathBuf::from);
-    dir.join(format!("{name}.wasm"))
-}
 
 /// A directory with `jobq.toml` and `plugins/`.
 pub(crate) struct TestProject {
@@ -37,7 +29,7 @@ impl Server {
     /// A queue of its own on the server of the test program.
     fn fresh() -> Option<Self> {
         static QUEUES: AtomicU32 = AtomicU32::new(0);
-        let url = crate::server_of_projects()?;
+        let url = (Backend::current() == Backend::Postgres).then(postgres::url)?.to_owned();
         let schema = format!("project_{}_{}", std::process::id(), QUEUES.fetch_add(1, Ordering::Relaxed));
         Some(Self { url, schema })
     }

@@ -5,13 +5,13 @@ mod links;
 mod shell;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::error::ErrorKind;
+use documents::{Document, users_documents};
 use jobq::config::{Environment, check};
 
 use crate::project::TestProject;
-use documents::{Document, repository, users_documents};
 
 /// A queue with one job, in a database that also has the application's table of the examples.
 fn queue() -> TestProject {
@@ -82,7 +82,7 @@ fn the_test_cases_for_a_shipped_handler_pass() {
     let settings = testing.blocks("toml").remove(0);
     let project = TestProject::new(&settings);
     fs::create_dir(project.path("outbox")).unwrap();
-    let plugins = std::env::var_os("JOBQ_TEST_PLUGINS").map_or_else(|| repository().join("plugins"), PathBuf::from);
+    let plugins = jobq_harness::plugins();
     project.plugin_bytes("send_email", &fs::read(plugins.join("send_email.wasm")).unwrap());
     let cases = testing.blocks("json");
     assert_eq!(cases.len(), 1);

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
 
 use serde_json::Value;
 
@@ -11,7 +10,7 @@ use crate::project::TestProject;
 
 /// The example object of each heading.
 fn documented() -> BTreeMap<String, Value> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/json.md");
+    let page = jobq_harness::repository().join("docs/json.md");
     let text = fs::read_to_string(page).unwrap();
     let sections = text.split("\n## ").skip(1);
     let example = |section: &str| {

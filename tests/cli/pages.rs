@@ -54,7 +54,7 @@ fn each_command_has_a_manual_page() {
 fn check_prints_the_schema_that_is_committed() {
     let project = TestProject::new("");
     let said = project.jobq(&["check", "--schema"]);
-    let copy = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../jobq.schema.json");
+    let copy = jobq_harness::repository().join("jobq.schema.json");
     assert_eq!(said.code, 0);
     assert!(said.stdout == fs::read_to_string(copy).unwrap(), "BLESS=1 cargo test config writes the copy anew");
 }

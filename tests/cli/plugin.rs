@@ -4,9 +4,10 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
+use jobq_harness::guest;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::project::{TestProject, guest};
+use crate::project::TestProject;
 
 #[test]
 fn ctrl_c_stops_the_guest() {

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use jobq_harness::guest;
 use serde_json::{Value, json};
 
-use crate::project::{Said, TestProject, guest};
+use crate::project::{Said, TestProject};
 
 const PAYLOAD: &str = r#"[{"op":"begin","name":"a"},{"op":"finish","name":"a","value":"{\"id\": 7}"},
                           {"op":"begin","name":"b"},{"op":"finish","name":"b","value":"plain"}]"#;

@@ -6,10 +6,11 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::process::Stdio;
 
+use jobq_harness::eventually;
 use serde_json::Value;
 
 use super::standing;
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 #[test]
 fn status_counts_every_state() {

@@ -7,11 +7,12 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
+use jobq_harness::eventually;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
 
 use super::standing;
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 /// A command whose stdout and stderr are a terminal.
 struct Seen {

@@ -6,8 +6,10 @@
 use std::fmt::Write;
 use std::fs;
 
+use jobq_harness::guest;
+
 use super::standing;
-use crate::project::{Said, TestProject, guest};
+use crate::project::{Said, TestProject};
 
 /// Commands and what they said.
 struct Transcript<'h> {

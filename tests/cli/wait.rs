@@ -4,10 +4,11 @@ use std::fs;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use jobq_harness::eventually;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 fn project() -> TestProject {
     let project = TestProject::new("");

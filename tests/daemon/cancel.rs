@@ -1,6 +1,8 @@
 //! Cancelling waiting and running jobs (I5).
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 #[test]
 fn a_cancelled_guest_is_told_and_its_result_changes_nothing() {

@@ -7,8 +7,9 @@ use std::time::{Duration, SystemTime};
 
 use jobq::plugins::{Cache, CompileError, CompileLimits, Compiler, LoadFileError, load_file};
 use jobq::sandbox::{Metering, Sandbox, SandboxOptions};
+use jobq_harness::{eventually, guest};
 
-use crate::project::{TestProject, eventually, guest};
+use crate::project::TestProject;
 
 /// Enough functions to keep the compiler busy until the test is done with it.
 const MANY: u32 = 100_000;

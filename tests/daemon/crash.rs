@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use crate::project::{Daemon, TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::{Daemon, TestProject};
 
 /// With leases this long, none expires during a test.
 const LONG_LEASE: &str = "[worker]\nlease = \"1h\"\n[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n";

@@ -2,7 +2,9 @@
 
 use std::process::Stdio;
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 /// Runs a daemon until it has drained its queue, and returns its log.
 fn drain(project: &TestProject) -> String {

@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 #[test]
 fn a_plain_insert_is_a_complete_enqueue() {

@@ -2,12 +2,12 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use jobq_harness::eventually;
 use serde_json::Value;
 
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 /// The body of a request, which is answered with this status.
 fn receive(mut stream: TcpStream, status: &str) -> Value {
@@ -47,8 +47,7 @@ fn many_deaths_are_told_once_in_few_messages_and_a_late_queue_too() {
         "[jobs.webhook]\nhttp = [\"{origin}\"]\n\
          [hooks.oncall]\nurl = \"{origin}/jobq\"\nevery = \"2s\"\nlate_after = \"1s\"\ntypes = [\"answers\", \"echo\"]\n"
     ));
-    let shipped = std::env::var_os("JOBQ_TEST_PLUGINS")
-        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"), PathBuf::from);
+    let shipped = jobq_harness::plugins();
     project.plugin_bytes("webhook", &std::fs::read(shipped.join("webhook.wasm")).unwrap());
     project.plugin("answers", "answers").plugin("echo", "echo");
     let daemons = [project.daemon(), project.daemon()];

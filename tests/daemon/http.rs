@@ -4,13 +4,14 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::sync::Arc;
 
+use jobq_harness::eventually;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use serde_json::json;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::rustls::{ServerConfig, ServerConnection, StreamOwned};
 
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 /// Starts a server with a certificate of a private authority; returns the authority as PEM and the port.
 fn private_authority() -> (String, u16) {

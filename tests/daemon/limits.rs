@@ -74,7 +74,7 @@ fn every_result_of_a_handler_has_its_documented_effect() {
     assert_eq!((attempt(&job), job["error"].as_str(), job["attempts"].as_i64()), ("failed".into(), Some("m"), Some(1)));
     assert_eq!(attempt(&project.await_status(&later, "failed")), "failed");
     assert_eq!(attempt(&project.await_status(&fatal, "dead")), "failed");
-    let snoozed = crate::project::eventually("the snooze", || {
+    let snoozed = jobq_harness::eventually("the snooze", || {
         Some(project.show(&snooze)).filter(|job| !job["attempts_log"].as_array().unwrap().is_empty())
     });
     assert_eq!((snoozed["status"].as_str(), snoozed["attempts"].as_i64()), (Some("pending"), Some(0)));

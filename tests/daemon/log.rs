@@ -2,9 +2,10 @@
 
 use std::process::Stdio;
 
+use jobq_harness::eventually;
 use serde_json::Value;
 
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 const FATAL: &str = r#"{"do": "fatal", "message": "no such account\n\u001b[31msecond line"}"#;
 

@@ -7,6 +7,7 @@ mod drain;
 mod expiry;
 mod foreign;
 mod hooks;
+mod hosts;
 mod http;
 mod limits;
 mod log;

@@ -1,6 +1,8 @@
 //! Order, priorities, concurrency, and several daemons on one queue (I2, I3, I4, I7).
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 fn bulk(project: &TestProject, lines: impl IntoIterator<Item = String>) {
     let text = lines.into_iter().collect::<Vec<_>>().join("\n");

@@ -1,6 +1,8 @@
 //! Limits that count the jobs of all daemons.
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 /// Records after each change of a job how many run, so that no instant is missed.
 const RECORD: &str = "CREATE TABLE seen (running INTEGER);

@@ -4,7 +4,9 @@ use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 
-use crate::project::{TestProject, eventually, guest};
+use jobq_harness::{eventually, guest};
+
+use crate::project::TestProject;
 
 #[test]
 fn a_new_file_serves_the_next_attempt_and_running_ones_finish_on_the_old_version() {

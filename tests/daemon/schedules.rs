@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::project::{Daemon, TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::{Daemon, TestProject};
 
 const SECONDLY: &str = "[schedules.tick]\ntype = \"echo\"\nevery = \"1s\"\n";
 

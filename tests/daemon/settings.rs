@@ -3,7 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 #[test]
 fn valid_settings_are_applied_and_invalid_ones_change_nothing() {

@@ -1,21 +1,21 @@
 //! The bundled plugins with their settings and sample files, as a new user runs them.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde_json::Value;
 
 use crate::project::TestProject;
 
 fn repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+    jobq_harness::repository().join(path)
 }
 
 /// A project with the repository's settings, sample files and plugins; CI points `JOBQ_TEST_PLUGINS` to freshly built ones.
 fn project() -> TestProject {
     let project = TestProject::new("");
     let settings = fs::read_to_string(repository("jobq.toml")).unwrap();
-    let plugins = std::env::var_os("JOBQ_TEST_PLUGINS").map_or_else(|| repository("plugins"), PathBuf::from);
+    let plugins = jobq_harness::plugins();
     for name in ["process_csv", "send_email", "generate_report", "flaky", "thumbnail", "webhook"] {
         project.plugin_bytes(name, &fs::read(plugins.join(format!("{name}.wasm"))).unwrap());
     }

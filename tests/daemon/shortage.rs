@@ -3,7 +3,9 @@
 use std::fs::{self, File};
 use std::process::{Command, Stdio};
 
-use crate::project::{TestProject, eventually};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 /// KiB of address space: enough for a daemon, and less than the memory of one guest.
 const ADDRESS_SPACE: &str = "3145728";

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::project::{TestProject, eventually};
-use crate::sandbox::support::{embed, module_doing};
+use jobq_harness::eventually;
+
+use crate::project::TestProject;
 
 /// What a busy machine may take on top of what is promised.
 const SLACK: Duration = Duration::from_secs(20);
@@ -103,12 +104,14 @@ fn a_signal_during_startup_stops_the_daemon() {
 
 /// A loop in a file with so many lines that it takes a while to find the one it is in.
 fn loop_with_lines() -> Vec<u8> {
-    let text = module_doing("", "(loop $again (br $again))");
     let lines = "\n nop".repeat(150_000);
-    let text = format!("{}\n (func $lines {lines}))", text.trim_end().strip_suffix(')').unwrap());
+    let text = format!(
+        r#"(module (memory (export "memory") 1)
+(func (export "_start") (loop $again (br $again))) (func $lines {lines}))"#
+    );
     let mut parser = wat::Parser::new();
     parser.generate_dwarf(wat::GenerateDwarf::Full);
-    embed(parser.parse_str(Some("loop.wat".as_ref()), &text).unwrap())
+    parser.parse_str(Some("loop.wat".as_ref()), &text).unwrap()
 }
 
 #[test]

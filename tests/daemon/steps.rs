@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use jobq_harness::{eventually, guest};
 use serde_json::{Value, json};
 
-use crate::project::{TestProject, eventually, guest};
+use crate::project::TestProject;
 
 const DEFAULTS: &str = "[worker]\nlease = \"1h\"\n[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n";
 

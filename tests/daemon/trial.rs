@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use jobq_harness::eventually;
 use serde_json::Value;
 
-use crate::project::{Daemon, TestProject, eventually};
+use crate::project::{Daemon, TestProject};
 
 /// A payload that `panic` and the guests `version_one` and `version_two` accept.
 const PAYLOAD: &str = r#"{"message": "no address"}"#;

@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
@@ -40,8 +39,7 @@ fn a_webhook_is_retried_as_the_receiver_asks_with_the_same_key_and_a_signature()
         "[jobs.webhook]\nhttp = [\"{origin}\"]\nsecrets = {{ WEBHOOK_SECRET = {{ env = \"THE_SECRET\" }} }}\n\
          backoff = {{ base = \"1h\", max = \"1h\", jitter = 0.0 }}\n"
     ));
-    let shipped = std::env::var_os("JOBQ_TEST_PLUGINS")
-        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"), PathBuf::from);
+    let shipped = jobq_harness::plugins();
     project.plugin_bytes("webhook", &std::fs::read(shipped.join("webhook.wasm")).unwrap());
     let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
     let daemon = project.daemon_with(&[("THE_SECRET", secret)]);

@@ -5,8 +5,10 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::Command;
 
+use jobq_harness::eventually;
+
 use super::client::Served;
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 /// Runs the rest of its arguments with a file system of 4 MiB at `disk` that only they see.
 const ON_A_SMALL_DISK: [&str; 7] =

@@ -1,7 +1,6 @@
 //! What happened on the queue: history, rates, and metrics for Prometheus.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use serde_json::{Value, json};
 
@@ -72,7 +71,7 @@ fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
     let known: BTreeSet<&str> = types.filter_map(|rest| rest.split(' ').next()).collect();
     // Nothing is paused or has a rate here.
     let absent = ["jobq_paused", "jobq_starts_left"];
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+    let docs = jobq_harness::repository().join("docs");
     for file in ["monitoring.md", "monitoring/alerts.yml", "monitoring/grafana.json"] {
         let text = std::fs::read_to_string(docs.join(file)).unwrap();
         let words =

@@ -3,10 +3,10 @@
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use jobq_harness::eventually;
 use serde_json::Value;
 
 use super::client::Served;
-use crate::project::eventually;
 
 /// What a busy machine may take on top of what is promised.
 const SLACK: Duration = Duration::from_secs(20);

@@ -5,10 +5,11 @@ use std::io::Write;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::client::{Answer, Served};
-use crate::project::{TestProject, eventually};
+use crate::project::TestProject;
 
 const SETTINGS: &str = "[jobs.invoice]\nhandler = \"external\"\n";
 

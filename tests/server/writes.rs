@@ -1,9 +1,9 @@
 //! Everything that changes the queue, and what is refused.
 
+use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::client::Served;
-use crate::project::eventually;
 
 #[test]
 fn a_job_is_enqueued_with_every_field_and_runs() {

@@ -1,16 +1,15 @@
-//! Files of one module must not import each other in circles: shared types belong in a file that both import.
+//! The files of a crate must not import each other in a cycle: shared types belong in a file that both import.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{MAY_IMPORT, sources};
+use super::sources;
 
 #[test]
 fn files_do_not_import_each_other_in_circles() {
-    let sources = sources();
     let mut problems = Vec::new();
-    for (module, _) in MAY_IMPORT {
-        if let Some(circle) = find_circle(&imports(module, &sources)) {
-            problems.push(format!("{module}: {}", circle.join(" -> ")));
+    for name in ["queue", "sandbox", "worker", "daemon", "cli"] {
+        if let Some(circle) = find_circle(&imports(&sources(&format!("host/{name}/src")))) {
+            problems.push(format!("{name}: {}", circle.join(" -> ")));
         }
     }
     assert!(problems.is_empty(), "circles of imports:\n{}", problems.join("\n"));
@@ -28,22 +27,22 @@ fn the_rule_finds_circles() {
         file("queue/b.rs", "use std::fmt;\n#[cfg(test)]\nmod tests { use super::super::a::A; }\n"),
         file("queue/c.rs", "pub(in crate::queue) fn c() {}\n"),
     ];
-    let found = imports("queue", &files);
+    let found = imports(&files);
     assert_eq!(found["queue/a.rs"].iter().collect::<Vec<_>>(), ["queue/b.rs", "queue/c.rs"]);
     assert_eq!(find_circle(&found), None);
     files.push(file("queue/mod.rs", "mod a;\nmod b;\npub use b::B;\nuse a::A;\npub struct Shared;\n"));
     files.push(file("queue/a.rs", "use super::Shared;\n"));
-    assert_eq!(find_circle(&imports("queue", &files[4..])).unwrap(), ["queue/a.rs", "queue/mod.rs", "queue/a.rs"]);
+    assert_eq!(find_circle(&imports(&files[4..])).unwrap(), ["queue/a.rs", "queue/mod.rs", "queue/a.rs"]);
     files.truncate(4);
     files[3].1 = "fn c() -> crate::queue::Other { todo!() }\n".to_owned();
-    let circle = find_circle(&imports("queue", &files)).unwrap();
+    let circle = find_circle(&imports(&files)).unwrap();
     assert_eq!(circle, ["queue/a.rs", "queue/c.rs", "queue/a.rs"]);
 }
 
-/// The files of a module, each with the files of the module that it imports.
-fn imports(module: &str, sources: &[(String, String)]) -> BTreeMap<String, BTreeSet<String>> {
-    let own = sources.iter().filter(|(path, _)| path.starts_with(&format!("{module}/")));
-    let files: BTreeMap<Vec<String>, (&str, &str)> = own
+/// The files of a crate, each with the files that it imports.
+fn imports(sources: &[(String, String)]) -> BTreeMap<String, BTreeSet<String>> {
+    let files: BTreeMap<Vec<String>, (&str, &str)> = sources
+        .iter()
         .map(|(path, code)| (module_path(path), (path.as_str(), code.split("#[cfg(test)]").next().unwrap_or_default())))
         .collect();
     let mut graph = BTreeMap::new();
@@ -59,7 +58,7 @@ fn imports(module: &str, sources: &[(String, String)]) -> BTreeMap<String, BTree
 /// `queue/sqlite/open.rs` is the module `queue::sqlite::open`, `queue/mod.rs` is `queue`.
 fn module_path(file: &str) -> Vec<String> {
     let mut path: Vec<String> = file.trim_end_matches(".rs").split('/').map(str::to_owned).collect();
-    path.pop_if(|last| last == "mod");
+    path.pop_if(|last| last == "mod" || last == "lib");
     path
 }
 
@@ -89,7 +88,7 @@ fn children_used(code: &str, own: &[String]) -> Vec<Vec<String>> {
         let is_export = |line: &str| line.trim_start().starts_with("pub") && line.contains(" use ");
         !statement.lines().any(is_export)
     });
-    let code: String = statements.collect();
+    let code = statements.collect::<String>().replace("self::", "");
     let declared =
         code.lines().filter_map(|line| line.trim_end().strip_suffix(';')?.split_once("mod ").map(|(_, name)| name));
     let starts =
@@ -130,7 +129,7 @@ fn expand<'t>(tree: &'t str, base: &[String]) -> (Vec<Vec<String>>, &'t str) {
 
 /// The file that a path leads to, through what the `mod.rs` files on the way import.
 fn resolve<'f>(path: &[String], files: &BTreeMap<Vec<String>, (&'f str, &str)>) -> Option<&'f str> {
-    let known = (1..=path.len()).rev().find(|len| files.contains_key(&path[..*len]))?;
+    let known = (0..=path.len()).rev().find(|len| files.contains_key(&path[..*len]))?;
     let (file, code) = files[&path[..known]];
     let Some(name) = path.get(known) else { return Some(file) };
     let reexported = code.split("use ").skip(1).flat_map(|tree| {

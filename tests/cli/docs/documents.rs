@@ -1,7 +1,7 @@
 //! The Markdown files of the repository, with their code blocks and code spans.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// A Markdown file.
 pub(super) struct Document {
@@ -11,7 +11,7 @@ pub(super) struct Document {
 }
 
 pub(super) fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+    jobq_harness::repository()
 }
 
 /// What users of jobq read, except for the changelog, which also describes older versions.

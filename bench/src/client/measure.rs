@@ -1,0 +1,103 @@
+//! `jobq-bench client`: one sequential client, whose every step waits for the disk.
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::time::Instant;
+
+use jobq::bench::delivery::Delivery;
+use jobq::bench::guests::Guests;
+use jobq::bench::machine::Machine;
+use jobq::bench::pool::BenchPool;
+use jobq::bench::statistics::{median, rate};
+use jobq::bench::workload::{Workload, WorkloadSummary};
+use jobq::bench::{disk, pool};
+use jobq_queue::{Durability, Store};
+use jobq_worker::WorkerOptions;
+use serde::Serialize;
+
+/// A whole job needs two commits: its enqueue, in which the pool also claims it, and its end.
+const COMMITS: f64 = 2.0;
+
+/// What to measure.
+#[derive(Debug)]
+pub(crate) struct Plan {
+    /// Number of jobs of each kind.
+    pub(crate) jobs: NonZeroUsize,
+    pub(crate) durability: Durability,
+    pub(crate) workload: Workload,
+}
+
+/// The figures.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    pub(crate) enqueues_per_s: f64,
+    /// Fraction of the fsyncs per second.
+    pub(crate) enqueue_ratio: f64,
+    pub(crate) whole_jobs_per_s: f64,
+    /// Fraction of what the disk allows: the fsyncs per second, divided by the two commits of a job.
+    pub(crate) whole_job_ratio: f64,
+    pub(crate) fsyncs_per_s: f64,
+    pub(crate) delivered_once: Delivery,
+    pub(crate) settings: ClientSettings,
+    pub(crate) machine: Machine,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ClientSettings {
+    pub(crate) jobs: usize,
+    pub(crate) durability: &'static str,
+    #[serde(flatten)]
+    pub(crate) workload: WorkloadSummary,
+}
+
+/// Measures the client in a directory for temporary files.
+pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
+    let Plan { jobs, durability, workload } = plan;
+    let (jobs, durability) = (jobs.get(), *durability);
+    let machine = Machine::detect(workspace);
+    let guests = Guests::load(workspace, &[workload], options).await?;
+    guests.check_once(workload, options.job_types.of(workload.job_type.as_str())).await?;
+
+    let before = disk::syncs_per_second(workspace).await?;
+    let queue_dir = pool::queue_dir(workspace)?;
+    let store = pool::open(queue_dir.path(), durability)?;
+    let enqueues_per_s = enqueue(&*store, workload, jobs).await?;
+    store.close().await;
+
+    let between = disk::syncs_per_second(workspace).await?;
+    let bench_pool = BenchPool::start(workspace, durability, guests.handlers(), options.clone())?;
+    let whole_jobs_per_s = whole(&bench_pool, workload, jobs).await?;
+    let delivered_once = bench_pool.stop().await.check(workload, jobs).await?;
+
+    let fsyncs_per_s = median([before, between, disk::syncs_per_second(workspace).await?]);
+    Ok(Report {
+        enqueues_per_s,
+        enqueue_ratio: enqueues_per_s / fsyncs_per_s,
+        whole_jobs_per_s,
+        whole_job_ratio: whole_jobs_per_s * COMMITS / fsyncs_per_s,
+        fsyncs_per_s,
+        delivered_once,
+        settings: ClientSettings { jobs, durability: pool::word(durability), workload: workload.summary() },
+        machine,
+    })
+}
+
+/// Jobs enqueued per second, one after the other.
+async fn enqueue(store: &dyn Store, workload: &Workload, jobs: usize) -> anyhow::Result<f64> {
+    let started = Instant::now();
+    for _ in 0..jobs {
+        store.enqueue(vec![workload.job()]).await?;
+    }
+    Ok(rate(jobs as u64, started.elapsed()))
+}
+
+/// Jobs enqueued, run and recorded per second, one after the other.
+async fn whole(bench_pool: &BenchPool, workload: &Workload, jobs: usize) -> anyhow::Result<f64> {
+    let (waker, started) = (bench_pool.pool.waker(), Instant::now());
+    for done in 1..=jobs as u64 {
+        bench_pool.store.enqueue(vec![workload.job()]).await?;
+        waker.wake();
+        bench_pool.pool.await_recorded(done).await;
+    }
+    Ok(rate(jobs as u64, started.elapsed()))
+}

@@ -1,0 +1,73 @@
+//! A directory for a daemon process, with default settings and some plugins.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use jobq::bench::child_process::ChildProcess;
+use jobq::bench::workspace::subdirectory;
+
+/// A daemon loads a file only after it has not changed for this long.
+const SETTLED: Duration = Duration::from_millis(150);
+
+/// A job type and its component.
+pub(crate) type Plugin = (String, Vec<u8>);
+
+/// The plugins of a daemon that is measured.
+pub(crate) fn shipped() -> Vec<Plugin> {
+    vec![
+        ("process_csv".to_owned(), include_bytes!("../../plugins/process_csv.wasm").to_vec()),
+        ("send_email".to_owned(), include_bytes!("../../plugins/send_email.wasm").to_vec()),
+        ("generate_report".to_owned(), include_bytes!("../../plugins/generate_report.wasm").to_vec()),
+    ]
+}
+
+/// A directory for a daemon.
+pub(crate) struct DaemonDir {
+    dir: PathBuf,
+    plugins: usize,
+}
+
+/// When a daemon was ready, measured from its start.
+pub(crate) struct Started {
+    /// When it began to claim jobs.
+    pub(crate) ready: Duration,
+    /// When the last plugin was loaded.
+    pub(crate) serving: Duration,
+}
+
+impl DaemonDir {
+    /// Creates a directory below `workspace` with default settings and these plugins.
+    pub(crate) async fn create(workspace: &Path, name: &str, plugins: &[Plugin]) -> anyhow::Result<Self> {
+        let dir = subdirectory(workspace, name)?;
+        std::fs::write(dir.join("jobq.toml"), "")?;
+        let plugin_dir = subdirectory(&dir, "plugins")?;
+        for (name, wasm) in plugins {
+            std::fs::write(plugin_dir.join(format!("{name}.wasm")), wasm)?;
+        }
+        tokio::time::sleep(SETTLED).await;
+        Ok(Self { dir, plugins: plugins.len() })
+    }
+
+    /// The path of the directory.
+    pub(crate) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Starts a daemon and waits until it is ready and all plugins are loaded.
+    pub(crate) async fn start(&self) -> anyhow::Result<(ChildProcess, Started)> {
+        let mut daemon = ChildProcess::start(&self.dir, &["run"])?;
+        let [ready, serving] = daemon.await_lines([("jobq is ready", 1), ("` serves `", self.plugins)]).await?;
+        Ok((daemon, Started { ready, serving }))
+    }
+
+    /// Starts a daemon whose plugins are already compiled.
+    pub(crate) async fn start_cached(&self) -> anyhow::Result<ChildProcess> {
+        self.start().await?.0.stop().await?;
+        Ok(self.start().await?.0)
+    }
+
+    /// Deletes the compiled plugins.
+    pub(crate) fn clear_cache(&self) -> anyhow::Result<()> {
+        Ok(std::fs::remove_dir_all(self.dir.join(".jobq"))?)
+    }
+}

@@ -1,0 +1,100 @@
+//! `jobq-bench memory`: memory of a daemon while it is idle, and its peak at full load.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use jobq::bench::delivery::Delivery;
+use jobq::bench::error::BenchError;
+use jobq::bench::load::Load;
+use jobq::bench::machine::Machine;
+use jobq::bench::pool;
+use jobq::bench::statistics::rate;
+use jobq::bench::workload::{Workload, filler};
+use jobq_queue::{Durability, Status, Store};
+use serde::Serialize;
+
+use crate::daemon_dir::{DaemonDir, Plugin};
+use crate::process_usage::{ProcessUsage, megabytes};
+
+/// How long a daemon may settle after its start.
+const SETTLE: Duration = Duration::from_secs(2);
+
+/// How often to check whether the jobs have ended.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long to wait for the next job to end.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The figures.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    pub(crate) idle_rss_mb: f64,
+    /// The peak since the start of the process.
+    pub(crate) load_rss_mb: f64,
+    pub(crate) jobs_per_s: f64,
+    pub(crate) delivered_once: Delivery,
+    pub(crate) settings: MemorySettings,
+    pub(crate) machine: Machine,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct MemorySettings {
+    pub(crate) plugins: usize,
+    pub(crate) jobs: usize,
+    pub(crate) outstanding: usize,
+    pub(crate) batch: usize,
+}
+
+/// Measures a daemon with default settings, these plugins and a no-op.
+pub(crate) async fn measure(load: Load, mut plugins: Vec<Plugin>, workspace: &Path) -> anyhow::Result<Report> {
+    let machine = Machine::detect(workspace);
+    let noop = Workload::noop(filler(100)?)?;
+    plugins.push((noop.job_type.to_string(), noop.wasm.clone()));
+    let daemon_dir = DaemonDir::create(workspace, "daemon", &plugins).await?;
+    let daemon = daemon_dir.start_cached().await?;
+    tokio::time::sleep(SETTLE).await;
+    let idle = ProcessUsage::of(daemon.pid())?;
+
+    let store = pool::open(daemon_dir.dir(), Durability::Full)?;
+    let (jobs, started) = (load.jobs.get(), Instant::now());
+    load.enqueue(&store, None, &noop).await?;
+    await_completions(&*store, jobs as u64).await?;
+    let jobs_per_s = rate(jobs as u64, started.elapsed());
+    let busy = ProcessUsage::of(daemon.pid())?;
+    daemon.stop().await?;
+    store.close().await;
+    Ok(Report {
+        idle_rss_mb: megabytes(idle.rss),
+        load_rss_mb: megabytes(busy.peak_rss),
+        jobs_per_s,
+        delivered_once: Delivery::check(pool::database(daemon_dir.dir()), &noop, jobs, jobs).await?,
+        settings: MemorySettings {
+            plugins: plugins.len(),
+            jobs,
+            outstanding: load.outstanding.get(),
+            batch: load.batch.get(),
+        },
+        machine,
+    })
+}
+
+/// Waits until this many jobs have ended.
+async fn await_completions(store: &dyn Store, jobs: u64) -> anyhow::Result<()> {
+    let (mut seen, mut since) = (0, Instant::now());
+    loop {
+        let counts = store.counts().await?;
+        let ended = Status::ALL.into_iter().filter(|status| status.is_terminal());
+        let ended = ended.filter_map(|status| counts.get(&status)).sum();
+        if ended >= jobs {
+            return Ok(());
+        }
+        if ended != seen {
+            (seen, since) = (ended, Instant::now());
+        }
+        if since.elapsed() > TIMEOUT {
+            let message = format!("only {ended} of {jobs} jobs ended, and none for {TIMEOUT:?}");
+            return Err(BenchError::Stalled(message).into());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,154 @@
+//! `jobq-bench scale`: throughput with a large table, compared with an empty one.
+
+use std::num::{NonZeroU32, NonZeroUsize};
+use std::path::Path;
+
+use jobq::bench::command::report::Progress;
+use jobq::bench::delivery::Delivery;
+use jobq::bench::guests::Guests;
+use jobq::bench::load::Load;
+use jobq::bench::machine::Machine;
+use jobq::bench::pool;
+use jobq::bench::pool::{BenchPool, StoppedPool};
+use jobq::bench::statistics::{median, rate};
+use jobq::bench::workload::{Workload, filler};
+use jobq_queue::Durability;
+use jobq_queue::sqlite::rusqlite::Connection;
+use jobq_worker::WorkerOptions;
+use serde::Serialize;
+use tempfile::TempDir;
+
+use super::filler::Filler;
+
+/// The other rows in the queue.
+const FILLERS: [(&str, Option<Filler>); 6] = [
+    ("nothing", None),
+    ("finished", Some(Filler::Finished)),
+    ("future", Some(Filler::Future)),
+    ("future_priorities", Some(Filler::FuturePriorities)),
+    ("not_served", Some(Filler::Unserved)),
+    ("waiting", Some(Filler::Waiting)),
+];
+
+/// What to measure.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Plan {
+    /// Number of other rows.
+    pub(crate) rows: NonZeroU32,
+    pub(crate) load: Load,
+    pub(crate) durability: Durability,
+    /// Number of runs. The figures are medians.
+    pub(crate) runs: NonZeroUsize,
+}
+
+/// The figures.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    pub(crate) beside: Vec<Beside>,
+    /// The lowest ratio.
+    pub(crate) worst_ratio: f64,
+    pub(crate) delivered_once: Delivery,
+    pub(crate) settings: ScaleSettings,
+    pub(crate) machine: Machine,
+}
+
+/// The throughput beside other rows of one kind.
+#[derive(Debug, Serialize)]
+pub(crate) struct Beside {
+    pub(crate) what: &'static str,
+    pub(crate) rows: u32,
+    pub(crate) jobs_per_s: f64,
+    /// Fraction of the throughput in the empty queue.
+    pub(crate) ratio: f64,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ScaleSettings {
+    pub(crate) jobs: usize,
+    pub(crate) outstanding: usize,
+    pub(crate) batch: usize,
+    pub(crate) durability: &'static str,
+    pub(crate) concurrency: u32,
+    pub(crate) runs: usize,
+}
+
+/// Measures the throughput beside each kind of rows.
+pub(crate) async fn measure(
+    plan: Plan,
+    options: &WorkerOptions,
+    workspace: &Path,
+    progress: Progress<'_>,
+) -> anyhow::Result<Report> {
+    let machine = Machine::detect(workspace);
+    let noop = Workload::noop(filler(100)?)?;
+    let guests = Guests::load(workspace, &[&noop], options).await?;
+    let (mut rates, mut deliveries) = (FILLERS.map(|_| Vec::new()), Vec::new());
+    for run in 1..=plan.runs.get() {
+        for ((what, kind), rates) in FILLERS.iter().zip(&mut rates) {
+            progress(&format!("run {run}: {} jobs beside {}", plan.load.jobs, what.replace('_', " ")));
+            let queue_dir = filled(*kind, plan, &noop, workspace).await?;
+            let bench_pool = BenchPool::start_in(queue_dir, plan.durability, guests.handlers(), options.clone())?;
+            let result = plan.load.drive(&bench_pool, &noop).await?;
+            deliveries.push(delivery(&bench_pool.stop().await, &noop, *kind, plan).await?);
+            rates.push(rate(plan.load.jobs.get() as u64, result.total));
+        }
+    }
+    let beside = beside(plan, rates);
+    Ok(Report {
+        worst_ratio: beside.iter().map(|beside| beside.ratio).fold(f64::INFINITY, f64::min),
+        beside,
+        delivered_once: Delivery::of_all(deliveries),
+        settings: ScaleSettings {
+            jobs: plan.load.jobs.get(),
+            outstanding: plan.load.outstanding.get(),
+            batch: plan.load.batch.get(),
+            durability: pool::word(plan.durability),
+            concurrency: options.concurrency.get(),
+            runs: plan.runs.get(),
+        },
+        machine,
+    })
+}
+
+/// Creates a queue that contains rows of this kind.
+async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &Path) -> anyhow::Result<TempDir> {
+    let queue_dir = pool::queue_dir(workspace)?;
+    let Some(kind) = kind else { return Ok(queue_dir) };
+    pool::open(queue_dir.path(), plan.durability)?.close().await;
+    let (database, job_type) = (pool::database(queue_dir.path()), noop.job_type.clone());
+    let fill = move || {
+        let sql = Connection::open(database)?;
+        sql.pragma_update(None, "synchronous", "off")?;
+        kind.fill(&sql, job_type.as_str(), plan.rows.get())
+    };
+    tokio::task::spawn_blocking(fill).await??;
+    Ok(queue_dir)
+}
+
+fn beside<const N: usize>(plan: Plan, rates: [Vec<f64>; N]) -> Vec<Beside> {
+    let medians = rates.map(median);
+    let empty = medians.first().copied().unwrap_or_default();
+    let beside = FILLERS.iter().zip(medians).map(|((what, kind), jobs_per_s)| Beside {
+        what,
+        rows: kind.map_or(0, |_| plan.rows.get()),
+        jobs_per_s,
+        ratio: jobs_per_s / empty,
+    });
+    beside.collect()
+}
+
+/// Finished rows count as done. Waiting rows may be done or not, but never twice.
+async fn delivery(
+    stopped: &StoppedPool,
+    noop: &Workload,
+    kind: Option<Filler>,
+    plan: Plan,
+) -> anyhow::Result<Delivery> {
+    let (jobs, rows) = (plan.load.jobs.get(), plan.rows.get() as usize);
+    let (all, done) = match kind {
+        None | Some(Filler::Unserved) => (jobs, jobs),
+        Some(Filler::Finished) => (jobs + rows, jobs + rows),
+        Some(Filler::Future | Filler::FuturePriorities | Filler::Waiting) => (jobs + rows, jobs),
+    };
+    stopped.check_some(noop, all, done).await
+}

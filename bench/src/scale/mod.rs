@@ -1,0 +1,67 @@
+//! `jobq-bench scale`.
+
+mod filler;
+mod measure;
+
+use std::num::{NonZeroU32, NonZeroUsize};
+
+use jobq::bench::command;
+use jobq::bench::command::arguments::{Durability, LoadArgs, WorkspaceArgs, pool_options};
+use jobq::bench::command::report::{once, print, progress};
+use jobq::bench::command::{Column, Context, positive};
+
+use self::measure::{Beside, Plan, Report, ScaleSettings, measure};
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Measures the throughput of no-op jobs in an empty queue, and then in queues that also contain rows
+which should not matter: finished jobs, jobs due in a year (with ten priorities, and with all),
+jobs of a type that is not served, and waiting jobs.
+
+Examples:
+  jobq-bench scale
+  jobq-bench scale --rows 100000 --runs 3 -o json";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Number of other rows
+    #[arg(long, default_value = "1000000", value_parser = positive::<NonZeroU32>)]
+    rows: NonZeroU32,
+    #[command(flatten)]
+    load: LoadArgs,
+    /// What an acknowledged write survives
+    #[arg(long, value_enum, default_value = "full")]
+    durability: Durability,
+    /// Number of runs; the figures are medians
+    #[arg(long, default_value = "1", value_parser = positive::<NonZeroUsize>)]
+    runs: NonZeroUsize,
+    #[command(flatten)]
+    workspace: WorkspaceArgs,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
+    let options = pool_options(&context.settings()?);
+    let plan = Plan { rows: args.rows, load: args.load.into(), durability: args.durability.into(), runs: args.runs };
+    let report = args.workspace.run(async |workspace| measure(plan, &options, &workspace, &mut progress()).await)?;
+    print(context, &report, text, &report.delivered_once)
+}
+
+fn text(report: &Report) -> String {
+    let columns = [Column::Whole("BESIDE"), Column::Whole("ROWS"), Column::Whole("JOBS/S"), Column::Whole("RATIO")];
+    let row = |beside: &Beside| {
+        [
+            beside.what.replace('_', " "),
+            beside.rows.to_string(),
+            format!("{:.0}", beside.jobs_per_s),
+            format!("{:.2}", beside.ratio),
+        ]
+    };
+    let ScaleSettings { jobs, outstanding, batch, durability, concurrency, runs } = &report.settings;
+    format!(
+        "{}\n\n{jobs} no-op jobs, {outstanding} outstanding, {batch} per enqueue, durability {durability}, \
+         {concurrency} slots, medians of {runs}\n{}\n{}",
+        command::table(columns, report.beside.iter().map(row)),
+        report.machine.text(),
+        once(&report.delivered_once),
+    )
+}

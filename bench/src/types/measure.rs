@@ -1,0 +1,165 @@
+//! `jobq-bench types`: whether slots are used as well when another type, known to have short jobs, is idle.
+//!
+//! What a daemon has learned about one type, such as how short its jobs are, must not slow down the others.
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq::bench::command::report::Progress;
+use jobq::bench::delivery::Delivery;
+use jobq::bench::load::Load;
+use jobq::bench::machine::Machine;
+use jobq::bench::pool;
+use jobq::bench::pool::BenchPool;
+use jobq::bench::statistics::rate;
+use jobq::bench::workload::{Workload, filler};
+use jobq_queue::{Durability, JobType};
+use jobq_worker::{NativeHandlers, WorkerOptions};
+use serde::Serialize;
+
+/// How many short jobs of the second type run beforehand.
+const SHORT: usize = 200;
+
+/// Jobs per transaction of the other connection.
+const BATCH: usize = 100;
+
+/// What to measure.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Plan {
+    /// Number of sleeping jobs.
+    pub(crate) naps: NonZeroUsize,
+    /// How long each of them sleeps.
+    pub(crate) nap: Duration,
+    /// Number of no-op jobs.
+    pub(crate) jobs: NonZeroUsize,
+    pub(crate) durability: Durability,
+}
+
+/// The figures.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    /// How long the sleeping jobs take if no slot is ever idle.
+    pub(crate) ideal_s: f64,
+    pub(crate) alone: Measurement,
+    pub(crate) beside_a_short_type: Measurement,
+    pub(crate) delivered_once: Delivery,
+    pub(crate) settings: TypesSettings,
+    pub(crate) machine: Machine,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Measurement {
+    pub(crate) naps_s: f64,
+    /// Multiple of the ideal time: 1 is best, more is worse.
+    pub(crate) naps_ratio: f64,
+    pub(crate) jobs_per_s: f64,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct TypesSettings {
+    pub(crate) naps: usize,
+    pub(crate) nap_ms: u128,
+    pub(crate) jobs: usize,
+    pub(crate) concurrency: u32,
+    pub(crate) poll_interval_ms: u128,
+    pub(crate) durability: &'static str,
+}
+
+/// Measures both kinds of jobs, alone and beside the second type.
+pub(crate) async fn measure(
+    plan: Plan,
+    options: &WorkerOptions,
+    workspace: &Path,
+    progress: Progress<'_>,
+) -> anyhow::Result<Report> {
+    let machine = Machine::detect(workspace);
+    let rounds = plan.naps.get().div_ceil(options.concurrency.get() as usize);
+    let ideal = plan.nap.saturating_mul(u32::try_from(rounds).unwrap_or(u32::MAX));
+    let bench = Bench { plan, options, nap: workload("nap")?, noop: workload("noop")?, ideal };
+    progress("alone");
+    let (alone, delivery_alone) = bench.measure_one(None, workspace).await?;
+    progress("beside a short type");
+    let (beside_a_short_type, delivery_beside) = bench.measure_one(Some(&workload("short")?), workspace).await?;
+    Ok(Report {
+        ideal_s: ideal.as_secs_f64(),
+        alone,
+        beside_a_short_type,
+        delivered_once: Delivery::of_all([delivery_alone, delivery_beside]),
+        settings: TypesSettings {
+            naps: plan.naps.get(),
+            nap_ms: plan.nap.as_millis(),
+            jobs: plan.jobs.get(),
+            concurrency: options.concurrency.get(),
+            poll_interval_ms: options.poll_interval.as_millis(),
+            durability: pool::word(plan.durability),
+        },
+        machine,
+    })
+}
+
+/// A workload for a native function.
+fn workload(name: &str) -> anyhow::Result<Workload> {
+    Ok(Workload { job_type: JobType::parse(name)?, wasm: Vec::new(), payload: filler(2)? })
+}
+
+struct Bench<'a> {
+    plan: Plan,
+    options: &'a WorkerOptions,
+    nap: Workload,
+    noop: Workload,
+    ideal: Duration,
+}
+
+impl Bench<'_> {
+    async fn measure_one(&self, short: Option<&Workload>, workspace: &Path) -> anyhow::Result<(Measurement, Delivery)> {
+        let nap = self.plan.nap;
+        let mut handlers = NativeHandlers::new()
+            .on("nap", move |_| async move {
+                tokio::time::sleep(nap).await;
+                Ok(String::new())
+            })
+            .on("noop", |_| async { Ok(String::new()) });
+        if let Some(short) = short {
+            handlers = handlers.on(short.job_type.as_str(), |_| async { Ok(String::new()) });
+        }
+        let bench_pool = BenchPool::start(workspace, self.plan.durability, Arc::new(handlers), self.options.clone())?;
+        if let Some(short) = short {
+            time_enqueued_here(&bench_pool, short, SHORT).await?;
+        }
+        let naps = time_enqueued_here(&bench_pool, &self.nap, self.plan.naps.get()).await?;
+        let jobs = self.time_enqueued_elsewhere(&bench_pool).await?;
+        let measurement = Measurement {
+            naps_s: naps.as_secs_f64(),
+            naps_ratio: naps.as_secs_f64() / self.ideal.as_secs_f64().max(f64::MIN_POSITIVE),
+            jobs_per_s: rate(self.plan.jobs.get() as u64, jobs),
+        };
+        let stopped = bench_pool.stop().await;
+        let naps = stopped.check(&self.nap, self.plan.naps.get()).await?;
+        let jobs = stopped.check(&self.noop, self.plan.jobs.get()).await?;
+        Ok((measurement, Delivery::of_all([naps, jobs])))
+    }
+
+    /// How long the no-op jobs take when another connection enqueues them.
+    async fn time_enqueued_elsewhere(&self, bench_pool: &BenchPool) -> anyhow::Result<Duration> {
+        let foreign = pool::open(bench_pool.queue_dir(), self.plan.durability)?;
+        let batch = NonZeroUsize::new(BATCH).unwrap_or(NonZeroUsize::MIN);
+        let load = Load { jobs: self.plan.jobs, outstanding: NonZeroUsize::MIN, batch };
+        let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+        load.enqueue(&foreign, None, &self.noop).await?;
+        bench_pool.await_ends(ended + self.plan.jobs.get() as u64).await?;
+        let took = started.elapsed();
+        foreign.close().await;
+        Ok(took)
+    }
+}
+
+/// How long jobs take that the process of the pool enqueues in one call.
+async fn time_enqueued_here(bench_pool: &BenchPool, workload: &Workload, jobs: usize) -> anyhow::Result<Duration> {
+    let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+    bench_pool.store.enqueue((0..jobs).map(|_| workload.job()).collect()).await?;
+    bench_pool.pool.waker().wake();
+    bench_pool.await_ends(ended + jobs as u64).await?;
+    Ok(started.elapsed())
+}

@@ -1,0 +1,1 @@
+//! Has no code. See `Cargo.toml`.

@@ -1,0 +1,5 @@
+//! Arguments that several commands share.
+
+pub(crate) mod filter;
+pub(crate) mod input;
+pub(crate) mod parse;

@@ -1,0 +1,122 @@
+//! Arguments that several benchmarks have.
+
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+use jobq_daemon::config::Settings;
+use jobq_queue::{JobType, Payload, Retention};
+use jobq_worker::{ServedTypes, WorkerOptions};
+
+use crate::args::input::read_payload;
+use crate::args::parse::positive;
+use crate::bench::{Load, Workload, filler, in_workspace};
+use crate::exit::{Code, Failure};
+
+/// Where to measure.
+#[derive(Debug, clap::Args)]
+pub struct WorkspaceArgs {
+    /// Where to create the temporary queue. Choose a directory on the disk you want to measure
+    #[arg(long, default_value = ".")]
+    dir: PathBuf,
+}
+
+impl WorkspaceArgs {
+    /// Runs `work` in a temporary directory.
+    pub fn run<T, W>(&self, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
+    where
+        W: Future<Output = anyhow::Result<T>>,
+    {
+        in_workspace(&self.dir, work)
+    }
+}
+
+/// How many jobs to enqueue, and how.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub struct LoadArgs {
+    /// Number of jobs
+    #[arg(long, default_value = "50000", value_parser = positive::<NonZeroUsize>)]
+    jobs: NonZeroUsize,
+    /// Number of concurrent enqueue calls
+    #[arg(long, default_value = "256", value_parser = positive::<NonZeroUsize>)]
+    outstanding: NonZeroUsize,
+    /// Jobs per enqueue call
+    #[arg(long, default_value = "1", value_parser = positive::<NonZeroUsize>)]
+    batch: NonZeroUsize,
+}
+
+impl From<LoadArgs> for Load {
+    fn from(LoadArgs { jobs, outstanding, batch }: LoadArgs) -> Self {
+        Self { jobs, outstanding, batch }
+    }
+}
+
+/// What an acknowledged write survives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Durability {
+    /// A power cut
+    Full,
+    /// A crash of the process
+    Normal,
+}
+
+impl From<Durability> for jobq_queue::Durability {
+    fn from(durability: Durability) -> Self {
+        match durability {
+            Durability::Full => Self::Full,
+            Durability::Normal => Self::Normal,
+        }
+    }
+}
+
+/// The handler and its payload.
+#[derive(Debug, clap::Args)]
+pub struct WorkloadArgs {
+    /// Your own handler; it runs for real, with the grants of its type [default: a built-in no-op]
+    #[arg(long, value_name = "FILE")]
+    plugin: Option<PathBuf>,
+    /// The job type in jobq.toml whose limits and grants --plugin gets [default: the name of the file]
+    #[arg(long = "type", value_name = "TYPE", requires = "plugin")]
+    job_type: Option<String>,
+    /// The payload of each job: JSON, or @file
+    #[arg(long, value_name = "JSON|@FILE", conflicts_with = "payload_bytes")]
+    payload: Option<String>,
+    /// Size of the generated payload if there is no --payload
+    #[arg(long, value_name = "BYTES", default_value_t = 100)]
+    payload_bytes: usize,
+}
+
+impl WorkloadArgs {
+    /// Reads the files.
+    ///
+    /// # Errors
+    /// When a file cannot be read, the type is not a valid name, or the payload is not JSON or longer than `settings` allow.
+    pub fn read(&self, settings: &Settings) -> anyhow::Result<Workload> {
+        let payload = self.payload(settings)?;
+        let Some(path) = &self.plugin else { return Workload::noop(payload) };
+        let wasm = std::fs::read(path).map_err(|error| {
+            Failure::new(Code::NotFound, format!("cannot read the plugin `{}`: {error}", path.display()))
+        })?;
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let job_type = JobType::parse(self.job_type.as_deref().unwrap_or(&stem))
+            .map_err(|error| Failure::usage(error.to_string()).hint("set it with `--type`"))?;
+        Ok(Workload { job_type, wasm, payload })
+    }
+
+    fn payload(&self, settings: &Settings) -> anyhow::Result<Payload> {
+        match &self.payload {
+            Some(argument) => {
+                let max = settings.worker.job_types.max_payload;
+                let payload = Payload::parse(read_payload(argument, max)?, max);
+                Ok(payload.map_err(|error| Failure::usage(error.to_string()))?)
+            }
+            None if self.payload_bytes < 2 => Err(Failure::usage("expected a payload of at least 2 bytes").into()),
+            None => filler(self.payload_bytes),
+        }
+    }
+}
+
+/// The options of a pool to measure: those of the settings, but it serves every type and keeps finished jobs.
+pub fn pool_options(settings: &Settings) -> WorkerOptions {
+    WorkerOptions { types: ServedTypes::All, retention: Retention::default(), ..settings.worker.clone() }
+}

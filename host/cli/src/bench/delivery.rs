@@ -1,0 +1,145 @@
+//! Checks after a measurement that each job was done exactly once, according to its row and its attempts.
+
+use std::path::PathBuf;
+
+use jobq_queue::sqlite::rusqlite::{Connection, OptionalExtension};
+use serde::{Serialize, Serializer};
+
+use super::error::BenchError;
+use super::workload::Workload;
+
+/// All jobs of a type, those completed, and those completed once: their row counts one attempt, and the attempts table has one
+/// row for them, `completed`.
+const AUDIT: &str = "SELECT count(*),
+       count(*) FILTER (WHERE status = 'completed'),
+       count(*) FILTER (WHERE status = 'completed' AND attempts = 1 AND 'completed' = (
+         SELECT group_concat(outcome) FROM jobs__attempts AS attempt WHERE attempt.seq = job.seq))
+FROM jobs AS job WHERE type = ?1";
+
+const DEATH: &str = "SELECT error FROM jobs WHERE type = ?1 AND status = 'dead' LIMIT 1";
+
+/// What the queue says about the jobs of a measurement.
+pub(super) struct Audit {
+    pub(super) all: i64,
+    pub(super) completed: i64,
+    /// Those whose row counts one attempt, and that have no other.
+    pub(super) once: i64,
+    /// The error of a dead one.
+    pub(super) death: Option<String>,
+}
+
+impl Audit {
+    /// Compares it with the `jobs` that were enqueued, of which at least `done` had to be done.
+    pub(super) fn judge(self, jobs: i64, done: i64) -> Delivery {
+        let Self { all, completed, once, death } = self;
+        if all == jobs && completed >= done && once == completed {
+            return Delivery { problem: None };
+        }
+        let death = death.map_or(String::new(), |error| format!("; one died: {error}"));
+        let problem = format!(
+            "of {jobs} jobs {all} are in the queue, {completed} completed, {once} of these in one attempt{death}"
+        );
+        Delivery { problem: Some(problem) }
+    }
+}
+
+/// The result of the check. In a report, whether each job was done exactly once.
+#[derive(Clone, Debug)]
+pub struct Delivery {
+    /// What is wrong; `None` if nothing is.
+    problem: Option<String>,
+}
+
+impl Delivery {
+    /// Checks that `jobs` jobs were enqueued for `workload`, and that at least `done` of them were done, none twice.
+    pub async fn check(database: PathBuf, workload: &Workload, jobs: usize, done: usize) -> anyhow::Result<Self> {
+        let job_type = workload.job_type.clone();
+        let (jobs, done) = (i64::try_from(jobs)?, i64::try_from(done)?);
+        let audit = move || -> anyhow::Result<Self> {
+            let sql = Connection::open(database)?;
+            let job_type = [job_type.as_str()];
+            let (all, completed, once): (i64, i64, i64) =
+                sql.query_row(AUDIT, job_type, |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+            let death = sql.query_row(DEATH, job_type, |row| row.get(0)).optional()?;
+            Ok(Audit { all, completed, once, death }.judge(jobs, done))
+        };
+        tokio::task::spawn_blocking(audit).await?
+    }
+
+    /// One result for several checks: the first problem, if there is one.
+    pub fn of_all(deliveries: impl IntoIterator<Item = Self>) -> Self {
+        Self { problem: deliveries.into_iter().find_map(|delivery| delivery.problem) }
+    }
+
+    /// Whether each job was done exactly once.
+    pub(crate) const fn is_once(&self) -> bool {
+        self.problem.is_none()
+    }
+
+    /// Fails if a job was not done exactly once. For after the figures were printed.
+    pub(crate) fn require(&self) -> Result<(), BenchError> {
+        match &self.problem {
+            None => Ok(()),
+            Some(problem) => Err(BenchError::NotDeliveredOnce(problem.clone())),
+        }
+    }
+}
+
+impl Serialize for Delivery {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bool(self.is_once())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use jobq_queue::{AttemptFailure, Claim, Durability, Next, Outcome, Receipt, Want, WorkerName};
+
+    use super::*;
+    use crate::bench::pool;
+    use crate::bench::workload::filler;
+
+    #[tokio::test]
+    async fn a_job_that_is_missing_or_not_done_exactly_once_is_reported() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = pool::open(dir.path(), Durability::Normal).unwrap();
+        let workload = Workload::noop(filler(2).unwrap()).unwrap();
+        store.enqueue((0..3).map(|_| workload.job()).collect()).await.unwrap();
+        let wants = vec![Want { job_type: workload.job_type.clone(), slots: 3, ahead: 0 }];
+        let claim = Claim { wants, slots: 3, lease: Duration::from_secs(60), worker: WorkerName::new("test") };
+        let jobs = store.claim(claim).await.unwrap().jobs;
+        for job in &jobs[..2] {
+            store.complete(Receipt::of(job, Duration::ZERO), String::new(), Vec::new()).await.unwrap();
+        }
+        let check =
+            async |jobs, done| Delivery::check(pool::database(dir.path()), &workload, jobs, done).await.unwrap();
+        assert!(check(3, 2).await.is_once());
+        assert!(!check(3, 3).await.is_once(), "one has not ended");
+        assert!(!check(4, 2).await.is_once(), "one is missing");
+
+        let failure = AttemptFailure { outcome: Outcome::Failed, error: "no paper".into(), next: Next::Dead };
+        store.fail(Receipt::of(&jobs[2], Duration::ZERO), failure).await.unwrap();
+        let problem = Delivery::of_all([check(3, 2).await, check(3, 3).await]).require().unwrap_err().to_string();
+        assert!(
+            problem.contains("of 3 jobs 3 are in the queue, 2 completed") && problem.contains("no paper"),
+            "{problem}"
+        );
+
+        let sql = Connection::open(pool::database(dir.path())).unwrap();
+        for (change, undo) in [
+            ("UPDATE jobs SET attempts = 2 WHERE seq = 1", "UPDATE jobs SET attempts = 1 WHERE seq = 1"),
+            (
+                "UPDATE jobs__attempts SET outcome = 'failed' WHERE seq = 2",
+                "UPDATE jobs__attempts SET outcome = 'completed' WHERE seq = 2",
+            ),
+        ] {
+            assert!(check(3, 2).await.is_once());
+            sql.execute_batch(change).unwrap();
+            assert!(!check(3, 2).await.is_once(), "{change}");
+            sql.execute_batch(undo).unwrap();
+        }
+        store.close().await;
+    }
+}

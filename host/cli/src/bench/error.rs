@@ -1,0 +1,52 @@
+//! Why a benchmark has no figures, or worthless ones.
+
+use std::io;
+use std::path::PathBuf;
+
+use thiserror::Error;
+
+/// An error that the user can act on. All others are passed on as they are.
+#[derive(Debug, Error)]
+pub enum BenchError {
+    /// A signal asked to stop.
+    #[error("interrupted: nothing was measured")]
+    Interrupted,
+    /// There is no room for the queue.
+    #[error("cannot create a directory in `{}`: {source}", dir.display())]
+    NoWorkspace {
+        /// Where the temporary directory should be.
+        dir: PathBuf,
+        /// Why.
+        source: io::Error,
+    },
+    /// The plugin can't be loaded.
+    #[error("the plugin for `{job_type}` does not load: {reason}")]
+    BrokenPlugin {
+        /// Its type.
+        job_type: String,
+        /// Why.
+        reason: String,
+    },
+    /// The handler doesn't complete its payload. Thousands of such jobs would measure nothing.
+    #[error("the handler of `{job_type}` does not complete this payload: {reason}")]
+    FailingHandler {
+        /// Its type.
+        job_type: String,
+        /// How it ended.
+        reason: String,
+    },
+    /// Fewer attempts ran at once than asked for.
+    #[error("only {most} of {wanted} attempts ran at once")]
+    NotAllAtOnce {
+        /// The most that ran at once.
+        most: u64,
+        /// How many should have.
+        wanted: u32,
+    },
+    /// Something that was waited for did not happen in time.
+    #[error("{0}")]
+    Stalled(String),
+    /// A job is missing, or was not done exactly once.
+    #[error("not every job was done exactly once, so the figures are worthless: {0}")]
+    NotDeliveredOnce(String),
+}

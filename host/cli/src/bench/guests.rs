@@ -1,0 +1,182 @@
+//! The sandbox with the plugins of a benchmark, loaded as the daemon loads them, and its speed without a queue.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant, SystemTime};
+
+use async_trait::async_trait;
+use jobq_queue::Id;
+use jobq_sandbox::plugins::{Admission, Cache, Compiler, PluginOptions, Registry, Source, State, Version, load_file};
+use jobq_sandbox::{
+    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Sandbox, Services,
+};
+use jobq_worker::{Handlers, JobTypeOptions, PluginHandlers, WorkerOptions};
+use tokio::task::JoinSet;
+
+use super::error::BenchError;
+use super::statistics::rate;
+use super::workload::Workload;
+use super::workspace::subdirectory;
+
+/// How long to measure the sandbox alone, at most.
+const SPAN: Duration = Duration::from_secs(2);
+
+/// Loaded plugins.
+pub struct Guests {
+    sandbox: Arc<Sandbox>,
+    registry: Arc<Registry>,
+    slots: u32,
+}
+
+impl Guests {
+    /// Writes the plugins into a directory below `workspace` and waits until all are loaded.
+    ///
+    /// # Errors
+    /// [`BenchError::BrokenPlugin`] if one does not load.
+    pub async fn load(workspace: &Path, workloads: &[&Workload], options: &WorkerOptions) -> anyhow::Result<Self> {
+        let dir = subdirectory(workspace, "plugins")?;
+        let job_types = workloads.iter().map(|workload| options.job_types.of(workload.job_type.as_str()));
+        let max_memory = job_types.map(|type_options| type_options.limits.memory).max().unwrap_or(0);
+        let slots = options.concurrency.get();
+        let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory })?);
+        let cache_dir = workspace.join("cache");
+        let mut types = BTreeMap::new();
+        for workload in workloads {
+            let file = format!("{}.wasm", workload.job_type);
+            let path = dir.join(&file);
+            std::fs::write(&path, &workload.wasm)?;
+            let metering = options.job_types.of(workload.job_type.as_str()).limits.metering();
+            compile(path, metering, sandbox.clone(), Cache::open(&cache_dir)).await?;
+            types.insert(workload.job_type.to_string(), Source { file, metering, admission: Admission::Every });
+        }
+        let metering = options.job_types.default.limits.metering();
+        let options = PluginOptions {
+            dir,
+            fetches: false,
+            cache_dir,
+            shared_cache_dir: None,
+            types,
+            metering,
+            admission: Admission::Every,
+        };
+        let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
+        let guests = Self { sandbox, registry, slots };
+        for workload in workloads {
+            guests.await_service(workload).await?;
+        }
+        Ok(guests)
+    }
+
+    /// The plugins as handlers for a pool.
+    pub fn handlers(&self) -> Arc<dyn Handlers> {
+        Arc::new(PluginHandlers::new(self.sandbox.clone(), self.registry.clone()))
+    }
+
+    async fn await_service(&self, workload: &Workload) -> anyhow::Result<Arc<Version>> {
+        let mut changes = self.registry.changes();
+        loop {
+            let entry = self.registry.entries().remove(workload.job_type.as_str());
+            match entry.map(|entry| (entry.state, entry.version)) {
+                Some((State::Serving, Some(version))) => return Ok(version),
+                Some((State::Broken(reason), _)) => {
+                    return Err(BenchError::BrokenPlugin { job_type: workload.job_type.to_string(), reason }.into());
+                }
+                _ => changes.changed().await?,
+            }
+        }
+    }
+
+    /// Runs the workload once, so that a handler that fails on its payload is reported before thousands of jobs run.
+    ///
+    /// # Errors
+    /// When it does not complete.
+    pub async fn check_once(&self, workload: &Workload, type_options: &JobTypeOptions) -> anyhow::Result<()> {
+        let version = self.await_service(workload).await?;
+        let handle = Arc::new(AttemptHandle::default());
+        let call = call(workload);
+        let report = self
+            .sandbox
+            .run(version.plugin(), call, &type_options.limits, &type_options.grants, handle, services())
+            .await;
+        let reason = match report.outcome {
+            GuestOutcome::Completed(_) => return Ok(()),
+            GuestOutcome::Failed { message, .. } => format!("it failed: {message}"),
+            GuestOutcome::Fatal(message) => format!("it failed for good: {message}"),
+            GuestOutcome::Snoozed(delay) => format!("it asked to be called again after {delay:?}"),
+            GuestOutcome::Trapped(trace) => format!("it trapped: {trace}"),
+            GuestOutcome::TimedOut(message) | GuestOutcome::OutOfFuel(message) | GuestOutcome::OutOfMemory(message) => {
+                message
+            }
+            GuestOutcome::HostShortage(message) => message,
+            GuestOutcome::Stopped => "it was stopped".to_owned(),
+        };
+        Err(BenchError::FailingHandler { job_type: workload.job_type.to_string(), reason }.into())
+    }
+
+    /// Runs per second of the sandbox alone: the same handler, limits and grants, one task per slot, no queue.
+    /// Ends after `runs`, or after two seconds.
+    pub(super) async fn floor(
+        &self,
+        workload: &Workload,
+        type_options: &Arc<JobTypeOptions>,
+        runs: u64,
+    ) -> anyhow::Result<f64> {
+        let version = self.await_service(workload).await?;
+        let (call, done) = (call(workload), Arc::new(AtomicU64::new(0)));
+        let started = Instant::now();
+        let mut tasks = JoinSet::new();
+        for _ in 0..self.slots {
+            let (sandbox, version, type_options) = (self.sandbox.clone(), version.clone(), type_options.clone());
+            let (call, done) = (call.clone(), done.clone());
+            tasks.spawn(async move {
+                while started.elapsed() < SPAN && done.load(Ordering::Relaxed) < runs {
+                    let handle = Arc::new(AttemptHandle::default());
+                    let (limits, grants) = (&type_options.limits, &type_options.grants);
+                    sandbox.run(version.plugin(), call.clone(), limits, grants, handle, services()).await;
+                    done.fetch_add(1, Ordering::Relaxed);
+                }
+            });
+        }
+        while let Some(task) = tasks.join_next().await {
+            task?;
+        }
+        Ok(rate(done.load(Ordering::Relaxed), started.elapsed()))
+    }
+}
+
+/// Compiles a plugin into the cache, where the registry finds it. An error is reported once, here.
+async fn compile(path: PathBuf, metering: Metering, sandbox: Arc<Sandbox>, cache: Cache) -> anyhow::Result<()> {
+    let job_type = path.file_stem().unwrap_or_default().display().to_string();
+    let load = move || load_file(&path, metering, &sandbox, &cache, &Compiler::in_process()).map(drop);
+    let loaded = tokio::task::spawn_blocking(load).await?;
+    loaded.map_err(|error| BenchError::BrokenPlugin { job_type, reason: error.to_string() }.into())
+}
+
+fn call(workload: &Workload) -> Call {
+    Call {
+        id: Id::generate().to_string(),
+        job_type: workload.job_type.to_string(),
+        payload: workload.payload.as_str().to_owned(),
+        attempt: 1,
+        max_attempts: 1,
+        enqueued_at: SystemTime::now(),
+        scheduled_at: SystemTime::now(),
+        trace_parent: None,
+    }
+}
+
+fn services() -> Services {
+    Services::without_steps(Arc::new(DiscardFollowUps))
+}
+
+/// Accepts follow-ups and discards them, because there is no queue.
+struct DiscardFollowUps;
+
+#[async_trait]
+impl FollowUps for DiscardFollowUps {
+    async fn enqueue(&self, _: FollowUp) -> Result<String, FollowUpError> {
+        Ok(Id::generate().to_string())
+    }
+}

@@ -1,0 +1,264 @@
+//! `jobq bench latency`: time from enqueue to the first instruction of the handler, when idle, at half load and at full load,
+//! for jobs enqueued by the daemon's process and by another one.
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq_queue::Durability;
+use jobq_queue::sqlite::rusqlite::Connection;
+use jobq_worker::WorkerOptions;
+use serde::Serialize;
+use tokio_util::sync::CancellationToken;
+
+use super::child_process::ChildProcess;
+use super::delivery::Delivery;
+use super::error::BenchError;
+use super::guests::Guests;
+use super::instrumented::{InstrumentedHandlers, timed_job, timed_workload};
+use super::load::Load;
+use super::machine::Machine;
+use super::pool::BenchPool;
+use super::statistics::{Percentiles, rate};
+use super::workload::{Workload, filler};
+use super::{disk, pool};
+
+/// The pause between two samples in milliseconds. It varies, so that samples don't align with any other interval.
+const PAUSES: std::ops::Range<u64> = 10..60;
+
+/// The statement of the other process.
+const INSERT: &str = "INSERT INTO jobs (type, payload) VALUES (?1, ?2)";
+
+/// The busy timeout of the other process, the default of most libraries.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The interval at which the load enqueues jobs.
+const BEAT: Duration = Duration::from_millis(5);
+
+/// Unfinished jobs of the load at full load.
+const OUTSTANDING: usize = 256;
+
+/// How long to wait for the last sample.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// What to measure.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Plan {
+    /// Number of timed jobs of each kind.
+    pub(crate) samples: NonZeroUsize,
+    /// Number of jobs that measure the full load.
+    pub(crate) jobs: NonZeroUsize,
+    pub(crate) durability: Durability,
+}
+
+/// The figures.
+#[derive(Debug, Serialize)]
+pub(crate) struct Report {
+    pub(crate) idle: Sources,
+    pub(crate) half_load: Sources,
+    pub(crate) full_load: Sources,
+    /// The rate at full load, without samples.
+    pub(crate) full_load_jobs_per_s: f64,
+    /// The rate at half load.
+    pub(crate) half_load_jobs_per_s: f64,
+    /// The rate at full load, while samples were enqueued.
+    pub(crate) shared_load_jobs_per_s: f64,
+    pub(crate) commits_in_between: u32,
+    pub(crate) fsync_ms: f64,
+    pub(crate) fsyncs_per_s: f64,
+    pub(crate) delivered_once: Delivery,
+    pub(crate) settings: LatencySettings,
+    pub(crate) machine: Machine,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Sources {
+    pub(crate) same_process: Percentiles,
+    pub(crate) other_process: Percentiles,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct LatencySettings {
+    pub(crate) samples: usize,
+    pub(crate) durability: &'static str,
+    pub(crate) concurrency: u32,
+    pub(crate) poll_interval_ms: u128,
+}
+
+/// The other process: enqueues timed jobs by plain SQL, one after the other.
+pub(crate) async fn write_as_another_program(
+    queue_dir: &Path,
+    durability: Durability,
+    samples: usize,
+) -> anyhow::Result<()> {
+    let sql = Connection::open(pool::database(queue_dir))?;
+    sql.busy_timeout(BUSY_TIMEOUT)?;
+    sql.pragma_update(None, "synchronous", pool::word(durability))?;
+    for _ in 0..samples {
+        pause().await;
+        let job = timed_job()?;
+        sql.execute(INSERT, (job.job_type.as_str(), job.payload.as_str()))?;
+    }
+    Ok(())
+}
+
+async fn pause() {
+    tokio::time::sleep(Duration::from_millis(fastrand::u64(PAUSES))).await;
+}
+
+/// Measures all sources at each load. `writer` is how this program is asked to run [`write_as_another_program`], before its
+/// arguments.
+pub(crate) async fn measure(
+    plan: Plan,
+    options: &WorkerOptions,
+    writer: &[&str],
+    workspace: &Path,
+) -> anyhow::Result<Report> {
+    let machine = Machine::detect(workspace);
+    let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
+    let (timed, noop) = (timed_workload()?, Workload::noop(filler(100)?)?);
+    let guests = Guests::load(workspace, &[&timed, &noop], options).await?;
+    let instrumented = Arc::new(InstrumentedHandlers::of(&timed, guests.handlers()));
+    let bench_pool = BenchPool::start(workspace, plan.durability, instrumented.clone(), options.clone())?;
+    let bench = Bench { plan, writer, instrumented, bench_pool: &bench_pool };
+
+    let idle = bench.sources().await?;
+    let load = Load { jobs: plan.jobs, outstanding: NonZeroUsize::MIN.saturating_add(255), batch: NonZeroUsize::MIN };
+    let full_load_jobs_per_s = rate(plan.jobs.get() as u64, load.drive(&bench_pool, &noop).await?.total);
+    let half = Rate::PerSecond(full_load_jobs_per_s / 2.0);
+    let (half_load, half) = beside(&bench_pool, &noop, half, bench.sources()).await?;
+    bench_pool.await_ends((plan.jobs.get() + half.jobs + 4 * plan.samples.get()) as u64).await?;
+    let (full_load, full) = beside(&bench_pool, &noop, Rate::Outstanding(OUTSTANDING), bench.sources()).await?;
+
+    let (samples, fed) = (plan.samples.get(), plan.jobs.get() + half.jobs + full.jobs);
+    bench_pool.await_ends((fed + 6 * samples) as u64).await?;
+    let stopped = bench_pool.stop().await;
+    let deliveries = [stopped.check(&noop, fed).await?, stopped.check(&timed, 6 * samples).await?];
+    Ok(Report {
+        idle,
+        half_load,
+        full_load,
+        full_load_jobs_per_s,
+        half_load_jobs_per_s: half.per_s,
+        shared_load_jobs_per_s: full.per_s,
+        commits_in_between: 2,
+        fsync_ms: 1e3 / fsyncs_per_s,
+        fsyncs_per_s,
+        delivered_once: Delivery::of_all(deliveries),
+        settings: LatencySettings {
+            samples,
+            durability: pool::word(plan.durability),
+            concurrency: options.concurrency.get(),
+            poll_interval_ms: options.poll_interval.as_millis(),
+        },
+        machine,
+    })
+}
+
+struct Bench<'a> {
+    plan: Plan,
+    writer: &'a [&'a str],
+    instrumented: Arc<InstrumentedHandlers>,
+    bench_pool: &'a BenchPool,
+}
+
+impl Bench<'_> {
+    async fn sources(&self) -> anyhow::Result<Sources> {
+        Ok(Sources { same_process: self.same_process().await?, other_process: self.other_process().await? })
+    }
+
+    async fn same_process(&self) -> anyhow::Result<Percentiles> {
+        let waker = self.bench_pool.pool.waker();
+        for _ in 0..self.plan.samples.get() {
+            pause().await;
+            self.bench_pool.store.enqueue(vec![timed_job()?]).await?;
+            waker.wake();
+        }
+        self.collect().await
+    }
+
+    async fn other_process(&self) -> anyhow::Result<Percentiles> {
+        let (queue_dir, samples) = (self.bench_pool.queue_dir().canonicalize()?, self.plan.samples.to_string());
+        let queue_dir = queue_dir.display().to_string();
+        let args = [self.writer, &[&queue_dir, pool::word(self.plan.durability), &samples]].concat();
+        ChildProcess::start(self.bench_pool.queue_dir(), &args)?.end().await?;
+        self.collect().await
+    }
+
+    /// Waits for all samples of one kind.
+    async fn collect(&self) -> anyhow::Result<Percentiles> {
+        let (wanted, started) = (self.plan.samples.get(), Instant::now());
+        while self.instrumented.timed() < wanted {
+            if started.elapsed() > TIMEOUT {
+                let message = format!("only {} of {wanted} handlers were timed", self.instrumented.timed());
+                return Err(BenchError::Stalled(message).into());
+            }
+            tokio::time::sleep(BEAT).await;
+        }
+        Ok(Percentiles::of(self.instrumented.take_times()))
+    }
+}
+
+/// The rate of the load.
+#[derive(Clone, Copy)]
+enum Rate {
+    PerSecond(f64),
+    /// As fast as they end, with this many unfinished jobs.
+    Outstanding(usize),
+}
+
+/// The number of jobs enqueued as load, and the rate.
+struct Fed {
+    jobs: usize,
+    per_s: f64,
+}
+
+/// Enqueues load while `work` runs.
+async fn beside<T>(
+    bench_pool: &BenchPool,
+    workload: &Workload,
+    load: Rate,
+    work: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<(T, Fed)> {
+    let (over, started) = (CancellationToken::new(), Instant::now());
+    let work = async {
+        let done = work.await;
+        over.cancel();
+        done
+    };
+    let (done, jobs) = tokio::join!(work, feed(bench_pool, workload, load, &over));
+    let jobs = jobs?;
+    Ok((done?, Fed { jobs, per_s: rate(jobs as u64, started.elapsed()) }))
+}
+
+/// Enqueues load until `over` is cancelled, and returns the number of jobs.
+async fn feed(
+    bench_pool: &BenchPool,
+    workload: &Workload,
+    load: Rate,
+    over: &CancellationToken,
+) -> anyhow::Result<usize> {
+    let (waker, before, started) = (bench_pool.pool.waker(), bench_pool.pool.recorded(), Instant::now());
+    let mut beat = tokio::time::interval(BEAT);
+    let mut fed = 0_usize;
+    while !over.is_cancelled() {
+        let due = match load {
+            Rate::PerSecond(per_s) => {
+                beat.tick().await;
+                (started.elapsed().as_secs_f64() * per_s) as usize
+            }
+            Rate::Outstanding(most) => {
+                bench_pool.pool.await_recorded(before + fed.saturating_sub(most / 2) as u64).await;
+                most + usize::try_from(bench_pool.pool.recorded() - before)?
+            }
+        };
+        let jobs: Vec<_> = (fed..due).map(|_| workload.job()).collect();
+        fed = fed.max(due);
+        if !jobs.is_empty() {
+            bench_pool.store.enqueue(jobs).await?;
+            waker.wake();
+        }
+    }
+    Ok(fed)
+}

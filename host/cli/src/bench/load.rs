@@ -1,0 +1,95 @@
+//! Clients that enqueue jobs concurrently.
+
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::bail;
+use jobq_queue::Store;
+use jobq_worker::Waker;
+use tokio::task::JoinSet;
+
+use super::pool::BenchPool;
+use super::workload::Workload;
+
+/// How many jobs to enqueue, and how.
+#[derive(Clone, Copy, Debug)]
+pub struct Load {
+    /// Number of jobs.
+    pub jobs: NonZeroUsize,
+    /// Number of concurrent enqueue calls.
+    pub outstanding: NonZeroUsize,
+    /// Jobs per enqueue call.
+    pub batch: NonZeroUsize,
+}
+
+/// The times of one load.
+pub struct LoadResult {
+    /// Until the last enqueue was acknowledged.
+    pub(super) enqueued: Duration,
+    /// Until the last outcome was recorded.
+    pub total: Duration,
+}
+
+impl Load {
+    /// Enqueues all jobs and waits until the outcome of each is recorded.
+    pub async fn drive<Q>(self, bench_pool: &BenchPool<Q>, workload: &Workload) -> anyhow::Result<LoadResult> {
+        let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+        let work = async {
+            self.enqueue(&bench_pool.store, Some(&bench_pool.pool.waker()), workload).await?;
+            let enqueued = started.elapsed();
+            bench_pool.await_ends(ended + self.jobs.get() as u64).await?;
+            Ok(LoadResult { enqueued, total: started.elapsed() })
+        };
+        tokio::select! {
+            result = work => result,
+            () = bench_pool.pool.gone() => bail!("the queue was deleted during the measurement"),
+        }
+    }
+
+    /// Enqueues all jobs. Without a `waker`, the pool is in another process and notices the writes by itself.
+    pub async fn enqueue(
+        self,
+        store: &Arc<dyn Store>,
+        waker: Option<&Waker>,
+        workload: &Workload,
+    ) -> anyhow::Result<()> {
+        let left = Arc::new(AtomicUsize::new(self.jobs.get()));
+        let workload = Arc::new(workload.clone());
+        let mut clients = JoinSet::new();
+        for _ in 0..self.outstanding.get() {
+            let (store, waker) = (store.clone(), waker.cloned());
+            let (left, workload) = (left.clone(), workload.clone());
+            clients.spawn(async move {
+                while let Some(count) = take(&left, self.batch.get()) {
+                    store.enqueue((0..count).map(|_| workload.job()).collect()).await?;
+                    waker.iter().for_each(Waker::wake);
+                }
+                anyhow::Ok(())
+            });
+        }
+        while let Some(client) = clients.join_next().await {
+            client??;
+        }
+        Ok(())
+    }
+}
+
+/// Takes up to `most` from what is left; `None` if nothing is left.
+fn take(left: &AtomicUsize, most: usize) -> Option<usize> {
+    let rest = |left: usize| (left > 0).then(|| left.saturating_sub(most));
+    let before = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, rest).ok()?;
+    Some(before.min(most))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_batch_takes_the_rest() {
+        let left = AtomicUsize::new(7);
+        assert_eq!([take(&left, 3), take(&left, 3), take(&left, 3), take(&left, 3)], [Some(3), Some(3), Some(1), None]);
+    }
+}

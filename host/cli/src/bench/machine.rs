@@ -1,0 +1,96 @@
+//! The machine and versions that figures were measured with. Figures mean nothing without them.
+
+use std::path::Path;
+
+use jobq_queue::sqlite;
+use serde::Serialize;
+
+/// The machine before the benchmark, and the versions of jobq and its main libraries.
+#[derive(Clone, Debug, Serialize)]
+pub struct Machine {
+    cores: usize,
+    cpu: Option<String>,
+    kernel: String,
+    /// The file system of the directory with the queue.
+    file_system: Option<String>,
+    /// The load average of the minute before.
+    load_before: Option<f64>,
+    jobq: &'static str,
+    /// Whether this is an optimised build. Figures of other builds say nothing.
+    optimised: bool,
+    sqlite: &'static str,
+    wasmtime: &'static str,
+}
+
+impl Machine {
+    /// Detects the machine. The queue will be in `dir`.
+    pub fn detect(dir: &Path) -> Self {
+        Self {
+            cores: std::thread::available_parallelism().map_or(0, usize::from),
+            cpu: cpu(),
+            kernel: rustix::system::uname().release().to_string_lossy().into_owned(),
+            file_system: file_system(dir),
+            load_before: load(),
+            jobq: env!("CARGO_PKG_VERSION"),
+            optimised: !cfg!(debug_assertions),
+            sqlite: sqlite::version(),
+            wasmtime: jobq_sandbox::wasmtime_version(),
+        }
+    }
+
+    /// One line of text.
+    pub fn text(&self) -> String {
+        let unknown = || "unknown".to_owned();
+        let warning = if self.optimised { "" } else { "\nnot an optimised build: these figures mean nothing" };
+        format!(
+            "{} cores ({}), Linux {}, {}, load {} before; jobq {}, SQLite {}, wasmtime {}{warning}",
+            self.cores,
+            self.cpu.clone().unwrap_or_else(unknown),
+            self.kernel,
+            self.file_system.clone().unwrap_or_else(unknown),
+            self.load_before.map_or_else(unknown, |load| load.to_string()),
+            self.jobq,
+            self.sqlite,
+            self.wasmtime,
+        )
+    }
+}
+
+fn cpu() -> Option<String> {
+    let info = std::fs::read_to_string("/proc/cpuinfo").ok()?;
+    let line = info.lines().find(|line| line.starts_with("model name"))?;
+    Some(line.split_once(':')?.1.trim().to_owned())
+}
+
+fn load() -> Option<f64> {
+    std::fs::read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok()
+}
+
+fn file_system(dir: &Path) -> Option<String> {
+    of_mounts(&std::fs::read_to_string("/proc/self/mountinfo").ok()?, &dir.canonicalize().ok()?)
+}
+
+/// The type of the file system of `dir`: of the mounts above it, the nearest, and of those, the last.
+fn of_mounts(mounts: &str, dir: &Path) -> Option<String> {
+    let above = mounts.lines().filter_map(|line| {
+        let (mount, source) = line.split_once(" - ")?;
+        let point = mount.split(' ').nth(4)?.replace("\\040", " ");
+        dir.starts_with(&point).then(|| (point.len(), source.split(' ').next().unwrap_or_default().to_owned()))
+    });
+    above.max_by_key(|(depth, _)| *depth).map(|(_, kind)| kind)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearest_mount_decides_about_the_file_system() {
+        let mounts = "\
+22 1 254:0 / / rw,relatime - ext4 /dev/vda rw
+23 22 0:21 / /dev/shm rw,nosuid - tmpfs tmpfs rw
+24 22 0:22 / /my\\040disk rw shared:1 - btrfs /dev/vdb rw";
+        let of = |dir: &str| of_mounts(mounts, Path::new(dir)).unwrap();
+        assert_eq!([of("/dev/shm/x"), of("/dev/shmx"), of("/my disk/q"), of("/")], ["tmpfs", "ext4", "btrfs", "ext4"]);
+    }
+}

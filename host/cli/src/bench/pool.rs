@@ -1,0 +1,156 @@
+//! A fresh queue in a temporary directory, with the daemon's pool.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq_queue::{Durability, OpenMode, QueueOptions, Store};
+use jobq_worker::{Handlers, Pool, Setup, WorkerOptions};
+use tempfile::TempDir;
+use tokio_util::sync::CancellationToken;
+
+use super::delivery::Delivery;
+use super::error::BenchError;
+use super::workload::Workload;
+
+/// How often to check whether the jobs have ended.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+/// How long to wait for the next outcome, on top of the time limit of an attempt.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A queue, by default in a temporary directory, and the pool that runs its jobs.
+pub struct BenchPool<Q = TempDir> {
+    pub store: Arc<dyn Store>,
+    pub pool: Pool,
+    outcome_timeout: Duration,
+    /// Where the queue is.
+    queue: Q,
+}
+
+impl BenchPool {
+    /// Creates a queue below `workspace` and starts the pool.
+    pub fn start(
+        workspace: &Path,
+        durability: Durability,
+        handlers: Arc<dyn Handlers>,
+        options: WorkerOptions,
+    ) -> anyhow::Result<Self> {
+        Self::start_in(queue_dir(workspace)?, durability, handlers, options)
+    }
+
+    /// Starts the pool on the queue in `queue_dir`, which is created if it is missing.
+    pub fn start_in(
+        queue_dir: TempDir,
+        durability: Durability,
+        handlers: Arc<dyn Handlers>,
+        options: WorkerOptions,
+    ) -> anyhow::Result<Self> {
+        let store = open(queue_dir.path(), durability)?;
+        Ok(Self::start_on(queue_dir, store, handlers, options))
+    }
+
+    /// The directory of the queue.
+    pub fn queue_dir(&self) -> &Path {
+        self.queue.path()
+    }
+}
+
+impl<Q> BenchPool<Q> {
+    /// Starts the pool on an open queue.
+    pub(super) fn start_on(
+        queue: Q,
+        store: Arc<dyn Store>,
+        handlers: Arc<dyn Handlers>,
+        options: WorkerOptions,
+    ) -> Self {
+        let job_types = &options.job_types;
+        let limits =
+            job_types.by_type.values().chain([&job_types.default]).map(|type_options| type_options.limits.timeout);
+        let outcome_timeout = limits.max().unwrap_or_default().saturating_add(TIMEOUT);
+        let pool = Pool::start(Setup { store: store.clone(), handlers, options, tracer: None });
+        Self { store, pool, outcome_timeout, queue }
+    }
+
+    /// Waits until the pool has recorded the outcomes of `count` attempts.
+    ///
+    /// # Errors
+    /// When no outcome is recorded for too long.
+    pub async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
+        let (mut seen, mut since) = (0, Instant::now());
+        loop {
+            let recorded = self.pool.recorded();
+            if recorded >= count {
+                return Ok(());
+            }
+            if recorded != seen {
+                (seen, since) = (recorded, Instant::now());
+            }
+            if since.elapsed() > self.outcome_timeout {
+                let timeout = self.outcome_timeout;
+                let message = format!("only {recorded} of {count} attempts ended, and none for {timeout:?}");
+                return Err(BenchError::Stalled(message).into());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Stops the pool after running attempts have ended, and closes the queue.
+    pub async fn stop(self) -> StoppedPool<Q> {
+        self.stop_with(CancellationToken::new()).await
+    }
+
+    /// Stops the pool and its running attempts, and closes the queue.
+    pub async fn stop_at_once(self) -> StoppedPool<Q> {
+        let at_once = CancellationToken::new();
+        at_once.cancel();
+        self.stop_with(at_once).await
+    }
+
+    async fn stop_with(self, at_once: CancellationToken) -> StoppedPool<Q> {
+        self.pool.stop(at_once).await;
+        self.store.close().await;
+        StoppedPool { queue: self.queue }
+    }
+}
+
+/// A queue whose pool has stopped. Dropping this deletes its files.
+pub struct StoppedPool<Q = TempDir> {
+    pub(super) queue: Q,
+}
+
+impl StoppedPool {
+    /// Checks that all of the `jobs` enqueued for `workload` were done exactly once.
+    pub async fn check(&self, workload: &Workload, jobs: usize) -> anyhow::Result<Delivery> {
+        self.check_some(workload, jobs, jobs).await
+    }
+
+    /// Checks that at least `done` of the `jobs` enqueued for `workload` were done, and none twice.
+    pub async fn check_some(&self, workload: &Workload, jobs: usize, done: usize) -> anyhow::Result<Delivery> {
+        Delivery::check(database(self.queue.path()), workload, jobs, done).await
+    }
+}
+
+/// Creates a temporary directory for a queue.
+pub fn queue_dir(workspace: &Path) -> anyhow::Result<TempDir> {
+    Ok(tempfile::Builder::new().prefix("queue-").tempdir_in(workspace)?)
+}
+
+/// The database of the queue in `dir`.
+pub fn database(queue_dir: &Path) -> PathBuf {
+    queue_dir.join("jobq.db")
+}
+
+/// Opens the queue in `dir`, and creates it if it is missing.
+pub fn open(queue_dir: &Path, durability: Durability) -> anyhow::Result<Arc<dyn Store>> {
+    let options = QueueOptions { durability, ..QueueOptions::new(database(queue_dir)) };
+    Ok(jobq_queue::open(options, OpenMode::Create)?)
+}
+
+/// The word for a durability, as in the settings.
+pub const fn word(durability: Durability) -> &'static str {
+    match durability {
+        Durability::Full => "full",
+        Durability::Normal => "normal",
+    }
+}

@@ -1,0 +1,44 @@
+//! The handler and payload of a benchmark: the built-in no-op or a plugin of the user.
+
+use anyhow::Context as _;
+use jobq_queue::{JobType, NewJob, Payload};
+use serde::Serialize;
+
+/// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
+pub const NOOP: &[u8] = include_bytes!("../../../../tests/guests/noop.wasm");
+
+/// A handler and its payload.
+#[derive(Clone, Debug)]
+pub struct Workload {
+    pub job_type: JobType,
+    pub wasm: Vec<u8>,
+    pub payload: Payload,
+}
+
+/// A workload as a report names it.
+#[derive(Clone, Debug, Serialize)]
+pub struct WorkloadSummary {
+    pub plugin: String,
+    pub payload_bytes: usize,
+}
+
+/// A JSON string of this length in bytes, at least 2.
+pub fn filler(bytes: usize) -> anyhow::Result<Payload> {
+    Payload::parse(format!("\"{}\"", "x".repeat(bytes.saturating_sub(2))), bytes).context("a string is a payload")
+}
+
+impl Workload {
+    /// The built-in no-op handler.
+    pub fn noop(payload: Payload) -> anyhow::Result<Self> {
+        Ok(Self { job_type: JobType::parse("noop")?, wasm: NOOP.to_vec(), payload })
+    }
+
+    /// A job with one attempt, so that a failure shows in the report and is not hidden by a retry.
+    pub fn job(&self) -> NewJob {
+        NewJob { max_attempts: Some(1), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
+    }
+
+    pub fn summary(&self) -> WorkloadSummary {
+        WorkloadSummary { plugin: self.job_type.to_string(), payload_bytes: self.payload.as_str().len() }
+    }
+}

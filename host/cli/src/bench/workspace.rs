@@ -1,0 +1,50 @@
+//! A temporary directory for one benchmark, deleted afterwards, also after Ctrl-C.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::error::BenchError;
+
+/// How long tasks that still run may delay the end.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs `work` in a fresh directory below `dir`, on a runtime like the daemon's, until it ends or a signal asks to stop.
+/// Dropping the future must end all child processes that it started.
+///
+/// # Errors
+/// Those of `work`, [`BenchError::Interrupted`] after a signal, or when the directory cannot be created.
+pub(crate) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
+where
+    W: Future<Output = anyhow::Result<T>>,
+{
+    let workspace = tempfile::Builder::new().prefix(".jobq-bench-").tempdir_in(dir);
+    let workspace = workspace.map_err(|source| BenchError::NoWorkspace { dir: dir.to_owned(), source })?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = runtime.context("cannot start the runtime")?;
+    let done = runtime.block_on(until_interrupted(work(workspace.path().to_owned())));
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    let left = workspace.path().display().to_string();
+    let closed = workspace.close().with_context(|| format!("cannot delete `{left}`"));
+    let done = done?;
+    closed.map(|()| done)
+}
+
+/// Creates a directory below `parent`.
+pub fn subdirectory(parent: &Path, name: &str) -> anyhow::Result<PathBuf> {
+    let dir = parent.join(name);
+    std::fs::create_dir_all(&dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
+    Ok(dir)
+}
+
+async fn until_interrupted<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    tokio::select! {
+        done = work => done,
+        _ = interrupt.recv() => Err(BenchError::Interrupted.into()),
+        _ = terminate.recv() => Err(BenchError::Interrupted.into()),
+    }
+}

@@ -1,0 +1,247 @@
+//! Parses the command line and runs a subcommand. Data goes to stdout, messages to stderr.
+
+use std::process::ExitCode;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{CommandFactory, Parser, Subcommand};
+use jobq_daemon::api::change;
+use jobq_daemon::config::suggest;
+
+use crate::args::parse;
+use crate::commands::{
+    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, init, list, logs,
+    man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, status, token, top, types, wait,
+    why,
+};
+use crate::context::{Context, Global};
+use crate::exit::Code;
+use crate::print::log;
+use crate::{compiler, exit};
+
+/// Background jobs in SQLite, handled by WebAssembly components.
+#[derive(Debug, Parser)]
+#[command(name = "jobq", version, max_term_width = 100, after_help = format!("{HELP}\n\n{}", exit::HELP))]
+struct Cli {
+    #[command(flatten)]
+    global: Global,
+    #[command(subcommand)]
+    command: Command,
+}
+
+/// Examples for `--help`.
+const HELP: &str = "\
+Examples:
+  jobq run                                         start the daemon with ./jobq.toml
+  jobq enqueue process_csv @request.json --wait=30s
+  jobq list --status dead                          find out which jobs failed for good
+  jobq retry --type process_csv                    run the dead jobs of a type again";
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run the daemon: claim due jobs and run their handlers
+    #[command(after_help = run::HELP)]
+    Run(run::Args),
+    /// Create a jobq.toml and a plugin directory
+    #[command(after_help = init::HELP)]
+    Init(init::Args),
+    /// Run twenty example jobs in a temporary directory
+    #[command(after_help = demo::HELP)]
+    Demo(demo::Args),
+    /// Enqueue one job, or many from a file
+    #[command(after_help = enqueue::HELP)]
+    Enqueue(enqueue::Args),
+    /// Count the jobs in each state
+    #[command(after_help = status::HELP)]
+    Status(status::Args),
+    /// Watch the queue in the terminal
+    #[command(after_help = top::HELP)]
+    Top(top::Args),
+    /// List jobs
+    #[command(after_help = list::HELP, mut_arg("by", list::by))]
+    List(list::Args),
+    /// Show what dead jobs have died of
+    #[command(after_help = dead::HELP)]
+    Dead,
+    /// Show one job with its attempts and steps
+    #[command(after_help = show::HELP)]
+    Show(show::Args),
+    /// Say why a job doesn't run, and what to do about it
+    #[command(after_help = why::HELP)]
+    Why(why::Args),
+    /// Show the log of a job
+    #[command(after_help = logs::HELP)]
+    Logs(logs::Args),
+    /// Retry failed, dead or cancelled jobs now
+    #[command(after_help = retry::HELP, override_usage = retry::USAGE, mut_arg("status", |arg| many::states(arg, change::RETRY.from)))]
+    Retry(retry::Args),
+    /// Cancel unfinished jobs
+    #[command(after_help = cancel::HELP, override_usage = cancel::USAGE, mut_arg("status", |arg| many::states(arg, change::CANCEL.from)))]
+    Cancel(cancel::Args),
+    /// Change a job that has not started, or waits for its next attempt
+    #[command(after_help = edit::HELP)]
+    Edit(edit::Args),
+    /// Stop claiming the jobs of a type
+    #[command(after_help = pause::HELP)]
+    Pause(pause::Args),
+    /// End a pause
+    #[command(after_help = resume::HELP)]
+    Resume(resume::Args),
+    /// Delete jobs by id or filter
+    #[command(after_help = delete::HELP, override_usage = delete::USAGE, mut_arg("status", |arg| many::states(arg, change::DELETE.from)))]
+    Delete(delete::Args),
+    /// Wait for jobs to end
+    #[command(after_help = wait::HELP)]
+    Wait(wait::Args),
+    /// Delete old finished jobs
+    #[command(after_help = cleanup::HELP)]
+    Cleanup(cleanup::Args),
+    /// Copy the database while it is in use
+    #[command(after_help = backup::HELP)]
+    Backup(backup::Args),
+    /// Print the SQL that creates the tables of the queue
+    #[command(after_help = schema::HELP)]
+    Schema,
+    /// Move a queue from SQLite to PostgreSQL
+    #[command(after_help = move_queue::HELP)]
+    Move(move_queue::Args),
+    /// Ask the daemon whether it is ready, for containers
+    #[command(after_help = health::HELP)]
+    Health(health::Args),
+    /// Check the settings, the plugins and the machine
+    #[command(after_help = check::HELP)]
+    Check(check::Args),
+    /// See, run and pause schedules
+    #[command(subcommand)]
+    Schedule(schedule::Command),
+    /// Make tokens for the HTTP API
+    #[command(subcommand)]
+    Token(token::Command),
+    /// Create, run and inspect plugins
+    #[command(subcommand)]
+    Plugin(plugin::Command),
+    /// Measure performance on this machine
+    #[command(subcommand)]
+    Bench(bench::Command),
+    /// Print a shell completion script
+    #[command(after_help = completions::HELP)]
+    Completions(completions::Args),
+    /// Print the manual page, or write one for each command to a directory
+    #[command(after_help = man::HELP)]
+    Man(man::Args),
+}
+
+/// The definition of the command line, for the tests of the documentation.
+#[doc(hidden)]
+pub fn command() -> clap::Command {
+    Cli::command()
+}
+
+/// Parses the command line, runs the command, and says how it ended.
+pub fn main() -> ExitCode {
+    if std::env::args_os().nth(1).is_some_and(|first| first == compiler::COMMAND) {
+        return compiler::run();
+    }
+    // Parsing the command line takes milliseconds, and a signal without a handler ends the process.
+    let is_daemon = std::env::args_os().nth(1).is_some_and(|first| first == "run");
+    let early = is_daemon.then(run::Listening::start);
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(mut error) => {
+            keep_good_advice(&mut error);
+            _ = error.print();
+            let code = if error.use_stderr() { Code::Usage } else { Code::Ok };
+            return code.into();
+        }
+    };
+    match &cli.command {
+        Command::Run(args) => log::start_for_daemon(args.log.log_format),
+        Command::Demo(args) => log::start_for_demo(args.log.log_format),
+        _ => log::start(),
+    }
+    let context = Context::new(cli.global);
+    let code = dispatch(cli.command, &context, early).unwrap_or_else(|error| exit::report(&error));
+    log::finish();
+    code.into()
+}
+
+/// Removes clap's suggestions that aren't similar to what was typed, and its tip to pass an unknown flag as a value.
+fn keep_good_advice(error: &mut clap::Error) {
+    for (typed, suggested) in [
+        (ContextKind::InvalidSubcommand, ContextKind::SuggestedSubcommand),
+        (ContextKind::InvalidArg, ContextKind::SuggestedArg),
+    ] {
+        let Some(ContextValue::String(typed)) = error.get(typed) else { continue };
+        let words: Vec<&str> = match error.get(suggested) {
+            Some(ContextValue::String(word)) => vec![word],
+            Some(ContextValue::Strings(words)) => words.iter().map(String::as_str).collect(),
+            _ => continue,
+        };
+        let near = suggest::closest(typed, words).map(|near| ContextValue::Strings(vec![near.to_owned()]));
+        error.remove(suggested);
+        if let Some(near) = near {
+            error.insert(suggested, near);
+        }
+    }
+    if error.kind() == ErrorKind::UnknownArgument {
+        error.remove(ContextKind::Suggested);
+        // The value of `enqueue --wait` is optional, so it is only taken behind a `=`.
+        let mut arguments = std::env::args().skip_while(|argument| argument != "--wait").skip(1);
+        if let (Some(ContextValue::String(typed)), Some(next)) = (error.get(ContextKind::InvalidArg), arguments.next())
+            && *typed == next
+            && parse::duration(typed).is_ok()
+        {
+            let advice = format!("did you mean '--wait={typed}'?").into();
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice]));
+        }
+    }
+}
+
+fn dispatch(
+    command: Command,
+    context: &Context,
+    early: Option<anyhow::Result<run::Listening>>,
+) -> anyhow::Result<Code> {
+    match command {
+        Command::Run(args) => run::run(&args, early.unwrap_or_else(run::Listening::start)?, context),
+        Command::Init(args) => init::run(&args, context),
+        Command::Demo(args) => demo::run(&args, context),
+        Command::Enqueue(args) => enqueue::run(args, context),
+        Command::Status(args) if args.types => types::run(context),
+        Command::Status(_) => status::run(context),
+        Command::Top(args) => top::run(&args, context),
+        Command::List(args) => list::run(&args, context),
+        Command::Dead => dead::run(context),
+        Command::Show(args) => show::run(&args, context),
+        Command::Why(args) => why::run(&args, context),
+        Command::Logs(args) => logs::run(&args, context),
+        Command::Retry(args) => retry::run(&args, context),
+        Command::Cancel(args) => cancel::run(&args, context),
+        Command::Edit(args) => edit::run(&args, context),
+        Command::Pause(args) => pause::run(args, context),
+        Command::Resume(args) => resume::run(&args, context),
+        Command::Delete(args) => delete::run(&args, context),
+        Command::Wait(args) => wait::run(&args, context),
+        Command::Cleanup(args) => cleanup::run(&args, context),
+        Command::Backup(args) => backup::run(&args, context),
+        Command::Schema => schema::run(context),
+        Command::Move(args) => move_queue::run(args, context),
+        Command::Health(args) => health::run(&args, context),
+        Command::Check(args) => check::run(&args, context),
+        Command::Schedule(command) => schedule::run(&command, context),
+        Command::Token(command) => token::run(&command, context),
+        Command::Plugin(command) => plugin::run(&command, context),
+        Command::Bench(command) => bench::run(command, context),
+        Command::Completions(args) => completions::run(&args, Cli::command()),
+        Command::Man(args) => man::run(&args, Cli::command()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    #[test]
+    fn the_command_line_is_consistent() {
+        super::Cli::command().debug_assert();
+    }
+}

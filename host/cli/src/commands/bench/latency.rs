@@ -1,0 +1,100 @@
+//! `jobq bench latency`, and the other process that it starts.
+
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+
+use crate::args::parse::positive;
+use crate::bench::Percentiles;
+use crate::bench::command::arguments::{Durability, WorkspaceArgs, pool_options};
+use crate::bench::command::report::{once, print};
+use crate::bench::latency::{Plan, Report, measure, write_as_another_program};
+use crate::context::Context;
+use crate::print::output;
+use crate::print::output::Column;
+
+/// Examples for `--help`.
+pub(super) const HELP: &str = "\
+The clock starts before the job is enqueued and stops at the first log line of its handler. In
+between are two commits, of the enqueue and of the claim, or one if the pool of the same process
+has a parked claim. At half load, no-op jobs are enqueued at half of the rate that the same pool
+reached just before; at full load, as soon as others have ended. The other process inserts by
+plain SQL, with a busy timeout of 5 s.
+
+Examples:
+  jobq bench latency
+  jobq bench latency --samples 1000 -o json";
+
+/// What starts the other process.
+const FOREIGN_WRITER: [&str; 2] = ["bench", "foreign-writer"];
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Number of timed jobs of each kind
+    #[arg(long, default_value = "200", value_parser = positive::<NonZeroUsize>)]
+    samples: NonZeroUsize,
+    /// Number of jobs that measure the full load
+    #[arg(long, default_value = "20000", value_parser = positive::<NonZeroUsize>)]
+    jobs: NonZeroUsize,
+    /// What an acknowledged write survives
+    #[arg(long, value_enum, default_value = "full")]
+    durability: Durability,
+    #[command(flatten)]
+    workspace: WorkspaceArgs,
+}
+
+/// Arguments of the other process.
+#[derive(Debug, clap::Args)]
+pub(crate) struct ForeignWriterArgs {
+    /// The directory of the queue
+    queue_dir: PathBuf,
+    durability: Durability,
+    samples: usize,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
+    let options = pool_options(&context.settings()?);
+    let plan = Plan { samples: args.samples, jobs: args.jobs, durability: args.durability.into() };
+    let report = args.workspace.run(async |workspace| measure(plan, &options, &FOREIGN_WRITER, &workspace).await)?;
+    print(context, &report, text, &report.delivered_once)
+}
+
+pub(super) fn run_foreign_writer(args: &ForeignWriterArgs, context: &Context) -> anyhow::Result<()> {
+    context.block_on(write_as_another_program(&args.queue_dir, args.durability.into(), args.samples))
+}
+
+fn text(report: &Report) -> String {
+    let columns = [
+        Column::Whole("LOAD"),
+        Column::Whole("ENQUEUED BY"),
+        Column::Whole("P50"),
+        Column::Whole("P99"),
+        Column::Whole("MAX"),
+    ];
+    let ms = |ms: f64| format!("{ms:.2} ms");
+    let row = |load: &str, source: &str, spread: &Percentiles| {
+        [load.to_owned(), source.to_owned(), ms(spread.p50_ms), ms(spread.p99_ms), ms(spread.max_ms)]
+    };
+    let rows = [
+        row("idle", "the same process", &report.idle.same_process),
+        row("idle", "another process", &report.idle.other_process),
+        row("half", "the same process", &report.half_load.same_process),
+        row("half", "another process", &report.half_load.other_process),
+        row("full", "the same process", &report.full_load.same_process),
+        row("full", "another process", &report.full_load.other_process),
+    ];
+    format!(
+        "{}\n\nfrom enqueue to the first instruction of the handler, {} samples of each kind, durability {}\n\
+         at most {} commits in between, of {:.2} ms each on this disk; half load {:.0} jobs/s of {:.0}, {:.0} while samples are enqueued\n\
+         {}\n{}",
+        output::table(columns, rows),
+        report.settings.samples,
+        report.settings.durability,
+        report.commits_in_between,
+        report.fsync_ms,
+        report.half_load_jobs_per_s,
+        report.full_load_jobs_per_s,
+        report.shared_load_jobs_per_s,
+        report.machine.text(),
+        once(&report.delivered_once),
+    )
+}

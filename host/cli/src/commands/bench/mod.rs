@@ -1,0 +1,29 @@
+//! `jobq bench`: the arguments and the output of the benchmarks. What they measure is in `bench/`.
+
+mod latency;
+mod throughput;
+
+use crate::context::Context;
+use crate::exit::Code;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Command {
+    /// Jobs per second from enqueue to completed, and of the store and the sandbox alone
+    #[command(after_help = throughput::HELP)]
+    Throughput(throughput::Args),
+    /// From enqueue to the first instruction of the handler
+    #[command(after_help = latency::HELP)]
+    Latency(latency::Args),
+    /// The other process of `latency`, which enqueues by plain SQL
+    #[command(hide = true)]
+    ForeignWriter(latency::ForeignWriterArgs),
+}
+
+pub(crate) fn run(command: Command, context: &Context) -> anyhow::Result<Code> {
+    let done = match command {
+        Command::Throughput(args) => throughput::run(&args, context),
+        Command::Latency(args) => latency::run(&args, context),
+        Command::ForeignWriter(args) => latency::run_foreign_writer(&args, context),
+    };
+    done.map(|()| Code::Ok).map_err(crate::bench::command::explain)
+}

@@ -1,0 +1,32 @@
+//! `jobq cancel`: stop unfinished jobs.
+
+use jobq_daemon::api::change::Change;
+
+use super::many::Which;
+use crate::context::Context;
+use crate::exit::Code;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Filters select pending, running and failed jobs, unless `--status` is given. A running handler is
+notified within a second, and stopped 5 s later.
+
+Examples:
+  jobq cancel 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
+  jobq cancel --type send_email --dry-run          which jobs would be cancelled
+  jobq cancel --status pending --type send_email   not those that are running
+  jobq cancel --status failed --older-than 1d";
+
+/// How it can be called.
+pub(crate) const USAGE: &str =
+    "jobq cancel <ID>... [--dry-run]\n       jobq cancel <FILTER...|--all> [--limit N] [--dry-run]";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    which: Which,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    args.which.run(&Change::Cancel, context)
+}

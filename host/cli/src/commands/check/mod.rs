@@ -1,0 +1,410 @@
+//! `jobq check`: every problem in the settings, the plugins and the machine, without running a handler.
+
+pub(crate) mod memory_limit;
+pub(crate) mod requirements;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jobq_daemon::api::external::is_external;
+use jobq_daemon::api::{schedules, when};
+use jobq_daemon::config;
+use jobq_daemon::config::{Database, Look, Problem, Settings, Written};
+use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
+use jobq_queue::{JobType, ScheduleSpec, Timestamp};
+use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, ignored, load_file, not_pinned};
+use jobq_sandbox::{Sandbox, SandboxOptions};
+use jobq_worker::Plan;
+use serde::Serialize;
+
+use self::requirements::Obstacle;
+use super::plugin::needs;
+use crate::compiler;
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output::Format;
+use crate::print::{output, terminal};
+use crate::user_cache::users_cache;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Verifies everything that `jobq run` needs, without running a handler. Exits with 2 if the settings
+are invalid, as every command does, and with 5 if there are other problems. Notes are no problems.
+
+Examples:
+  jobq check
+  jobq check --settings-only                       before a reload: a broken plugin is no obstacle
+  jobq check --config staging.toml -o json
+  jobq check --schema > jobq.schema.json           for editors; jobq.toml refers to it by #:schema";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Print the JSON Schema of the settings file instead
+    #[arg(long)]
+    schema: bool,
+    /// Check only what a daemon needs to apply the settings: neither plugins nor the machine
+    #[arg(long, conflicts_with = "schema")]
+    settings_only: bool,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+struct Findings {
+    /// Something does not work because of these.
+    problems: Vec<Problem>,
+    /// Worth knowing, but no problem.
+    notes: Vec<String>,
+    /// Imports that are not granted. Standard libraries import them even if the handler does not use them.
+    ungranted: Vec<String>,
+    /// Types that can be served.
+    types: Vec<String>,
+    /// Types whose jobs programs outside the daemon run.
+    external: Vec<String>,
+    /// When the schedules enqueue a job.
+    schedules: Vec<Upcoming>,
+}
+
+/// The next slots of a schedule of the settings.
+#[derive(Debug, Serialize)]
+struct Upcoming {
+    name: String,
+    upcoming: Vec<String>,
+    /// The same for people, in its time zone.
+    #[serde(skip)]
+    shown: String,
+}
+
+/// The findings for programs.
+#[derive(Debug, Serialize)]
+struct Report<'a> {
+    problems: Vec<Found<'a>>,
+    notes: &'a [String],
+    ungranted: &'a [String],
+    types: &'a [String],
+    external: &'a [String],
+    schedules: &'a [Upcoming],
+}
+
+/// A problem for programs; without a location if it does not belong to a line of a file.
+#[derive(Debug, Serialize)]
+struct Found<'a> {
+    message: &'a str,
+    file: Option<&'a str>,
+    line: Option<usize>,
+    column: Option<usize>,
+    expected: Option<&'a str>,
+    help: Option<&'a str>,
+}
+
+impl<'a> From<&'a Problem> for Found<'a> {
+    fn from(problem: &'a Problem) -> Self {
+        let location = problem.location();
+        Self {
+            message: problem.message(),
+            file: location.map(|(file, ..)| file),
+            line: location.map(|(_, line, _)| line),
+            column: location.map(|(.., column)| column),
+            expected: problem.expected(),
+            help: problem.help(),
+        }
+    }
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    if args.schema {
+        output::print(&serde_json::to_string_pretty(&config::schema())?)?;
+        return Ok(Code::Ok);
+    }
+    let (findings, are_settings_valid) = match context.load_valid_parts() {
+        Ok((settings, invalid)) => {
+            let with_secrets = settings.clone().with_secrets(|name| std::env::var_os(name));
+            let found = match args.settings_only {
+                true => Findings { notes: settings.notes.clone(), ..Findings::default() },
+                false => inspect(with_secrets.as_ref().unwrap_or(&settings), &pushed(&settings, context))?,
+            };
+            let missing = with_secrets.err().map(|error| error.problems().to_vec()).unwrap_or_default();
+            let are_valid = invalid.is_empty() && missing.is_empty();
+            (Findings { problems: [invalid, found.problems, missing].concat(), ..found }, are_valid)
+        }
+        Err(error) => (Findings { problems: error.problems().to_vec(), ..Findings::default() }, false),
+    };
+    let Findings { problems, notes, ungranted, types, external, schedules } = &findings;
+    let problems: Vec<Found<'_>> = problems.iter().map(Found::from).collect();
+    let are_none = problems.is_empty();
+    let report = Report { problems, notes, ungranted, types, external, schedules };
+    match context.format() {
+        Format::Table => output::print(&people(&findings, args.settings_only))?,
+        format => output::one(format, &report, String::new)?,
+    }
+    Ok(match (are_settings_valid, are_none) {
+        // As every other command says it.
+        (false, _) => Code::Usage,
+        (true, false) => Code::Problems,
+        (true, true) => Code::Ok,
+    })
+}
+
+/// The names of the plugins in the queue, if a daemon fetches them. None if the queue can't be read, which is a finding of its own.
+fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
+    let read = || {
+        let store = context.open_to_read(settings)?;
+        let pushed = context.block_on(async { Ok(store.pushed_plugins().await?) })?;
+        anyhow::Ok(pushed.iter().map(|plugin| plugin.name.to_string()).collect())
+    };
+    if settings.plugins.fetches { read().unwrap_or_default() } else { Vec::new() }
+}
+
+/// Compares settings, or their valid parts, with what is on this machine, and with the plugins that a daemon here would fetch.
+fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
+    let written = Written::of(settings);
+    let types = PluginTypes::read(&settings.plugins).with_fetched(pushed);
+    let mut findings = Findings { notes: settings.notes.clone(), ..Findings::default() };
+    check_machine(settings, &written, &types, &mut findings);
+    check_directories(settings, &written, &mut findings);
+    check_plugins(settings, &written, &types, &mut findings)?;
+    note_unused_files(settings, &written, &mut findings);
+    note_ignored_files(settings, &mut findings);
+    check_named_types(settings, &written, &types, &mut findings);
+    findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
+    findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_slots).collect();
+    Ok(findings)
+}
+
+/// What `jobq run` needs of the machine: a database that it can write, a certificate, a cache, enough memory.
+fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, findings: &mut Findings) {
+    match &settings.queue.database {
+        Database::File(database) => {
+            if let Some(Obstacle { message, help }) = requirements::database_obstacle(database) {
+                findings.problems.push(written.problem(&["queue", "database"], message, "cannot be used", &help));
+            }
+        }
+        Database::Postgres(url) => {
+            if let Some(Obstacle { message, help }) =
+                requirements::server_obstacle(&settings.server_options(url.clone()))
+            {
+                // The line of the URL may have a password, so that of the table is shown.
+                findings.problems.push(written.problem(&["queue"], message, "cannot be used", &help));
+            }
+        }
+    }
+    match requirements::check_certificate(&settings.server) {
+        Ok(note) => findings.notes.extend(note.map(|note| written.note(&["server", "tls"], &note))),
+        Err(Obstacle { message, help }) => {
+            findings.problems.push(written.problem(&["server", "tls"], message, "cannot be used", &help));
+        }
+    }
+    if let Some(problem) = Cache::open_quietly(&settings.plugins.cache_dir).problem() {
+        findings.notes.push(written.note(&["plugins", "cache_dir"], problem));
+    }
+    let slots = settings.worker.concurrency.get();
+    let served = types.names().filter(|name| settings.worker.runs(name));
+    let limits = served.map(|name| {
+        let rule = settings.worker.job_types.of(name);
+        (rule.limits.memory as u64, rule.concurrency.map(|concurrency| concurrency.get()))
+    });
+    if let Some(note) = requirements::note_memory(slots, limits.collect()) {
+        findings.notes.push(written.note(&["worker", "concurrency"], &note));
+    }
+}
+
+fn check_plugins(
+    settings: &Settings,
+    written: &Written,
+    types: &PluginTypes,
+    findings: &mut Findings,
+) -> anyhow::Result<()> {
+    let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: settings.max_memory() })?;
+    let cache = Cache::open_quietly(&settings.plugins.cache_dir).with_shared(users_cache().as_deref());
+    let compiler = compiler::child_process();
+    let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
+    for name in types.names().filter(|name| !is_external(name, settings)) {
+        let source = match types.serving(name) {
+            Ok(source) => source,
+            Err(why) => {
+                let message = why.message(name);
+                let help = help_for(name, types, settings);
+                let label = "this type cannot be served";
+                findings.problems.push(written.problem(&["jobs", name, "plugin"], message, label, &help));
+                continue;
+            }
+        };
+        let file = &source.file;
+        if types.is_to_be_fetched(file) {
+            findings.types.extend(settings.worker.types.includes(name).then(|| name.to_owned()));
+            continue;
+        }
+        let version = loaded.entry((file.clone(), source.metering)).or_insert_with(|| {
+            load_file(&settings.plugins.dir.join(file), source.metering, &sandbox, &cache, &compiler)
+                .inspect_err(|error| {
+                    let message = format!("plugin `{file}` of type `{name}`: {error}");
+                    let label = "this type cannot be served";
+                    findings.problems.push(written.problem(
+                        &["jobs", name, "plugin"],
+                        message,
+                        label,
+                        HELP_WITH_PLUGIN,
+                    ));
+                })
+                .ok()
+        });
+        if let Some(version) = version {
+            if let Some(problem) = wrong_digest(name, source, version, written) {
+                findings.problems.push(problem);
+                continue;
+            }
+            check_imports(name, settings, version, written, findings);
+            if settings.worker.types.includes(name) {
+                findings.types.push(name.to_owned());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The problem that a type pins another version than its file holds.
+fn wrong_digest(name: &str, source: &Source, version: &Version, written: &Written) -> Option<Problem> {
+    let Admission::Pinned(pinned) = source.admission else { return None };
+    let found = version.digest();
+    let message = || format!("plugin `{}` of type `{name}` is refused: {}", source.file, not_pinned(found, pinned));
+    let help =
+        || format!("write `digest = \"sha256:{}\"` to accept the file, or put the other one back", hex::encode(found));
+    let path = ["jobs", name, "digest"];
+    (found != pinned).then(|| written.problem(&path, message(), "another version is pinned here", &help()))
+}
+
+/// What to do about a type without a plugin. Its table may be misspelt; then the file of the right name runs without its grants.
+fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
+    let unnamed = types.names().filter(|other| !settings.names(other));
+    match config::suggest::closest(name, unnamed) {
+        Some(near) if settings.names(name) => {
+            format!(
+                "did you mean `[jobs.{near}]`? Without it, {near}.wasm runs with the defaults and without these grants"
+            )
+        }
+        _ => HELP_WITH_PLUGIN.to_owned(),
+    }
+}
+
+/// Imports of a plugin that its type is not granted. The plugin runs, and is denied when it calls them.
+fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
+    let rule = settings.worker.job_types.of(name);
+    let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
+    let (unasked, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
+    for what in wanted {
+        let note = format!("type `{name}` imports {}, which is not granted under `[jobs.{name}]`", what.text);
+        findings.notes.push(written.note(&["jobs", name], &note));
+    }
+    for what in unasked {
+        findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", what.text));
+    }
+    let minimum = version.plugin().minimum_memory();
+    if minimum > rule.limits.memory as u64 {
+        let minimum = minimum.div_ceil(1 << 20);
+        let note = format!(
+            "type `{name}` starts with {minimum} MiB of memory, more than its limit: every attempt ends as out_of_memory"
+        );
+        findings.notes.push(written.note(&["jobs", name], &note));
+    }
+}
+
+fn next_slots(spec: &ScheduleSpec) -> Option<Upcoming> {
+    let plan = Plan::of(spec).ok()?;
+    let slots = schedules::upcoming(&plan, None, Timestamp::now());
+    let shown = when::in_zone(&slots, &plan.zone());
+    Some(Upcoming { name: spec.name.clone(), upcoming: slots.iter().map(ToString::to_string).collect(), shown })
+}
+
+/// Types that `worker.types`, a schedule or a grant names, and that nothing serves.
+fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes, findings: &mut Findings) {
+    for Unserved { path, message, help } in unserved(settings, types) {
+        findings.problems.push(written.problem(&path, message, "not served", &help));
+    }
+    for (name, rule) in &settings.worker.job_types.by_type {
+        for follow_up in
+            rule.grants.enqueue.iter().filter(|name| types.serving(name).is_err() && !is_external(name, settings))
+        {
+            let note = format!("type `{name}` may enqueue `{follow_up}`, which no plugin serves");
+            findings.notes.push(written.note(&["jobs", name.as_str(), "enqueue"], &note));
+        }
+    }
+}
+
+/// Files that no type uses.
+fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Findings) {
+    for (name, message) in unused_plugins(settings) {
+        findings.notes.push(written.note(&["jobs", name, "handler"], &message));
+    }
+    let named: BTreeSet<&str> = settings.plugins.types.values().map(|source| source.file.as_str()).collect();
+    for (name, source) in &settings.plugins.types {
+        let own = format!("{name}.wasm");
+        if source.file != own && !named.contains(own.as_str()) && settings.plugins.dir.join(&own).is_file() {
+            let note = format!("`{own}` serves nothing: `[jobs.{name}]` names `{}`", source.file);
+            findings.notes.push(written.note(&["jobs", name, "plugin"], &note));
+        }
+    }
+}
+
+/// Notes files that look like plugins and are never loaded.
+fn note_ignored_files(settings: &Settings, findings: &mut Findings) {
+    findings.notes.extend(ignored(&settings.plugins.dir).iter().map(ToString::to_string));
+    let named = |name: &str| settings.plugins.types.values().any(|source| source.file == name);
+    let entries = std::fs::read_dir(&settings.plugins.dir).into_iter().flatten().flatten();
+    let files = entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| !named(name));
+    for (name, reason) in files.filter_map(|name| name_problem(&name).map(|reason| (name, reason))) {
+        findings.notes.push(format!("`{}` serves nothing: {reason}", output::cell(&name, 255)));
+    }
+}
+
+/// Why a `.wasm` file cannot serve the type of its name.
+fn name_problem(file: &str) -> Option<&'static str> {
+    let stem = file.strip_suffix(".wasm").filter(|stem| !stem.starts_with('.'))?;
+    JobType::parse(stem).is_err().then_some(
+        "a job type has 1 to 64 of the characters A-Z a-z 0-9 _ . -; rename it, or name it as `plugin` of a `[jobs.NAME]`",
+    )
+}
+
+fn check_directories(settings: &Settings, written: &Written, findings: &mut Findings) {
+    let plugins = &settings.plugins.dir;
+    if !plugins.is_dir() && !settings.plugins.fetches {
+        let message = format!("there is no plugin directory `{}`", plugins.display());
+        let help = "create it and put the handlers there: NAME.wasm serves the type NAME";
+        findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
+    }
+    for (name, message) in missing_directories(settings) {
+        let path = ["jobs", name, "dirs"];
+        findings.problems.push(written.problem(&path, message, "not found", "create it, or remove the grant"));
+    }
+}
+
+fn people(findings: &Findings, is_settings_only: bool) -> String {
+    let look = if terminal::has_colour(&std::io::stdout()) { Look::Colour } else { Look::Plain };
+    let mut parts = Vec::new();
+    if !findings.problems.is_empty() {
+        parts.push(config::render(&findings.problems, look) + "\n");
+    }
+    parts.extend(findings.notes.iter().map(|note| format!("note: {note}\n")));
+    if !findings.ungranted.is_empty() {
+        parts.push(format!(
+            "Not granted, but standard libraries import these even if the handler does not use them:\n  {}\n",
+            findings.ungranted.join("\n  ")
+        ));
+    }
+    let slots = |schedule: &Upcoming| format!("schedule `{}`: {}, …\n", schedule.name, schedule.shown);
+    parts.extend(findings.schedules.iter().map(slots));
+    let count = |count: usize, what: &str| if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") };
+    let (problems, notes) = (count(findings.problems.len(), "problem"), count(findings.notes.len(), "note"));
+    if is_settings_only {
+        parts.push(format!("{problems}, {notes} in the settings"));
+        return parts.concat();
+    }
+    let types = if findings.types.is_empty() { "none".to_owned() } else { findings.types.join(", ") };
+    let ungranted = match findings.ungranted.len() {
+        0 => String::new(),
+        some => format!(", {} not granted", count(some, "import")),
+    };
+    let external = match findings.external.join(", ") {
+        none if none.is_empty() => none,
+        types => format!("; by external workers: {types}"),
+    };
+    parts.push(format!("{problems}, {notes}{ungranted}; types that can be served: {types}{external}"));
+    parts.concat()
+}

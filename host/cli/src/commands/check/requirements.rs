@@ -1,0 +1,171 @@
+//! What `jobq run` needs from the machine: a database that it can write, a certificate that clients accept, and memory for its
+//! slots.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use jobq_daemon::api::when;
+use jobq_daemon::config::Server;
+use jobq_daemon::server::Certificate;
+use jobq_queue::{ForeignFile, PostgresOptions, Timestamp};
+
+use super::memory_limit;
+use super::memory_limit::MemoryLimit;
+
+/// The first bytes of every SQLite file.
+const HEADER: &[u8] = b"SQLite format 3\0";
+
+/// A certificate is renewed earlier than this, unless something is wrong with its renewal.
+const RENEWAL: Duration = Duration::from_secs(14 * 86_400);
+
+/// What stands in the way, and what to do about it.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Obstacle {
+    pub(crate) message: String,
+    pub(crate) help: String,
+}
+
+/// The certificate of the HTTP interface: a note if it ends soon.
+pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obstacle> {
+    let Some(files) = server.tls.as_ref().filter(|_| server.listen.is_some()) else { return Ok(None) };
+    let certificate = Certificate::load(files);
+    let certificate =
+        certificate.map_err(|error| Obstacle { message: error.to_string(), help: error.cure().to_owned() })?;
+    let now = Timestamp::now();
+    if let Some(message) = certificate.problem(now) {
+        return Err(Obstacle { message, help: "renew it; a running daemon reads it again at SIGHUP".to_owned() });
+    }
+    let ends = certificate.valid_until;
+    let is_late = ends.since(now) < RENEWAL;
+    Ok(is_late
+        .then(|| format!("the certificate in `{}` is valid until {}", files.cert.display(), when::both(ends, now))))
+}
+
+/// Why the database cannot be used; `None` if it can. Actually creates a file beside it, as SQLite does.
+pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
+    if let Some(file) = ForeignFile::at(database) {
+        return Some(Obstacle { message: file.to_string(), help: file.cure() });
+    }
+    let help = "`jobq run` needs write access to the database and its directory; `queue.database` names the file";
+    database_problem(database).map(|message| Obstacle { message, help: help.to_owned() })
+}
+
+/// The obstacle as a sentence.
+fn database_problem(database: &Path) -> Option<String> {
+    let dir = database.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let (database, shown_dir) = (database, dir.display());
+    if !dir.is_dir() {
+        let what = if dir.exists() { "is not a directory" } else { "does not exist" };
+        return Some(format!("the directory `{shown_dir}` of the database {what}"));
+    }
+    if let Err(error) = try_to_write(dir) {
+        return Some(format!("the directory `{shown_dir}` of the database is not writable: {error}"));
+    }
+    let shown = database.display();
+    match fs::metadata(database) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return None,
+        Err(error) => return Some(format!("the database `{shown}` cannot be read: {}", error.kind())),
+        Ok(meta) if !meta.is_file() => return Some(format!("the database `{shown}` is not a regular file")),
+        Ok(_) => {}
+    }
+    let mut file = match File::options().read(true).write(true).open(database) {
+        Ok(file) => file,
+        Err(error) => return Some(format!("the database `{shown}` is not writable: {}", error.kind())),
+    };
+    let mut start = [0; HEADER.len()];
+    match file.read(&mut start) {
+        Ok(0) => None,
+        Ok(_) if start == HEADER => None,
+        Ok(_) => Some(format!("`{shown}` is not a SQLite database")),
+        Err(error) => Some(format!("the database `{shown}` cannot be read: {}", error.kind())),
+    }
+}
+
+/// Why the server cannot be used; `None` if it can. A queue that is missing will be created.
+pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
+    let missing = match jobq_queue::postgres::missing_rights(options) {
+        Ok(missing) if missing.is_empty() => match jobq_queue::open(options.clone(), jobq_queue::OpenMode::Existing) {
+            Ok(_) | Err(jobq_queue::OpenError::Missing(_)) => return None,
+            Err(error) => Err(error),
+        },
+        Ok(missing) => Ok(missing),
+        Err(error) => Err(error.into()),
+    };
+    Some(match missing {
+        Ok(missing) => Obstacle {
+            message: format!("the role of {} lacks rights that a daemon needs", options.url),
+            help: format!("let the owner of the database run `{}`; docs/postgres.md explains them", missing.join("; ")),
+        },
+        Err(error) => Obstacle {
+            message: format!("the queue cannot be used: {error}"),
+            help: "`queue.database` names the server; docs/postgres.md says what a queue needs".to_owned(),
+        },
+    })
+}
+
+/// Creates a file, writes a page to the disk, and removes it.
+fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
+    let tried = tempfile::Builder::new().prefix(".jobq-check-").tempfile_in(dir).and_then(|mut file| {
+        file.write_all(&[0; 4096])?;
+        file.as_file().sync_data()
+    });
+    tried.map_err(|error| error.kind())
+}
+
+/// A note if the slots may need more memory than there is. Each type has a limit, and perhaps a concurrency of its own.
+pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
+    let needed = most_memory(slots, types);
+    let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;
+    let (needed_text, limit) = (size(needed), size(bytes));
+    (needed > bytes).then(|| {
+        format!(
+            "{slots} attempts at once may use {needed_text} by their limits, but {of} is {limit}: the kernel may kill the \
+             daemon; lower `worker.concurrency`, or `memory` or `concurrency` of a type"
+        )
+    })
+}
+
+/// The most memory that the slots can use together: the types with the highest limits come first.
+fn most_memory(slots: u32, mut types: Vec<(u64, Option<u32>)>) -> u64 {
+    types.sort_by(|a, b| b.cmp(a));
+    let (mut free, mut sum) = (slots, 0_u64);
+    for (memory, concurrency) in types {
+        let taken = concurrency.map_or(free, |most| most.min(free));
+        sum = sum.saturating_add(memory.saturating_mul(u64::from(taken)));
+        free -= taken;
+    }
+    sum
+}
+
+fn size(bytes: u64) -> String {
+    bytesize::ByteSize(bytes).display().iec().to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_most_memory_respects_the_concurrency_of_each_type() {
+        assert_eq!(most_memory(8, vec![]), 0);
+        assert_eq!(most_memory(8, vec![(10, None), (100, None)]), 800);
+        assert_eq!(most_memory(8, vec![(10, None), (100, Some(2))]), 260);
+        assert_eq!(most_memory(8, vec![(10, Some(1)), (100, Some(2))]), 210);
+    }
+
+    #[test]
+    fn a_database_must_be_a_sqlite_file_or_absent() {
+        let dir = tempfile::tempdir().unwrap();
+        let database = dir.path().join("jobq.db");
+        assert_eq!(database_problem(&database), None);
+        fs::write(&database, b"").unwrap();
+        assert_eq!(database_problem(&database), None);
+        fs::write(&database, b"not a database, but text").unwrap();
+        assert!(database_problem(&database).unwrap().ends_with("is not a SQLite database"));
+        assert!(database_problem(dir.path()).unwrap().ends_with("is not a regular file"));
+        assert!(database_problem(&database.join("jobq.db")).unwrap().ends_with("is not a directory"));
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "a temporary file is left");
+    }
+}

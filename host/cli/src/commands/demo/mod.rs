@@ -1,0 +1,129 @@
+//! `jobq demo`: runs a daemon with the shipped plugins and twenty jobs that end in every possible way.
+//!
+//! `jobs` lists the jobs and how each must end, `project` creates the directory, `table` prints the result.
+
+mod jobs;
+mod project;
+mod table;
+
+use std::io::{IsTerminal, Write};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use jobq_queue::postgres::PostgresUrl;
+use jobq_queue::{Id, OpenMode, Status, Store, summary};
+use jobq_worker::{Pool, Setup};
+use tokio_util::sync::CancellationToken;
+
+use self::jobs::{DemoJob, FinishedJob};
+use self::project::DemoProject;
+use crate::compiler;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::log::LogArgs;
+use crate::print::output;
+use crate::print::output::{Format, talk};
+
+/// How long nothing may happen: a slow machine compiles a plugin for many seconds.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// How often to check the progress.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Needs no settings and changes nothing outside of its own directory or schema. Exits with 1 if a job did not end as expected.
+
+Examples:
+  jobq demo
+  jobq demo --database postgres://postgres@localhost/postgres
+  jobq demo -o ndjson | jq 'select(.as_expected | not)'";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Keep the queue in PostgreSQL, in a schema of its own
+    #[arg(long, value_name = "URL", value_parser = |url: &str| PostgresUrl::parse(url).map(|_| url.to_owned()))]
+    database: Option<String>,
+    #[command(flatten)]
+    pub(crate) log: LogArgs,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let project = DemoProject::create(args.database.as_deref()).context("cannot create a directory for the demo")?;
+    talk(format!("A fresh directory: {}", project.dir().display()));
+    let store = match jobq_queue::open(project.settings()?.store_options(None), OpenMode::Create) {
+        Ok(store) => store,
+        Err(error) => {
+            project.remove()?;
+            let failure = Failure::new(Code::Unexpected, format!("the demo cannot create its queue: {error}"));
+            return Err(failure.hint("the role in the URL must be allowed to create a schema").into());
+        }
+    };
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let finished = runtime.block_on(run_jobs(&project, store, context.format()))?;
+    let unexpected = finished.iter().filter(|end| !end.demo_job.ended_as_expected(&end.job)).count();
+    project.print_next_steps();
+    if unexpected > 0 {
+        let message = format!("{unexpected} of {} jobs did not end as expected, see the last column", finished.len());
+        return Err(Failure::new(Code::Unexpected, message).into());
+    }
+    Ok(Code::Ok)
+}
+
+async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) -> anyhow::Result<Vec<FinishedJob>> {
+    let settings = project.settings()?;
+    let (handlers, _registry) =
+        jobq_daemon::start_plugins(&settings, settings.plugins.clone(), compiler::child_process())?;
+    let pool = Pool::start(Setup { store: store.clone(), handlers, options: settings.worker, tracer: None });
+    talk("The daemon is ready. Jobs wait until their plugin is compiled.\n");
+
+    let mut demo_jobs = Vec::new();
+    for demo_job in jobs::all()? {
+        let answers = store.enqueue(vec![demo_job.job.clone()]).await?;
+        let id = answers.first().context("the store returned no answer")?.id().clone();
+        if demo_job.status == Status::Cancelled {
+            store.cancel(&id).await?;
+        }
+        demo_jobs.push((id, demo_job));
+    }
+    pool.waker().wake();
+    watch(&*store, &demo_jobs).await?;
+    pool.stop(CancellationToken::new()).await;
+
+    let mut finished = Vec::new();
+    for (id, demo_job) in demo_jobs {
+        let job = store.find(&id).await?.context("a job has disappeared")?;
+        finished.push(FinishedJob { demo_job, job, attempts: store.attempts(&id).await? });
+    }
+    let counts = store.counts().await?;
+    let objects: Vec<_> = finished.iter().map(table::object).collect();
+    output::many(format, &objects, || format!("{}\n\n{}", table::of(&finished), summary(&counts)))?;
+    store.close().await;
+    Ok(finished)
+}
+
+/// Shows the progress until all jobs have ended.
+async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result<()> {
+    let is_terminal = std::io::stderr().is_terminal();
+    let started = Instant::now();
+    let (mut last, mut changed_at) = (String::new(), started);
+    loop {
+        let counts = store.counts().await?;
+        let line = summary(&counts);
+        if line != last {
+            let start = if is_terminal { "\r\x1b[K" } else { "" };
+            let end = if is_terminal { "" } else { "\n" };
+            let mut stderr = std::io::stderr().lock();
+            _ = write!(stderr, "{start}{:5.1} s  {line}{end}", started.elapsed().as_secs_f64());
+            _ = stderr.flush();
+            (last, changed_at) = (line, Instant::now());
+        }
+        let ended: u64 = counts.iter().filter(|(status, _)| status.is_terminal()).map(|(_, count)| count).sum();
+        if ended >= demo_jobs.len() as u64 || changed_at.elapsed() > PATIENCE {
+            talk(if is_terminal { "\n" } else { "" });
+            return Ok(());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

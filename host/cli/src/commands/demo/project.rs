@@ -1,0 +1,97 @@
+//! The directory of the demo: settings with short limits, the shipped plugins, and input data.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use jobq_daemon::config;
+use jobq_daemon::config::{Environment, Settings};
+
+use crate::print::output::talk;
+use crate::shipped::PLUGINS;
+
+/// The input file.
+const SALES: &str = include_str!("../../../../../examples/data/sales.csv");
+
+const SETTINGS: &str = r#"# The demo's settings: short limits and backoffs, so that everything ends within seconds.
+
+[defaults]
+timeout = "10s"
+backoff = { base = "300ms", max = "1s", jitter = 0.1 }
+
+[jobs.process_csv]
+dirs = [{ host = "data", guest = "/data" }]
+
+[jobs.send_email]
+env = { MAIL_FROM = "noreply@example.com" }
+dirs = [{ host = "outbox", guest = "/outbox", write = true }]
+
+[jobs.generate_report]
+dirs = [{ host = "data", guest = "/data" }, { host = "reports", guest = "/reports", write = true }]
+
+[jobs.flaky_loop]
+plugin = "flaky.wasm"
+timeout = "1s"
+max_attempts = 1
+
+[jobs.flaky]
+"#;
+
+/// A project directory that is kept after the demo.
+pub(super) struct DemoProject {
+    dir: PathBuf,
+    settings: String,
+    /// That of the queue, if it is in PostgreSQL.
+    schema: Option<String>,
+}
+
+impl DemoProject {
+    /// Creates it in the system's temporary directory. The queue is in a file there, or in a new schema of `database`.
+    pub(super) fn create(database: Option<&str>) -> anyhow::Result<Self> {
+        let dir = tempfile::Builder::new().prefix("jobq-demo-").tempdir()?.keep();
+        for name in ["plugins", "data", "outbox", "reports"] {
+            fs::create_dir(dir.join(name))?;
+        }
+        for (name, bytes) in PLUGINS {
+            fs::write(dir.join("plugins").join(format!("{name}.wasm")), bytes)?;
+        }
+        fs::write(dir.join("data/sales.csv"), SALES)?;
+        let schema = database.map(|_| format!("jobq_demo_{:08x}", fastrand::u32(..)));
+        let queue = database
+            .zip(schema.as_ref())
+            .map(|(url, schema)| format!("\n[queue]\ndatabase = {url:?}\nschema = {schema:?}\n"));
+        let settings = SETTINGS.to_owned() + &queue.unwrap_or_default();
+        fs::write(dir.join("jobq.toml"), &settings)?;
+        Ok(Self { dir, settings, schema })
+    }
+
+    pub(super) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Deletes it, because nothing has run.
+    pub(super) fn remove(&self) -> anyhow::Result<()> {
+        Ok(fs::remove_dir_all(&self.dir)?)
+    }
+
+    pub(super) fn settings(&self) -> anyhow::Result<Settings> {
+        Ok(config::check(&self.settings, "jobq.toml", &self.dir, &Environment::default())?)
+    }
+
+    pub(super) fn print_next_steps(&self) {
+        let queue = match &self.schema {
+            None => "the queue in jobq.db".to_owned(),
+            Some(schema) => format!("the queue in the schema {schema}; `DROP SCHEMA {schema} CASCADE` deletes it"),
+        };
+        talk(format!(
+            "\nEverything is in {dir}: mails in outbox/, reports in reports/, {queue}.\n\
+             Try, with jobq on your PATH:\n  \
+             cd {dir}\n  \
+             jobq list --status dead\n  \
+             jobq show ID                      # the attempts of a job, and why it died\n  \
+             jobq run                          # the daemon; stop it with Ctrl-C\n  \
+             jobq enqueue flaky '{{\"fail_times\": 1}}' --wait=30s\n  \
+             cp plugins/flaky.wasm plugins/mine.wasm   # a new job type, served at once",
+            dir = self.dir.display()
+        ));
+    }
+}

@@ -1,0 +1,227 @@
+//! `jobq enqueue`: adds one job, or many from a file in one transaction.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jobq_daemon::api::known_types::KnownTypes;
+use jobq_daemon::api::new_job::{EnqueuedObject, JobFields, ManyJobs};
+use jobq_daemon::config::Settings;
+use jobq_queue::{Enqueued, OpenMode, Priority, Quota, TraceParent};
+
+use super::wait;
+use crate::args::input::{read_file, read_payload};
+use crate::args::parse;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+use crate::print::output::talk;
+
+/// The most bad lines of a bulk file that are reported.
+const MOST_PROBLEMS: usize = 20;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Examples:
+  jobq enqueue process_csv @request.json --priority 1 --in 10s
+  jobq enqueue send_email '{\"to\": \"ana@example.com\"}' --key welcome-42 --wait=30s
+  jobq enqueue reindex '{\"doc\": 7}' --key doc-7 --replace --in 5s --max-wait 1m    only the last of many
+  jobq enqueue --bulk many.ndjson          one {\"type\", \"payload\", ...} per line, all or nothing
+
+The lines of a bulk file have the fields type, payload, priority, at, in, max_attempts, timeout, key, replace, max_wait, unique_for, group, tags, start_within, after, after_settled and traceparent.
+With \"ref\", a line gets a name that later lines can use in after and after_settled.";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The job type
+    #[arg(value_name = "TYPE", required_unless_present = "bulk", conflicts_with = "bulk")]
+    job_type: Option<String>,
+    /// JSON text, @FILE, or - for standard input [default: {}]
+    #[arg(value_name = "JSON", conflicts_with = "bulk")]
+    payload: Option<String>,
+    #[command(flatten)]
+    options: Options,
+    /// Wait for the job to end, at most this long; prints its result (with -o, the job) on stdout and its id on stderr
+    #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, default_missing_value = "forever",
+          value_parser = limit, conflicts_with = "bulk")]
+    wait: Option<Wait>,
+    /// Enqueue the jobs of a file with one JSON object per line, or - for standard input
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["priority", "at", "delay", "max_attempts", "timeout", "key", "replace", "max_wait", "unique_for", "group", "tag", "start_within", "after", "after_settled", "traceparent"])]
+    bulk: Option<PathBuf>,
+    /// Enqueue the job even if nothing serves its type yet
+    #[arg(long)]
+    force: bool,
+}
+
+/// The options of one job. The fields of a bulk line have the same names.
+#[derive(Debug, Default, clap::Args)]
+struct Options {
+    /// -32768 to 32767, higher runs first [default: the type's]
+    #[arg(long, value_name = "N", value_parser = parse::priority, allow_negative_numbers = true)]
+    priority: Option<Priority>,
+    /// Earliest start: RFC 3339, a local time such as "2026-12-01 03:00", or one with a zone in brackets
+    #[arg(long, value_name = "TIME", conflicts_with = "delay")]
+    at: Option<String>,
+    /// Earliest start from now, such as 10s or 2h
+    #[arg(long = "in", value_name = "DURATION")]
+    delay: Option<String>,
+    /// Maximum number of attempts [default: the type's]
+    #[arg(long, value_name = "N")]
+    max_attempts: Option<u32>,
+    /// Time limit of one attempt [default: the type's]
+    #[arg(long, value_name = "DURATION")]
+    timeout: Option<String>,
+    /// Unique key: while an unfinished job holds it, nothing is added, and the id of that job is printed
+    #[arg(long)]
+    key: Option<String>,
+    /// Take the place of a waiting job that holds the key, or wait for the end of a running one
+    #[arg(long, requires = "key", conflicts_with_all = ["after", "after_settled"])]
+    replace: bool,
+    /// With `--replace`: start at the latest this long after the job was first enqueued
+    #[arg(long, value_name = "DURATION", requires = "replace")]
+    max_wait: Option<String>,
+    /// Hold the key for this long, even if the job completes before
+    #[arg(long, value_name = "DURATION", requires = "key")]
+    unique_for: Option<String>,
+    /// A tag by which the job can be found; can be given more than once
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse::tag)]
+    tag: Vec<(String, String)>,
+    /// Cancel the job if its first attempt has not started this long after it is due [default: the type's]
+    #[arg(long, value_name = "DURATION")]
+    start_within: Option<String>,
+    /// Jobs of a type take turns by group, and share the limits per_key of their group
+    #[arg(long)]
+    group: Option<String>,
+    /// Start after these jobs have completed. If one of them is dead or cancelled, this job is cancelled
+    #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+    after: Vec<String>,
+    /// Start after these jobs have ended, whether they completed or not
+    #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+    after_settled: Vec<String>,
+    /// Continue a trace (W3C traceparent) [env: TRACEPARENT]
+    #[arg(long, value_name = "TRACE")]
+    traceparent: Option<String>,
+}
+
+/// By which programs pass on a trace. What isn't valid there is ignored, as the standard wants it.
+fn trace_of_process() -> Option<String> {
+    std::env::var("TRACEPARENT").ok().filter(|text| TraceParent::parse(text).is_ok())
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Wait(Option<Duration>);
+
+fn limit(text: &str) -> Result<Wait, Failure> {
+    if text == "forever" { Ok(Wait(None)) } else { parse::duration(text).map(|limit| Wait(Some(limit))) }
+}
+
+pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    if let Some(file) = &args.bulk {
+        return bulk(file, &settings, args.force, context);
+    }
+    if let (Some(Wait(None)), Some(typed)) = (args.wait, &args.payload)
+        && parse::duration(typed).is_ok()
+    {
+        let failure = Failure::usage(format!("`{typed}` is not JSON, and a value of `--wait` needs a `=`"));
+        return Err(failure.hint(format!("did you mean `--wait={typed}`?")).into());
+    }
+    let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
+    let fields = args.options.fields(args.job_type.unwrap_or_default())?;
+    let mut job = fields.job(text, &settings)?;
+    known(&settings, args.force).require(&job.job_type, &settings)?;
+    if job.group.is_none()
+        && settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_key != Quota::default()
+    {
+        talk(format!("the limits per_key of `{}` don't count this job: it has no `--group`", job.job_type));
+    }
+    let key = job.key.clone();
+    let store = context.open(&settings, OpenMode::Create)?;
+    context.block_on(async {
+        job.after = fields.find_parents(&*store).await?;
+        let answers = store.enqueue(vec![job]).await?;
+        let answer = answers.into_iter().next().context("the store did not answer")?;
+        match (&answer, &key) {
+            (Enqueued::Held(id), Some(key)) => talk(format!("key `{key}` is held by job {id}; nothing was added")),
+            (Enqueued::Replaced(id), _) => talk(format!("job {id} was waiting; it has the new payload and time")),
+            _ => {}
+        }
+        match args.wait {
+            None => {
+                let object = EnqueuedObject::from(&answer);
+                output::one(context.format(), &object, || answer.id().to_string()).map(|()| Code::Ok)
+            }
+            Some(Wait(limit)) => {
+                talk(answer.id());
+                wait::await_end(&*store, vec![answer.id().clone()], limit, context.format()).await
+            }
+        }
+    })
+}
+
+impl Options {
+    /// What a bulk line has in fields.
+    fn fields(&self, job_type: String) -> Result<JobFields, Failure> {
+        let tags = parse::tags(&self.tag)?;
+        Ok(JobFields {
+            r#type: job_type,
+            priority: self.priority,
+            at: self.at.clone(),
+            r#in: self.delay.clone(),
+            max_attempts: self.max_attempts,
+            timeout: self.timeout.clone(),
+            key: self.key.clone(),
+            replace: self.replace,
+            max_wait: self.max_wait.clone(),
+            unique_for: self.unique_for.clone(),
+            tags: tags.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            start_within: self.start_within.clone(),
+            group: self.group.clone(),
+            after: self.after.clone(),
+            after_settled: self.after_settled.clone(),
+            traceparent: self.traceparent.clone().or_else(trace_of_process),
+            ..JobFields::default()
+        })
+    }
+}
+
+/// The types that may be enqueued.
+fn known(settings: &Settings, force: bool) -> KnownTypes {
+    if force { KnownTypes::All } else { KnownTypes::of(settings, "`--force` enqueues it anyway") }
+}
+
+fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
+    let bytes = read_file(file)?;
+    let known = known(settings, force);
+    let (mut jobs, mut problems, mut many) = (Vec::new(), Vec::new(), ManyJobs::new(settings, &known));
+    for (number, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
+        if line.trim_ascii().is_empty() {
+            continue;
+        }
+        match many.add(line) {
+            Ok(job) => jobs.push(job),
+            Err(problem) => problems.push(format!("  line {}: {problem}", number + 1)),
+        }
+    }
+    if !problems.is_empty() {
+        let more = problems.len().saturating_sub(MOST_PROBLEMS);
+        problems.truncate(MOST_PROBLEMS);
+        let more = if more > 0 { format!("\n  and {more} more") } else { String::new() };
+        let message = format!("nothing was added: `{}` has bad lines:\n{}{more}", file.display(), problems.join("\n"));
+        return Err(Failure::usage(message)
+            .hint("expected one JSON object a line, such as {\"type\": \"send_email\", \"payload\": {}}")
+            .into());
+    }
+    let store = context.open(settings, OpenMode::Create)?;
+    let answers = context.block_on(async { Ok(store.enqueue(jobs).await?) })?;
+    let held = answers.iter().filter(|answer| matches!(answer, Enqueued::Held(_))).count();
+    let objects: Vec<_> = answers.iter().map(EnqueuedObject::from).collect();
+    let ids = || answers.iter().map(|answer| answer.id().as_str()).collect::<Vec<_>>().join("\n");
+    if !answers.is_empty() {
+        output::many(context.format(), &objects, ids)?;
+    }
+    if held > 0 {
+        talk(format!("{held} of {} jobs not added: another job holds the key, and its id is printed", answers.len()));
+    }
+    Ok(Code::Ok)
+}

@@ -1,0 +1,146 @@
+//! `jobq health`: whether the daemon runs jobs, for containers and scripts.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use http_body_util::{BodyExt, Empty, Limited};
+use hyper::body::Bytes;
+use hyper::client::conn::http1;
+use hyper::header::{CONNECTION, HOST};
+use hyper::{Request, StatusCode};
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Prints `ready` and exits with 0 if the daemon can write the database, has loaded its plugins and is
+not stopping. Otherwise it says what is wrong and exits with 1. It asks the address `listen` in
+[server] of jobq.toml, and gives up after 5 s.
+
+Examples:
+  jobq health
+  HEALTHCHECK --start-period=60s CMD [\"jobq\", \"health\"]     in a Dockerfile";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {}
+
+/// How long the daemon may take to answer.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Bytes of an answer that are read.
+const LONGEST_ANSWER: usize = 4 << 10;
+
+pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
+    let server = context.settings()?.server;
+    let Some(address) = server.listen.map(reachable) else {
+        let failure = Failure::new(Code::Unexpected, "the daemon cannot be asked: `listen` in [server] is \"off\"");
+        return Err(failure.hint("`jobq plugin list` shows what runs, from the database").into());
+    };
+    let asked = context.block_on(async {
+        let asked = tokio::time::timeout(PATIENCE, ask(address, server.tls.is_some())).await;
+        asked.unwrap_or_else(|_| anyhow::bail!("it has not answered for {} s", PATIENCE.as_secs()))
+    });
+    let (status, text) = asked.with_context(|| format!("no answer from a daemon at {address}"))?;
+    let reason = match status {
+        StatusCode::OK => {
+            output::print("ready")?;
+            return Ok(Code::Ok);
+        }
+        StatusCode::SERVICE_UNAVAILABLE => text.trim_end().to_owned(),
+        _ => format!("it answers with {status}, which jobq does not"),
+    };
+    Err(Failure::new(Code::Unexpected, format!("the daemon at {address} is not ready: {reason}")).into())
+}
+
+/// An address to connect to, for one to listen at.
+fn reachable(listen: SocketAddr) -> SocketAddr {
+    let ip = match listen.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    SocketAddr::new(ip, listen.port())
+}
+
+/// `GET /readyz`.
+async fn ask(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
+    let stream = TcpStream::connect(address).await?;
+    if !is_secure {
+        return get(stream, address).await;
+    }
+    let provider = Arc::new(ring::default_provider());
+    let tls = ClientConfig::builder_with_provider(provider.clone())
+        .with_safe_default_protocol_versions()?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate(provider)))
+        .with_no_client_auth();
+    let stream = TlsConnector::from(Arc::new(tls)).connect(ServerName::from(address.ip()), stream).await?;
+    get(stream, address).await
+}
+
+async fn get<S>(stream: S, address: SocketAddr) -> anyhow::Result<(StatusCode, String)>
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+    tokio::spawn(connection);
+    let request = Request::get("/readyz").header(HOST, address.to_string()).header(CONNECTION, "close");
+    let response = sender.send_request(request.body(Empty::<Bytes>::new())?).await?;
+    let status = response.status();
+    let body = Limited::new(response.into_body(), LONGEST_ANSWER).collect().await.map_err(anyhow::Error::from_boxed)?;
+    Ok((status, String::from_utf8_lossy(&body.to_bytes()).into_owned()))
+}
+
+/// Accepts whatever certificate the daemon has: it is made for another name than the address, nothing secret is sent, and
+/// whoever listens there instead of the daemon would be noticed by its clients.
+#[derive(Debug)]
+struct AnyCertificate(Arc<CryptoProvider>);
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let algorithms = &self.0.signature_verification_algorithms;
+        tokio_rustls::rustls::crypto::verify_tls12_signature(message, certificate, signed, algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let algorithms = &self.0.signature_verification_algorithms;
+        tokio_rustls::rustls::crypto::verify_tls13_signature(message, certificate, signed, algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.signature_verification_algorithms.supported_schemes()
+    }
+}

@@ -1,0 +1,301 @@
+//! `jobq list`: many jobs, a line each.
+
+use clap::ValueEnum;
+use comfy_table::Cell;
+use jobq_daemon::api::cell::first_line;
+use jobq_daemon::api::known_types::{unknown_type, unserved};
+use jobq_daemon::api::{daemons, job, when};
+use jobq_daemon::config::Settings;
+use jobq_queue::{Daemon, Filter, Id, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp};
+
+use crate::args::filter::FilterArgs;
+use crate::args::parse;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output::{Column, Format, Objects, cell, talk};
+use crate::print::{output, terminal};
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+If all selected states are final, the jobs that ended last come first; otherwise the newest. A job
+that a daemon has claimed but not started is shown as pending. On a narrow terminal, ids are
+shortened; every command accepts a shortened id.
+
+Examples:
+  jobq list --status dead                  which jobs failed for good, and why
+  jobq list --status pending,failed --sort scheduled
+  jobq list --type send_email --limit 5
+  jobq list --tag customer=42 --since 2h
+  jobq list --error 'connection refused' --status failed,dead
+  jobq list --status dead -q | xargs jobq retry
+  jobq list -o ndjson | jq -r .id          one JSON object per line, exact times";
+
+/// Jobs that are read at once: a short snapshot, and little memory whatever the limit.
+const PAGE: usize = 500;
+
+/// Matching jobs are counted up to here.
+const COUNTED: usize = 100_000;
+
+/// At most about so many jobs are compared with a filter, which takes a few seconds.
+const COMPARED: usize = 1_000_000;
+
+/// Ids are shortened on a terminal that is narrower.
+const WIDE: u16 = 110;
+
+/// The shortest form of an id: the time of a UUID version 7.
+const SHORT_ID: usize = 13;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    which: FilterArgs,
+    /// Sort by creation or end, latest first, or by schedule, earliest first
+    #[arg(long, value_name = "ORDER", value_enum)]
+    sort: Option<Sort>,
+    /// Maximum number of jobs
+    #[arg(long, value_name = "N", value_parser = parse::count, default_value_t = 50)]
+    limit: usize,
+    /// Print only the ids, one per line
+    #[arg(short = 'q', long)]
+    id_only: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Sort {
+    Created,
+    Ended,
+    Scheduled,
+}
+
+impl Args {
+    fn order(&self) -> Result<Order, Failure> {
+        let all = |fits: fn(Status) -> bool| self.which.status.iter().all(|status| fits(*status));
+        let wrong = |sort, states| Err(Failure::usage(format!("`--sort {sort}` lists only {states} jobs")));
+        match self.sort {
+            Some(Sort::Created) => Ok(Order::Created),
+            None if self.which.status.is_empty() || !all(Status::is_terminal) => Ok(Order::Created),
+            None => Ok(Order::Ended),
+            Some(Sort::Ended) if all(Status::is_terminal) => Ok(Order::Ended),
+            Some(Sort::Ended) => wrong("ended", "completed, dead and cancelled"),
+            Some(Sort::Scheduled) if all(is_waiting) => Ok(Order::Scheduled),
+            Some(Sort::Scheduled) => wrong("scheduled", "pending and failed"),
+        }
+    }
+
+    fn filter(&self) -> Result<Filter, Failure> {
+        let order = self.order()?;
+        let by = if order == Order::Ended { JobTime::Ended } else { JobTime::Created };
+        Ok(Filter { order, limit: self.limit, ..self.which.filter(by)? })
+    }
+}
+
+/// What `--by` says in the help of this command.
+pub(crate) fn by(arg: clap::Arg) -> clap::Arg {
+    arg.help("What `--since` and `--until` compare [default: what the list is sorted by, or the creation]")
+}
+
+const fn is_waiting(status: Status) -> bool {
+    matches!(status, Status::Pending | Status::Failed)
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let filter = args.filter()?;
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    context.block_on(async {
+        let found = match context.format() {
+            _ if args.id_only => print_ids(&*store, &filter).await?,
+            Format::Table => print_table(&*store, &filter, &settings).await?,
+            format => print_objects(&*store, &filter, format).await?,
+        };
+        if found == 0 {
+            match filter.job_type.as_deref().and_then(|typed| unknown_type(typed, &settings)) {
+                Some(hint) => talk(hint),
+                None if filter.compares_each() || !filter.states.is_empty() || filter.job_type.is_some() => {
+                    talk("no job matches");
+                }
+                None => talk("there are no jobs"),
+            }
+        }
+        Ok(Code::Ok)
+    })
+}
+
+/// Calls `each` for the jobs of all pages. Returns their number and whether there may be more. Says so if it gives up because
+/// too many jobs had to be compared with the filter.
+async fn in_pages<J>(
+    filter: &Filter,
+    read: impl AsyncFn(Filter) -> Result<Page<J>, jobq_queue::StoreError>,
+    mut each: impl FnMut(J) -> anyhow::Result<()>,
+) -> anyhow::Result<(usize, bool)> {
+    let (mut found, mut compared, mut after) = (0, 0, None);
+    loop {
+        let limit = filter.limit.saturating_sub(found).min(PAGE);
+        let page = read(Filter { after, limit, ..filter.clone() }).await?;
+        found += page.jobs.len();
+        compared += page.compared;
+        page.jobs.into_iter().try_for_each(&mut each)?;
+        after = page.next;
+        if after.is_none() || found >= filter.limit {
+            return Ok((found, after.is_some()));
+        }
+        if compared >= COMPARED {
+            talk(gave_up(filter));
+            return Ok((found, false));
+        }
+    }
+}
+
+/// Why there may be more jobs than were listed.
+fn gave_up(filter: &Filter) -> String {
+    let which = if filter.order == Order::Created { "newest" } else { "first" };
+    let index = filter.tags.iter().next().map_or_else(String::new, |(tag, _)| {
+        format!(", or find all at once with `indexed_tags = [\"{tag}\"]` in [queue] of jobq.toml")
+    });
+    let compared = grouped(COMPARED);
+    format!("looked only at the {which} {compared} jobs; narrow it down with `--status`, `--type` or `--since`{index}")
+}
+
+async fn print_objects(store: &dyn Store, filter: &Filter, format: Format) -> anyhow::Result<usize> {
+    let mut objects = Objects::new(format);
+    let (found, _) =
+        in_pages(filter, async |page| store.list(page).await, |job| objects.add(&job::Job::from(&job))).await?;
+    objects.end()?;
+    Ok(found)
+}
+
+async fn print_ids(store: &dyn Store, filter: &Filter) -> anyhow::Result<usize> {
+    let print = |job: JobSummary| output::print(&cell(job.id.as_str(), 255));
+    Ok(in_pages(filter, async |page| store.summaries(page).await, print).await?.0)
+}
+
+async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) -> anyhow::Result<usize> {
+    let mut jobs = Vec::new();
+    let keep = |job| {
+        jobs.push(job);
+        Ok(())
+    };
+    let (found, more) = in_pages(filter, async |page| store.summaries(page).await, keep).await?;
+    if found == 0 {
+        return Ok(0);
+    }
+    let running = daemons::running(store).await?;
+    let ids = shown_ids(store, &jobs).await?;
+    output::print(&table(&jobs, ids, &running, settings))?;
+    if more && filter.compares_each() {
+        talk("there may be more; `--limit` lists them");
+    } else if more {
+        let all = store.matching(filter.clone(), COUNTED + 1).await?;
+        // There are none where the last page was full.
+        if all > found {
+            let all = if all > COUNTED { format!("more than {}", grouped(COUNTED)) } else { grouped(all) };
+            talk(format!("{} of {all} jobs; `--limit` lists more", grouped(found)));
+        }
+    }
+    Ok(found)
+}
+
+/// The ids to print. On a narrow terminal they are shortened as far as each still names one job.
+async fn shown_ids(store: &dyn Store, jobs: &[JobSummary]) -> anyhow::Result<Vec<String>> {
+    let whole = |job: &JobSummary| cell(job.id.as_str(), 255);
+    if terminal::width().is_none_or(|width| width >= WIDE) || jobs.len() > PAGE {
+        return Ok(jobs.iter().map(whole).collect());
+    }
+    let mut length = SHORT_ID;
+    for job in jobs {
+        while let Some(short) = beginning(&job.id, length)
+            && store.resolve(&short).await? != Resolved::Job(job.id.clone())
+        {
+            length += 1;
+        }
+    }
+    let short = |job: &JobSummary| beginning(&job.id, length).map_or_else(|| whole(job), |id| cell(id.as_str(), 255));
+    Ok(jobs.iter().map(short).collect())
+}
+
+/// The first characters of an id; `None` where it has no more than that.
+fn beginning(id: &Id, length: usize) -> Option<Id> {
+    let (end, _) = id.as_str().char_indices().nth(length)?;
+    Id::parse(&id.as_str()[..end]).ok()
+}
+
+fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &Settings) -> String {
+    let now = Timestamp::now();
+    let columns = [
+        Column::Whole("ID"),
+        Column::Cut("TYPE"),
+        Column::Whole("STATUS"),
+        Column::Spare("WHEN"),
+        Column::Extra("ATTEMPTS"),
+        Column::Extra("PRIO"),
+        Column::Spare("NOTE"),
+    ];
+    let row = |(job, id): (&JobSummary, String)| {
+        [
+            Cell::new(id),
+            Cell::new(cell(&job.job_type, 64)),
+            Cell::new(job.status).fg(terminal::of_status(job.status)),
+            Cell::new(when::of_summary(job, now)),
+            Cell::new(attempts(job, settings)),
+            Cell::new(job.priority),
+            Cell::new(note(job, running, settings)),
+        ]
+    };
+    output::table(columns, jobs.iter().zip(ids).map(row))
+}
+
+/// Attempts so far, including the running one, and their limit.
+pub(crate) fn attempts(job: &JobSummary, settings: &Settings) -> String {
+    let most = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
+    let running = u32::from(job.status == Status::Running);
+    format!("{}/{most}", job.attempts.saturating_add(running))
+}
+
+/// Progress, error, or why the job waits, depending on its state.
+fn note(job: &JobSummary, running: &[Daemon], settings: &Settings) -> String {
+    let claimed_by = job.worker.as_deref().filter(|_| job.lease_until.is_some());
+    match (job.status, &job.progress, &job.error) {
+        (Status::Running, Some((percent, message)), _) => cell(format!("{percent}% {message}").trim_end(), 60),
+        (Status::Pending, ..) if claimed_by.is_some() => {
+            format!("claimed by {}", cell(claimed_by.unwrap_or_default(), 60))
+        }
+        (Status::Failed | Status::Dead, _, Some(error)) => first_line(error, 60),
+        (Status::Pending, ..) if job.waits_for_parents() => "waits for other jobs".to_owned(),
+        (Status::Cancelled, _, Some(error)) => first_line(error, 60),
+        (Status::Pending, ..) => match (unserved(&job.job_type, running, settings), &job.error) {
+            (Some(reason), _) => reason,
+            (None, Some(error)) => first_line(error, 60),
+            (None, None) => String::new(),
+        },
+        _ => String::new(),
+    }
+}
+
+/// `40,000`
+fn grouped(number: usize) -> String {
+    let digits = number.to_string();
+    let comma = |(at, digit): (usize, char)| {
+        let is_start = at > 0 && (digits.len() - at).is_multiple_of(3);
+        is_start.then_some(',').into_iter().chain([digit])
+    };
+    digits.chars().enumerate().flat_map(comma).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_numbers_are_grouped() {
+        for (number, text) in [(0, "0"), (999, "999"), (1_000, "1,000"), (40_000, "40,000"), (1_234_567, "1,234,567")] {
+            assert_eq!(grouped(number), text);
+        }
+    }
+
+    #[test]
+    fn the_beginning_of_an_id_ends_between_characters() {
+        let id = Id::stored("äöüß");
+        assert_eq!(beginning(&id, 2), Some(Id::stored("äö")));
+        assert_eq!(beginning(&id, 4), None);
+    }
+}

@@ -1,0 +1,95 @@
+//! `jobq logs ID`: what the attempts of a job have written.
+
+use std::time::Duration;
+
+use jobq_daemon::api::job::LogLine as LogObject;
+use jobq_daemon::api::log_reader::LogReader;
+use jobq_daemon::api::lookup::{job_id, no_such_job};
+use jobq_queue::{ChangeCursor, Id, Job, LogLine, Status, Timestamp};
+
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output::{Format, cell, talk};
+use crate::print::{output, render};
+
+/// How often `--follow` looks for new lines.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// The same where the system reports writes.
+const NET: Duration = Duration::from_secs(1);
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Examples:
+  jobq logs 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
+  jobq logs -f ID                          until the job has ended
+  jobq logs ID -o ndjson | jq 'select(.level == \"error\")'";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The id of the job, or a unique prefix
+    #[arg(value_parser = Id::parse)]
+    id: Id,
+    /// Keep printing new lines until the job has ended
+    #[arg(short, long)]
+    follow: bool,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let format = context.format();
+    if args.follow && format == Format::Json {
+        let failure = Failure::usage("`--follow` does not end in one JSON document");
+        return Err(failure.hint("`-o ndjson` prints an object a line").into());
+    }
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    context.block_on(async {
+        let id = job_id(&*store, &args.id).await?;
+        // The job first: what it logged before it ended is there once it has.
+        let mut job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+        let mut reader = LogReader::default();
+        let lines = reader.next(&*store, &id).await?;
+        if lines.is_empty() && !args.follow && format == Format::Table {
+            talk(format!("job {} is {} and has no log", job.id, job.status));
+        }
+        print(&lines, format, args.follow)?;
+        if lines.is_empty() && args.follow && format == Format::Table {
+            talk(format!("-- the job is {}", job.status));
+        }
+        let mut seen = ChangeCursor::default();
+        while args.follow && !job.status.is_terminal() {
+            seen = store.change(seen, LOOK, NET).await?;
+            let now = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+            print(&reader.next(&*store, &id).await?, format, true)?;
+            if format == Format::Table {
+                report_change(&job, &now);
+            }
+            job = now;
+        }
+        Ok(Code::Ok)
+    })
+}
+
+fn print(lines: &[LogLine], format: Format, follow: bool) -> anyhow::Result<()> {
+    if lines.is_empty() && (follow || format != Format::Json) {
+        return Ok(());
+    }
+    let objects: Vec<_> = lines.iter().map(LogObject::from).collect();
+    output::many(format, &objects, || lines.iter().map(render::log_text).collect::<Vec<_>>().join("\n"))
+}
+
+/// Prints changes of the job between its lines.
+fn report_change(before: &Job, job: &Job) {
+    if (before.status, before.lease) == (job.status, job.lease) {
+        return;
+    }
+    let error = job.error.as_deref().map_or(String::new(), |error| format!(": {}", cell(error, 200)));
+    let delay = jobq_duration::format(Duration::from_secs(job.scheduled_at.since(Timestamp::now()).as_secs()));
+    match job.status {
+        Status::Running => talk(format!("-- attempt {} is running", job.attempts.saturating_add(1))),
+        Status::Failed => talk(format!("-- attempt {} failed{error}; the next one is due in {delay}", job.attempts)),
+        Status::Pending => talk(format!("-- the job is pending again, due in {delay}")),
+        Status::Dead => talk(format!("-- the job is dead{error}")),
+        Status::Completed | Status::Cancelled => talk(format!("-- the job is {}", job.status)),
+    }
+}

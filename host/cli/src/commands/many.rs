@@ -1,0 +1,259 @@
+//! `retry`, `cancel` and `delete` take ids, or a filter that names many jobs. Many jobs are changed in batches, each a transaction.
+
+use std::sync::Arc;
+
+use jobq_daemon::api::RequestError;
+use jobq_daemon::api::change::{BATCH, Change, ChangedJob, DryRun, Queue, Verb, words};
+use jobq_daemon::api::known_types::unknown_type;
+use jobq_daemon::api::lookup::{job_id, no_such_job};
+use jobq_daemon::config::Settings;
+use jobq_queue::{Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
+use tokio::task::JoinSet;
+
+use crate::args::filter::FilterArgs;
+use crate::args::parse;
+use crate::context::Context;
+use crate::exit::{Code, Failure, code_of, report};
+use crate::print::output;
+use crate::print::output::{Format, talk};
+use crate::print::terminal::LiveLine;
+
+/// The flags that say which jobs.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Which {
+    /// The ids of the jobs, or unique prefixes
+    #[arg(value_name = "ID", value_parser = Id::parse, conflicts_with_all = ["FilterArgs", "all", "limit"])]
+    ids: Vec<Id>,
+    /// Change nothing; print the number of matching jobs, and the first ids
+    #[arg(long)]
+    dry_run: bool,
+    // Its heading also holds for what follows.
+    #[command(flatten, next_help_heading = "Instead of ids")]
+    filter: FilterArgs,
+    /// All jobs in the states that this command takes by default; required if there is no other filter
+    #[arg(long, help_heading = "Instead of ids")]
+    all: bool,
+    /// At most this many: those that ended first, or are due first
+    #[arg(long, value_name = "N", value_parser = parse::count, help_heading = "Instead of ids")]
+    limit: Option<usize>,
+}
+
+/// Limits `--status` to the states that the command can change.
+pub(crate) fn states(status: clap::Arg, from: &'static [Status]) -> clap::Arg {
+    status.value_parser(parse::status(from))
+}
+
+impl Which {
+    /// Runs the command: changes the jobs with the ids, or those that match the filter.
+    pub(crate) fn run(&self, change: &Change, context: &Context) -> anyhow::Result<Code> {
+        let verb = change.verb();
+        let selection = if self.ids.is_empty() { Some(self.selection(verb)?) } else { None };
+        let settings = context.settings()?;
+        let store = if self.dry_run {
+            context.open_to_read(&settings)?
+        } else {
+            context.open(&settings, OpenMode::Existing)?
+        };
+        let queue = Queue { store, policies: Arc::new(settings.worker.job_types.policies()) };
+        context.block_on(async {
+            match selection {
+                None if self.dry_run => would_each(verb, &self.ids, &queue, context).await,
+                None => {
+                    let act = |id| change.clone().one(queue.clone(), id);
+                    let done = each_id(&self.ids, verb.now, context.format(), act).await;
+                    if matches!(change, Change::Delete) {
+                        queue.store.erase_deleted().await;
+                    }
+                    done
+                }
+                Some(selection) => {
+                    let selected = queue.store.select(selection.clone()).await?;
+                    self.each(change, &selected, &selection.states, &queue, &settings, context).await
+                }
+            }
+        })
+    }
+
+    /// The jobs that the filter names.
+    ///
+    /// # Errors
+    /// If there is no filter.
+    fn selection(&self, verb: &Verb) -> Result<Filter, Failure> {
+        let mut filter = self.filter.filter(JobTime::Latest)?;
+        if filter == Filter::default() && !self.all {
+            let default = words(verb.default);
+            return Err(Failure::usage(format!("nothing says which jobs to {}", verb.name)).hint(format!(
+                "give ids, or a filter such as `--type`; `--all` selects every job that is {default}; `--dry-run` shows which"
+            )));
+        }
+        if filter.states.is_empty() {
+            filter.states = verb.default.to_vec();
+        }
+        Ok(Filter { limit: self.limit.unwrap_or(usize::MAX), ..filter })
+    }
+
+    /// Changes the selected jobs. With `--dry-run`, only prints them.
+    async fn each(
+        &self,
+        change: &Change,
+        selected: &Selected,
+        from: &[Status],
+        queue: &Queue,
+        settings: &Settings,
+        context: &Context,
+    ) -> anyhow::Result<Code> {
+        let verb = change.verb();
+        if selected.jobs.is_empty()
+            && let Some(hint) = self.filter.job_type.as_deref().and_then(|typed| unknown_type(typed, settings))
+        {
+            talk(hint);
+        }
+        if self.dry_run {
+            return report_dry_run(verb.name, selected, context);
+        }
+        let (mut line, all) = (LiveLine::on_stderr(), selected.jobs.len());
+        let draw = |changed| {
+            if let Some(line) = &mut line {
+                line.draw(&format!("{} {changed} of {all}", verb.done));
+            }
+        };
+        let sum = change.many(queue, &selected.jobs, from, draw).await?;
+        drop(line);
+        if sum.key_taken > 0 {
+            talk(format!("skipped {}: another unfinished job holds the key", jobs(sum.key_taken)));
+        }
+        if sum.no_step > 0 {
+            talk(format!("skipped {}: no such step", jobs(sum.no_step)));
+        }
+        if sum.gone > 0 {
+            talk(format!("skipped {}: changed in the meantime", jobs(sum.gone)));
+        }
+        for obstacle in &sum.obstacles {
+            talk(format!("skipped {}: {obstacle}", jobs(sum.kept)));
+        }
+        output::one(context.format(), &change.object(&sum), || format!("{} {}", verb.done, jobs(sum.changed)))?;
+        Ok(Code::Ok)
+    }
+}
+
+/// Changes each job by `act`, which returns the state it was in; afterwards it is `now`. A job that isn't found or whose state
+/// forbids it doesn't keep the others from being changed. The first error decides the exit code.
+///
+/// The calls of a batch run at the same time, so that the store commits them together.
+async fn each_id<F>(ids: &[Id], now: &'static str, format: Format, act: impl Fn(Id) -> F) -> anyhow::Result<Code>
+where
+    F: Future<Output = Result<Status, RequestError>> + Send + 'static,
+{
+    let (mut code, mut done) = (Code::Ok, Vec::new());
+    let mut line = (format != Format::Table).then(LiveLine::on_stderr).flatten();
+    for batch in ids.chunks(BATCH) {
+        for (id, was) in batch.iter().zip(at_once(batch, &act).await?) {
+            let one = ChangedJob { id: id.as_str().to_owned(), was: None, status: None, error: None };
+            match was {
+                Ok(was) => {
+                    if format == Format::Table {
+                        talk(format!("{id} was {was} and is now {now}"));
+                    }
+                    done.push(ChangedJob { was: Some(was.as_str()), status: Some(now), ..one });
+                }
+                Err(error) if is_about_one_job(&error) => {
+                    let own = report(&error);
+                    code = if code == Code::Ok { own } else { code };
+                    done.push(ChangedJob { error: Some(error.to_string()), ..one });
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        if let Some(line) = &mut line {
+            line.draw(&format!("{now} {} of {}", done.len(), ids.len()));
+        }
+    }
+    drop(line);
+    if format != Format::Table {
+        output::many(format, &done, String::new)?;
+    }
+    Ok(code)
+}
+
+/// The results of `act` in the order of `ids`.
+async fn at_once<F, T>(ids: &[Id], act: impl Fn(Id) -> F) -> anyhow::Result<Vec<anyhow::Result<T>>>
+where
+    F: Future<Output = Result<T, RequestError>> + Send + 'static,
+    T: Send + 'static,
+{
+    let mut calls = JoinSet::new();
+    for (at, id) in ids.iter().enumerate() {
+        let call = act(id.clone());
+        calls.spawn(async move { (at, call.await.map_err(anyhow::Error::from)) });
+    }
+    let mut results = Vec::with_capacity(ids.len());
+    while let Some(result) = calls.join_next().await {
+        results.push(result?);
+    }
+    results.sort_by_key(|(at, _)| *at);
+    Ok(results.into_iter().map(|(_, result)| result).collect())
+}
+
+/// Prints which of the jobs could be changed, without changing them.
+async fn would_each(verb: &Verb, ids: &[Id], queue: &Queue, context: &Context) -> anyhow::Result<Code> {
+    let (mut code, mut selected) = (Code::Ok, Selected::default());
+    for batch in ids.chunks(BATCH) {
+        let look = |typed| look(queue.store.clone(), verb.done, verb.from, typed);
+        for found in at_once(batch, look).await? {
+            match found {
+                Ok((id, job)) => {
+                    selected.jobs.push(job);
+                    if selected.first.len() < Selected::FIRST {
+                        selected.first.push(id);
+                    }
+                }
+                Err(error) if is_about_one_job(&error) => {
+                    let own = report(&error);
+                    code = if code == Code::Ok { own } else { code };
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+    report_dry_run(verb.name, &selected, context)?;
+    Ok(code)
+}
+
+/// The job that `typed` names, if its state is one of `from`.
+async fn look(
+    store: Arc<dyn Store>,
+    done: &'static str,
+    from: &'static [Status],
+    typed: Id,
+) -> Result<(Id, JobRef), RequestError> {
+    let id = job_id(&*store, &typed).await?;
+    let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+    if from.contains(&job.status) {
+        return Ok((id, job.reference));
+    }
+    let message = format!("job {id} is {} and cannot be {done}", job.status);
+    let hint = format!("only {} jobs can be", words(from).replace(" or ", " and "));
+    Err(Failure::new(Code::Conflict, message).hint(hint).into())
+}
+
+/// Whether the other jobs may still be changed.
+fn is_about_one_job(error: &anyhow::Error) -> bool {
+    matches!(code_of(error), Code::NotFound | Code::Conflict | Code::Usage)
+}
+
+/// Prints what a dry run found.
+pub(crate) fn report_dry_run(verb: &str, selected: &Selected, context: &Context) -> anyhow::Result<Code> {
+    let object = DryRun::from(selected);
+    output::one(context.format(), &object, || {
+        let mut lines = vec![format!("would {verb} {}", jobs(object.matched))];
+        lines.extend(object.first.iter().map(|id| format!("  {}", output::cell(id, 255))));
+        let more = object.matched.saturating_sub(object.first.len());
+        lines.extend((more > 0).then(|| format!("  and {more} more")));
+        lines.join("\n")
+    })?;
+    Ok(Code::Ok)
+}
+
+pub(crate) fn jobs(count: usize) -> String {
+    if count == 1 { "1 job".to_owned() } else { format!("{count} jobs") }
+}

@@ -1,0 +1,34 @@
+//! The subcommands, one module each.
+
+pub(crate) mod backup;
+pub(crate) mod bench;
+pub(crate) mod cancel;
+pub(crate) mod check;
+pub(crate) mod cleanup;
+pub(crate) mod completions;
+pub(crate) mod dead;
+pub(crate) mod delete;
+pub(crate) mod demo;
+pub(crate) mod edit;
+pub(crate) mod enqueue;
+pub(crate) mod health;
+pub(crate) mod init;
+pub(crate) mod list;
+pub(crate) mod logs;
+pub(crate) mod man;
+pub(crate) mod many;
+pub(crate) mod move_queue;
+pub(crate) mod pause;
+pub(crate) mod plugin;
+pub(crate) mod resume;
+pub(crate) mod retry;
+pub(crate) mod run;
+pub(crate) mod schedule;
+pub(crate) mod schema;
+pub(crate) mod show;
+pub(crate) mod status;
+pub(crate) mod token;
+pub(crate) mod top;
+pub(crate) mod types;
+pub(crate) mod wait;
+pub(crate) mod why;

@@ -1,0 +1,88 @@
+//! `jobq move`: takes a queue from a SQLite file to PostgreSQL.
+
+use std::path::PathBuf;
+
+use jobq_daemon::api::daemons;
+use jobq_daemon::config::Database;
+use jobq_queue::postgres::{ImportError, PostgresUrl};
+use jobq_queue::{Backend, OpenMode, postgres};
+
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+use crate::print::terminal::LiveLine;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Stop the daemons first. Everything is moved: jobs with their ids, attempts, logs and steps, schedules
+and pauses, or, if the command is interrupted, nothing. Nobody can enqueue into the file meanwhile,
+and it stays as it was. The role of the URL must own the tables, or be allowed to create them.
+
+Examples:
+  jobq move --to postgres://jobq@db.internal/app
+  jobq move --from jobq.db                 jobq.toml names the server already";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The SQLite file [default: `queue.database`]
+    #[arg(long, value_name = "FILE")]
+    from: Option<PathBuf>,
+    /// The server and the database [default: `queue.database`]
+    #[arg(long, value_name = "URL", value_parser = PostgresUrl::parse)]
+    to: Option<PostgresUrl>,
+}
+
+pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let database = settings.queue.database.clone();
+    let from = args.from.or_else(|| database.file().map(PathBuf::from));
+    let from = from.ok_or_else(|| missing("the SQLite file", "--from jobq.db"))?;
+    let to = match (args.to, database) {
+        (Some(url), _) | (None, Database::Postgres(url)) => url,
+        (None, Database::File(_)) => return Err(missing("the server", "--to postgres://user@host/database").into()),
+    };
+    let (from, to) = (settings.file_options(from, None), settings.server_options(to));
+    refuse_daemons(context, from.clone().into(), OpenMode::Existing)?;
+    refuse_daemons(context, to.clone().into(), OpenMode::Create)?;
+    let mut line = LiveLine::on_stderr();
+    let moved = postgres::import(&from, &to, |table, rows| {
+        if let Some(line) = &mut line {
+            line.draw(&format!("{table}: {rows} rows"));
+        }
+    });
+    drop(line);
+    let jobs = moved.map_err(|error| {
+        let code = match error {
+            ImportError::InUse => Code::Conflict,
+            _ => Code::Unexpected,
+        };
+        Failure::new(code, error.to_string())
+    })?;
+    let moved = serde_json::json!({ "jobs": jobs, "from": from.database, "to": to.url.to_string() });
+    output::one(context.format(), &moved, || {
+        let (file, url) = (from.database.display(), &to.url);
+        format!(
+            "moved to {url}: {jobs} jobs\nSet `queue.database` to that URL, and put {file} away: a daemon that uses it would run its \
+             jobs once more."
+        )
+    })?;
+    Ok(Code::Ok)
+}
+
+fn missing(what: &str, example: &str) -> Failure {
+    Failure::new(Code::Usage, format!("`queue.database` doesn't name {what}")).hint(format!("add {example}"))
+}
+
+/// An error if a daemon uses the queue.
+fn refuse_daemons(context: &Context, queue: Backend, mode: OpenMode) -> anyhow::Result<()> {
+    let store = jobq_queue::open(queue, mode)?;
+    let running = context.block_on(async {
+        let running = daemons::running(&*store).await?;
+        store.close().await;
+        Ok(running)
+    })?;
+    if running.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::new(Code::Conflict, daemons::describe(&running)).hint("stop it first").into())
+}

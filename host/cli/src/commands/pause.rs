@@ -1,0 +1,78 @@
+//! `jobq pause`: the jobs of a type wait until it is resumed.
+
+use std::time::Duration;
+
+use jobq_daemon::api::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
+use jobq_queue::{JobType, OpenMode, PauseScope};
+
+use crate::args::parse;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Running attempts end as usual, and jobs can be enqueued. The pause holds for every daemon and survives restarts.
+
+Examples:
+  jobq pause send_email --reason \"the mail server is down\"
+  jobq pause send_email --for 2h
+  jobq pause --all";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    which: Which,
+    /// Resume by itself after this time, such as 30m or 2h
+    #[arg(long = "for", value_name = "DURATION", value_parser = length)]
+    length: Option<Duration>,
+    /// Why, for everybody who looks at the queue
+    #[arg(long, value_name = "TEXT", value_parser = check_reason)]
+    reason: Option<String>,
+}
+
+/// What to pause or to resume.
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = false)]
+pub(crate) struct Which {
+    /// The job type
+    #[arg(value_name = "TYPE", value_parser = JobType::parse)]
+    job_type: Option<JobType>,
+    /// All types, also those that are added later
+    #[arg(long)]
+    all: bool,
+}
+
+impl Which {
+    pub(crate) fn scope(&self) -> PauseScope {
+        self.job_type.clone().map_or(PauseScope::AllTypes, PauseScope::Type)
+    }
+}
+
+pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let store = context.open(&settings, OpenMode::Existing)?;
+    let scope = args.which.scope();
+    context.block_on(async {
+        if let PauseScope::Type(job_type) = &scope {
+            require_known_to_pause(job_type, &settings, &*store).await?;
+        }
+        let pause = store.pause(scope.clone(), args.length, args.reason).await?;
+        output::one(context.format(), &PauseObject::of(&scope, &pause), || {
+            describe(&scope.to_string(), &pause, pause.since)
+        })?;
+        Ok(Code::Ok)
+    })
+}
+
+fn length(text: &str) -> Result<Duration, Failure> {
+    match parse::duration(text)? {
+        Duration::ZERO => {
+            Err(Failure::usage(format!("`{text}` is no time at all: leave out `--for` to pause until `jobq resume`")))
+        }
+        length if length > parse::FARTHEST => {
+            Err(Failure::usage(format!("`{text}` is too long: expected at most 1000 years")))
+        }
+        length => Ok(length),
+    }
+}

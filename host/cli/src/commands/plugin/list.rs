@@ -1,0 +1,88 @@
+//! `jobq plugin list`: what serves which type.
+
+use jobq_daemon::api::known_types::known_types;
+use jobq_daemon::api::plugins::{PluginFacts, PluginObject};
+use jobq_daemon::api::{daemons, when};
+use jobq_daemon::config::Settings;
+use jobq_queue::{PluginReport, Timestamp, TypeStates};
+
+use crate::context::Context;
+use crate::exit;
+use crate::exit::Code;
+use crate::print::output::{Column, cell};
+use crate::print::{output, render};
+
+/// Examples for `--help`.
+pub(super) const HELP: &str = "\
+Examples:
+  jobq plugin list
+  jobq plugin list -o ndjson | jq 'select(.state == \"broken\")'";
+
+pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let facts = look(&settings, context)?;
+    let mut rows = PluginObject::all(&facts);
+    if rows.is_empty() {
+        output::talk(format!("{}; with these settings, a daemon would serve", daemons::describe(&facts.daemons)));
+        let known = known_types(&settings).into_iter();
+        rows = known.map(|name| PluginObject::without_daemon(name, &facts.states, &settings)).collect();
+    }
+    output::many(context.format(), &rows, || people(&rows, &facts.states))?;
+    daemons::mixed_versions(&facts.daemons, Timestamp::now())
+        .iter()
+        .for_each(|text| output::talk(format!("note: {text}")));
+    Ok(Code::Ok)
+}
+
+fn look(settings: &Settings, context: &Context) -> anyhow::Result<PluginFacts> {
+    match context.open_to_read(settings) {
+        Ok(store) => context.block_on(async { Ok(PluginFacts::read(&*store).await?) }),
+        Err(error) if exit::code_of(&error) == Code::NotFound => Ok(PluginFacts::default()),
+        Err(error) => Err(error),
+    }
+}
+
+fn people(rows: &[PluginObject], states: &TypeStates) -> String {
+    let columns = [
+        Column::Cut("TYPE"),
+        Column::Cut("FILE"),
+        Column::Whole("STATE"),
+        Column::Whole("SINCE"),
+        Column::Whole("ATTEMPTS"),
+        Column::Spare("DIGEST"),
+        Column::Spare("WORKER"),
+    ];
+    let short = |digest: &String| render::short_digest(digest);
+    let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+    let now = Timestamp::now();
+    let table = output::table(
+        columns,
+        rows.iter().map(|row| {
+            [
+                row.r#type.clone(),
+                row.file.clone(),
+                state(row, states, now),
+                dash(row.since.map(|at| when::relative(at.0, now))),
+                dash(row.attempts.map(|attempts| attempts.to_string())),
+                dash(row.digest.as_ref().map(short)),
+                dash(row.worker.clone()),
+            ]
+        }),
+    );
+    let named =
+        |row: &PluginObject| if row.state == PluginReport::EXTERNAL { row.r#type.clone() } else { row.file.clone() };
+    let reasons = rows.iter().filter_map(|row| Some(format!("\n{}: {}", named(row), cell(row.reason.as_ref()?, 400))));
+    reasons.fold(table, |text, reason| text + &reason)
+}
+
+fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {
+    let state = match (row.state.as_str(), &row.digest) {
+        ("broken" | "compiling" | "missing" | "refused", Some(_)) => format!("{} (old version serving)", row.state),
+        (state, Some(_)) if row.trial.is_some() => format!("{state} (on trial)"),
+        (state, _) => state.to_owned(),
+    };
+    match states.pause_of(&row.r#type) {
+        Some(pause) => format!("{state}, paused {}", when::relative(pause.since, now)),
+        None => state,
+    }
+}

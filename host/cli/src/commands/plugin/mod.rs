@@ -1,0 +1,55 @@
+//! `jobq plugin`: create a plugin, try it without a daemon, inspect it, list what is being served.
+
+mod attempt;
+mod cases;
+mod inspect;
+mod list;
+pub(crate) mod needs;
+mod new;
+mod plugin_file;
+mod push;
+mod release;
+mod remove;
+mod run;
+mod steps_file;
+mod template;
+
+use crate::context::Context;
+use crate::exit::Code;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Command {
+    /// Create a project for a new plugin
+    #[command(after_help = new::HELP)]
+    New(new::Args),
+    /// Run a plugin on one or more payloads, without a daemon or a queue
+    #[command(after_help = run::HELP)]
+    Run(run::Args),
+    /// Show what a plugin imports, and what its type is granted
+    #[command(after_help = inspect::HELP)]
+    Inspect(inspect::Args),
+    /// List the job types with their files, and their state in each running daemon
+    #[command(after_help = list::HELP)]
+    List,
+    /// Give a plugin to the daemons on all hosts
+    #[command(after_help = push::HELP)]
+    Push(push::Args),
+    /// Take a pushed plugin away from the daemons on all hosts
+    #[command(after_help = remove::HELP)]
+    Remove(remove::Args),
+    /// Try a quarantined version again
+    #[command(after_help = release::HELP)]
+    Release(release::Args),
+}
+
+pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
+    match command {
+        Command::New(args) => new::run(args, context),
+        Command::Run(args) => run::run(args, context),
+        Command::Inspect(args) => inspect::run(args, context),
+        Command::List => list::run(context),
+        Command::Push(args) => push::run(args, context),
+        Command::Remove(args) => remove::run(args, context),
+        Command::Release(args) => release::run(args, context),
+    }
+}

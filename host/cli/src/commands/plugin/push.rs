@@ -1,0 +1,67 @@
+//! `jobq plugin push`: gives a plugin to the daemons on all hosts.
+
+use std::fs;
+
+use jobq_daemon::api::daemons;
+use jobq_queue::{Digest, OpenMode};
+use serde::Serialize;
+
+use super::plugin_file::{FileArgs, PluginFile};
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output::talk;
+use crate::print::{output, render};
+
+/// Examples for `--help`.
+pub(super) const HELP: &str = "\
+The plugin is kept in the queue. Daemons with `source = \"database\"` in [plugins] fetch it within
+seconds, and swap it as if its file had changed: the old version serves until the new one does. A
+file that cannot be loaded is refused.
+
+Examples:
+  jobq plugin push target/wasm32-wasip2/release/resize.wasm
+  jobq plugin push build/handler.wasm --type resize";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    file: FileArgs,
+}
+
+#[derive(Debug, Serialize)]
+struct Pushed {
+    r#type: String,
+    digest: String,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let plugin = PluginFile::of(&args.file, context)?;
+    if plugin.job_type.as_str().starts_with('.') {
+        let failure = Failure::usage(format!("`{}` would never be served: its file would be hidden", plugin.job_type));
+        return Err(failure.hint("name another type with --type").into());
+    }
+    let version = plugin.load(&plugin.sandbox()?, &plugin.cache()).map_err(|error| plugin.load_failure(&error))?;
+    let content = fs::read(&plugin.file)?;
+    let digest = Digest::of(&content);
+    anyhow::ensure!(version.digest() == digest.0, "`{}` has changed meanwhile; push it again", plugin.file.display());
+    let store = context.open(&plugin.settings, OpenMode::Create)?;
+    let running = context.block_on(async {
+        store.push_plugin(plugin.job_type.clone(), digest, content).await?;
+        let running = daemons::running(&*store).await?;
+        store.close().await;
+        Ok(running)
+    })?;
+    let pushed = Pushed { r#type: plugin.job_type.to_string(), digest: digest.to_string() };
+    output::one(context.format(), &pushed, || {
+        format!("pushed {} as `{}`", render::short_digest(&pushed.digest), pushed.r#type)
+    })?;
+    if !plugin.settings.plugins.fetches {
+        talk(
+            "note: only daemons with `source = \"database\"` in [plugins] fetch it; here, the setting is \"directory\""
+                .to_owned(),
+        );
+    } else if running.is_empty() {
+        talk(format!("note: {}", daemons::describe(&running)));
+    }
+    Ok(Code::Ok)
+}

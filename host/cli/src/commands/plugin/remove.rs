@@ -1,0 +1,55 @@
+//! `jobq plugin remove`: takes a pushed plugin away from the daemons on all hosts.
+
+use jobq_daemon::config::suggest;
+use jobq_queue::{JobType, OpenMode};
+use serde::Serialize;
+
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+
+/// Examples for `--help`.
+pub(super) const HELP: &str = "\
+Daemons that have fetched the plugin delete their copy within seconds, or when they start again.
+Files that were put into a plugin directory by hand stay, and come back if the plugin had replaced
+them.
+
+Examples:
+  jobq plugin remove resize";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The name it was pushed as
+    #[arg(value_name = "TYPE", value_parser = JobType::parse)]
+    job_type: JobType,
+}
+
+#[derive(Debug, Serialize)]
+struct Removed {
+    r#type: String,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let store = context.open(&context.settings()?, OpenMode::Existing)?;
+    let name = &args.job_type;
+    let (is_removed, left) = context.block_on(async {
+        let is_removed = store.remove_plugin(name.clone()).await?;
+        let left = store.pushed_plugins().await?;
+        store.close().await;
+        Ok((is_removed, left))
+    })?;
+    if !is_removed {
+        let failure = Failure::new(Code::NotFound, format!("no plugin `{name}` was pushed to this queue"));
+        let names: Vec<&str> = left.iter().map(|plugin| plugin.name.as_str()).collect();
+        let hint = match (suggest::closest(name.as_str(), names.iter().copied()), &names[..]) {
+            (Some(near), _) => format!("did you mean `{near}`?"),
+            (None, []) => "there are none; delete the file from the plugin directory instead".to_owned(),
+            (None, names) => format!("there are: {}", names.join(", ")),
+        };
+        return Err(failure.hint(hint).into());
+    }
+    output::one(context.format(), &Removed { r#type: name.to_string() }, || {
+        format!("removed `{name}`; daemons that have fetched it delete their copy")
+    })?;
+    Ok(Code::Ok)
+}

@@ -1,0 +1,51 @@
+//! `jobq resume`: ends a pause.
+
+use jobq_daemon::api::pauses::PauseObject;
+use jobq_queue::{OpenMode, PauseScope};
+
+use super::pause::Which;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Daemons claim waiting jobs of the type at once.
+
+Examples:
+  jobq resume send_email
+  jobq resume --all                                a type paused by name stays paused";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    which: Which,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let store = context.open(&settings, OpenMode::Existing)?;
+    let scope = args.which.scope();
+    context.block_on(async {
+        let ended = store.resume(scope.clone()).await?;
+        let left = store.types().await?;
+        let Some(pause) = ended else { return Err(not_paused(&scope, left.all.is_some()).into()) };
+        output::one(context.format(), &PauseObject::of(&scope, &pause), || format!("resumed {scope}"))?;
+        if let (PauseScope::Type(_), Some(_)) = (&scope, &left.all) {
+            output::talk("all types are paused too: `jobq resume --all` ends that");
+        }
+        Ok(Code::Ok)
+    })
+}
+
+fn not_paused(scope: &PauseScope, are_all_paused: bool) -> Failure {
+    let message = match scope {
+        PauseScope::AllTypes => "there is no pause of all types".to_owned(),
+        PauseScope::Type(_) => format!("{scope} is not paused"),
+    };
+    let failure = Failure::new(Code::Conflict, message);
+    match (scope, are_all_paused) {
+        (PauseScope::Type(_), true) => failure.hint("all types are: `jobq resume --all`"),
+        _ => failure.hint("`jobq status` shows what is paused"),
+    }
+}

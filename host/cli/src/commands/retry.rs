@@ -1,0 +1,52 @@
+//! `jobq retry`: run failed, dead or cancelled jobs again, now.
+
+use jobq_daemon::api::change::Change;
+use jobq_queue::DropSteps;
+
+use super::many::Which;
+use crate::context::Context;
+use crate::exit::Code;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Filters select dead jobs, unless `--status` is given.
+
+Examples:
+  jobq retry 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
+  jobq retry --type send_email --dry-run           which dead jobs would be retried
+  jobq retry --type send_email --older-than 1h --limit 100
+  jobq retry --status failed                       without waiting for the backoff
+  jobq retry --all                                 every dead job
+
+Finished steps are not repeated, unless you ask for it:
+  jobq retry ID --from charge      the step `charge` and those begun after it run again
+  jobq retry ID --fresh            every step runs again";
+
+/// How it can be called.
+pub(crate) const USAGE: &str = "jobq retry <ID>... [--fresh|--from STEP] [--dry-run]\n       jobq retry <FILTER...|--all> [--fresh|--from STEP] [--limit N] [--dry-run]";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Delete the results of all steps, so that the job starts over
+    #[arg(long)]
+    fresh: bool,
+    /// Delete the results of this step and of those begun after it
+    #[arg(long, value_name = "STEP", conflicts_with = "fresh")]
+    from: Option<String>,
+    #[command(flatten)]
+    which: Which,
+}
+
+impl Args {
+    fn dropped_steps(&self) -> DropSteps {
+        match &self.from {
+            Some(step) => DropSteps::From(step.clone()),
+            None if self.fresh => DropSteps::All,
+            None => DropSteps::None,
+        }
+    }
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    args.which.run(&Change::Retry(args.dropped_steps()), context)
+}

@@ -1,0 +1,241 @@
+//! `jobq run`: the daemon.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jobq_daemon::config::Settings;
+use jobq_daemon::{Daemon, DaemonOptions, open_queue, preflight};
+use jobq_queue::{Monitor, Status};
+use jobq_sandbox::plugins::{Entry, State};
+use tokio::runtime::Runtime;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+
+use crate::compiler;
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::log::LogArgs;
+use crate::print::output;
+use crate::user_cache::users_cache;
+
+/// The most types named in the line that says that the daemon is ready.
+const LISTED_TYPES: usize = 20;
+
+/// Farther ahead than any job can be due.
+const FOREVER: Duration = Duration::from_secs(1100 * 366 * 86_400);
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+SIGTERM and SIGINT stop the daemon: running attempts get `worker.shutdown_grace` to finish, and a
+second signal stops them at once. SIGHUP reloads the settings.
+
+The log goes to stderr: a warning for each dead job, an info line for each failed attempt. At most
+10 such lines per second are logged for each type; the rest are counted. JOBQ_LOG=debug logs more,
+JOBQ_LOG=jobq_worker=debug more about one crate or module.
+
+With `--drain`, the daemon waits until all plugins are compiled, runs every due job, and exits. This
+includes follow-up jobs, retries without a delay, and jobs that have to wait for a `rate`. Jobs due
+later, of paused types, of types that it does not serve, and jobs that another daemon runs are left.
+
+With `--log-format json`, each line is an object with timestamp (RFC 3339), level and message. Lines
+about jobs also have those of these fields that apply: job, type, attempt, trace_id, outcome, digest
+(first 12 characters), error (first line), retry_at, due_at, worker, status, jobs (a count).
+
+Examples:
+  jobq run
+  jobq run --config /etc/jobq/jobq.toml
+  jobq run --drain                                 run all due jobs, then exit: for tests and cron
+  JOBQ_WORKER__CONCURRENCY=8 jobq run --log-format json";
+
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Run all due jobs, then exit
+    #[arg(long)]
+    drain: bool,
+    #[command(flatten)]
+    pub(crate) log: LogArgs,
+}
+
+/// The runtime of the daemon, which listens to signals.
+pub(crate) struct Listening {
+    runtime: Runtime,
+    signals: Signals,
+}
+
+impl Listening {
+    pub(crate) fn start() -> anyhow::Result<Self> {
+        let runtime =
+            tokio::runtime::Builder::new_multi_thread().enable_all().build().context("cannot start the runtime")?;
+        let signals = {
+            let _entered = runtime.enter();
+            Signals::new()?
+        };
+        Ok(Self { runtime, signals })
+    }
+}
+
+pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyhow::Result<Code> {
+    let Listening { runtime, signals } = listening;
+    let served = runtime.block_on(serve(args, signals, context));
+    // A guest that reads from a dead file system must not block the exit. Everything is recorded by now.
+    runtime.shutdown_background();
+    served.map(|()| Code::Ok)
+}
+
+async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
+    let Some(settings) = read(context, &mut signals).await else { return Ok(()) };
+    let settings = settings?;
+    preflight::log_warnings(&settings);
+    let store = tokio::select! {
+        opened = open_queue(&settings, !args.drain) => opened?,
+        () = signals.stop() => return Ok(()),
+    };
+    let options = DaemonOptions {
+        compiler: compiler::child_process(),
+        shared_cache_dir: users_cache(),
+        serves_http: !args.drain,
+    };
+    let mut daemon = Daemon::start(settings, store.clone(), options).await?;
+    say_ready(&daemon);
+    let end = run_to_end(&mut daemon, args, &mut signals, context).await;
+
+    let (grace, at_once) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
+    let stopped = daemon.stop(at_once.clone());
+    match end {
+        End::Drained => say_drained(&*store).await,
+        _ if grace.is_zero() => tracing::info!("stopping"),
+        _ => tracing::info!(
+            "stopping: running attempts have {} to finish; a second signal stops them at once",
+            jobq_duration::format(grace)
+        ),
+    }
+    tokio::spawn(async move {
+        signals.stop().await;
+        at_once.cancel();
+    });
+    stopped.await;
+    tracing::info!("stopped");
+    match end {
+        End::QueueGone(Some(error)) => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Why the daemon ends.
+enum End {
+    Stopped,
+    Drained,
+    QueueGone(Option<jobq_queue::StoreError>),
+}
+
+/// Reloads the settings on request until there is a reason to stop.
+async fn run_to_end(daemon: &mut Daemon, args: &Args, signals: &mut Signals, context: &Context) -> End {
+    let mut drained = std::pin::pin!(daemon.drained());
+    loop {
+        tokio::select! {
+            error = daemon.supervise() => return End::QueueGone(error),
+            () = &mut drained, if args.drain => return End::Drained,
+            request = signals.next() => match request {
+                Request::Stop => return End::Stopped,
+                Request::Reload => match read(context, signals).await {
+                    Some(Ok(settings)) => daemon.reload(settings),
+                    Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
+                    None => return End::Stopped,
+                },
+            },
+        }
+    }
+}
+
+/// Says what a drain has left.
+async fn say_drained(store: &dyn Monitor) {
+    let left = async {
+        let counts = store.counts().await?;
+        let waiting = [Status::Pending, Status::Failed].iter().filter_map(|status| counts.get(status)).sum::<u64>();
+        Ok::<_, jobq_queue::StoreError>((waiting, store.due_within(FOREVER).await?))
+    };
+    let left = match left.await {
+        Ok((waiting, later)) => {
+            let held = waiting.saturating_sub(later);
+            let held = (held > 0).then(|| format!("{held} due that it may not run; `jobq why ID` says why"));
+            let later = (later > 0).then(|| format!("{later} due later"));
+            [later, held].into_iter().flatten().collect::<Vec<_>>()
+        }
+        Err(error) => vec![format!("cannot count the jobs that are left: {error}")],
+    };
+    let left = if left.is_empty() { "no job is left".to_owned() } else { format!("left: {}", left.join(", ")) };
+    output::talk(format!("drained; {left}"));
+}
+
+/// Reads the settings unless a signal asks to stop: a dead file system may block.
+async fn read(context: &Context, signals: &mut Signals) -> Option<anyhow::Result<Settings>> {
+    let context = context.clone();
+    let reading = tokio::task::spawn_blocking(move || context.load_to_run());
+    tokio::select! {
+        read = reading => Some(read.context("reading the settings failed").and_then(|settings| Ok(settings?))),
+        () = signals.stop() => None,
+    }
+}
+
+fn say_ready(daemon: &Daemon) {
+    let (settings, entries) = (daemon.settings(), daemon.registry().entries());
+    let served = entries.iter().filter(|(name, _)| settings.worker.runs(name));
+    let each = |(name, entry): (&String, &Entry)| match &entry.state {
+        State::Serving => format!("`{name}`"),
+        state => format!("`{name}` ({})", state.as_str()),
+    };
+    let external = settings.worker.job_types.external().map(|name| format!("`{name}` (external workers)"));
+    let types: Vec<String> = served.map(each).chain(external).collect();
+    let more = types.len().saturating_sub(LISTED_TYPES);
+    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    let types = match types[..types.len().min(LISTED_TYPES)].join(", ") {
+        none if none.is_empty() => "no type yet".to_owned(),
+        types => format!("{types}{more}"),
+    };
+    let dashboard = daemon.url().map_or(String::new(), |url| format!("; dashboard at {url}"));
+    output::talk(format!(
+        "jobq is ready: database {}, {} slots, plugins in {}; serves {types}{dashboard}",
+        settings.queue.database,
+        settings.worker.concurrency,
+        settings.plugins.dir.display(),
+    ));
+}
+
+/// What a signal asks for.
+enum Request {
+    Stop,
+    Reload,
+}
+
+struct Signals {
+    interrupt: Signal,
+    terminate: Signal,
+    hangup: Signal,
+}
+
+impl Signals {
+    fn new() -> anyhow::Result<Self> {
+        let listen = |kind| signal(kind).context("cannot listen to signals");
+        Ok(Self {
+            interrupt: listen(SignalKind::interrupt())?,
+            terminate: listen(SignalKind::terminate())?,
+            hangup: listen(SignalKind::hangup())?,
+        })
+    }
+
+    /// Returns at the next request to stop. A request to reload is left for [`next`](Self::next).
+    async fn stop(&mut self) {
+        tokio::select! {
+            _ = self.interrupt.recv() => {}
+            _ = self.terminate.recv() => {}
+        }
+    }
+
+    async fn next(&mut self) -> Request {
+        tokio::select! {
+            _ = self.interrupt.recv() => Request::Stop,
+            _ = self.terminate.recv() => Request::Stop,
+            _ = self.hangup.recv() => Request::Reload,
+        }
+    }
+}

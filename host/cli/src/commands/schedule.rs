@@ -1,0 +1,168 @@
+//! `jobq schedule`: what is enqueued regularly, and when next.
+
+use std::time::Duration;
+
+use jobq_daemon::api::new_job::EnqueuedObject;
+use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
+use jobq_daemon::api::when;
+use jobq_daemon::config::Settings;
+use jobq_queue::{Enqueued, OpenMode, Schedules, Timestamp};
+
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output;
+use crate::print::output::{Column, cell, talk};
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Command {
+    /// List the schedules with their next five times
+    #[command(after_help = LIST_HELP)]
+    List,
+    /// Enqueue a job of a schedule now
+    #[command(after_help = RUN_HELP)]
+    Run(Name),
+    /// Stop a schedule until it is resumed
+    #[command(after_help = PAUSE_HELP)]
+    Pause(Name),
+    /// End a pause
+    #[command(after_help = RESUME_HELP)]
+    Resume(Name),
+}
+
+const LIST_HELP: &str = "\
+Schedules come from `[schedules.NAME]` in the settings or, by SQL, from the table `jobs__schedules`.
+Their times are in their own time zone.
+
+Examples:
+  jobq schedule list
+  jobq schedule list -o ndjson | jq -r '[.name, .upcoming[0]] | @tsv'";
+
+const RUN_HELP: &str = "\
+It prints the id of the job. The times of the schedule stay as they are.
+
+Examples:
+  jobq schedule run nightly
+  jobq wait $(jobq schedule run nightly)";
+
+const PAUSE_HELP: &str = "\
+The pause holds for every daemon and survives restarts. Times that pass meanwhile are left out.
+Jobs that are already enqueued run.
+
+Examples:
+  jobq schedule pause nightly";
+
+const RESUME_HELP: &str = "\
+Times that have passed meanwhile are left out.
+
+Examples:
+  jobq schedule resume nightly";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Name {
+    /// The name of the schedule
+    #[arg(value_name = "NAME")]
+    name: String,
+}
+
+pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    match command {
+        Command::List => list(&settings, context),
+        Command::Run(Name { name }) => enqueue_now(name, &settings, context),
+        Command::Pause(Name { name }) => change(name, Change::Pause, &settings, context),
+        Command::Resume(Name { name }) => change(name, Change::Resume, &settings, context),
+    }
+}
+
+/// The cells for people: its times, the last and the next one, and those that follow.
+fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 4] {
+    let next = match (&row.error, row.paused_at, row.next_at) {
+        (_, Some(at), _) => format!("paused {}", when::relative(at.0, now)),
+        (Some(_), ..) => "error".to_owned(),
+        (_, _, Some(at)) if at.0 <= now => "due".to_owned(),
+        _ => row.upcoming.first().map_or("-".to_owned(), |at| when::relative(at.0, now)),
+    };
+    let upcoming: Vec<Timestamp> = row.upcoming.iter().map(|at| at.0).collect();
+    [
+        times(&row.cron, row.every_ms, &row.zone),
+        row.last_at.map_or("-".to_owned(), |at| when::relative(at.0, now)),
+        next,
+        row.clock.as_ref().map_or(String::new(), |zone| when::in_zone(&upcoming, zone)),
+    ]
+}
+
+/// What the slots follow from.
+fn times(cron: &Option<String>, every_ms: Option<i64>, zone: &str) -> String {
+    match (cron, every_ms.and_then(|millis| u64::try_from(millis).ok())) {
+        (Some(cron), _) => format!("{} {}", cell(cron, 80), cell(zone, 40)),
+        (None, Some(millis)) => {
+            format!("every {}", jobq_duration::format(Duration::from_millis(millis)))
+        }
+        (None, None) => "-".to_owned(),
+    }
+}
+
+fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
+    let store = context.open_to_read(settings)?;
+    let Schedules { now, all } = context.block_on(async { Ok(store.schedules().await?) })?;
+    let is_known = |name: &str| all.iter().any(|schedule| schedule.spec.name == name);
+    let written = settings.worker.schedules.iter().flatten().map(|spec| spec.name.as_str());
+    let new: Vec<&str> = written.filter(|name| !is_known(name)).collect();
+    if !new.is_empty() {
+        talk(format!("not in the queue yet: {}; a daemon adds them when it starts or gets SIGHUP", new.join(", ")));
+    }
+    let rows: Vec<ScheduleObject> = all.into_iter().map(|schedule| ScheduleObject::new(schedule, now)).collect();
+    output::many(context.format(), &rows, || people(&rows, now))?;
+    Ok(Code::Ok)
+}
+
+fn people(rows: &[ScheduleObject], now: Timestamp) -> String {
+    let columns = [
+        Column::Whole("NAME"),
+        Column::Cut("TYPE"),
+        Column::Cut("TIMES"),
+        Column::Spare("LAST"),
+        Column::Whole("NEXT"),
+        Column::Spare("UPCOMING"),
+    ];
+    let cells = |row: &ScheduleObject| {
+        let [times, last, next, upcoming] = cells(row, now);
+        [cell(&row.name, 64), cell(&row.r#type, 64), times, last, next, upcoming]
+    };
+    let table = output::table(columns, rows.iter().map(cells));
+    let errors =
+        rows.iter().filter_map(|row| Some(format!("\n{}: {}", cell(&row.name, 64), cell(row.error.as_ref()?, 400))));
+    errors.fold(table, |text, error| text + &error)
+}
+
+fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
+    let store = context.open(settings, OpenMode::Existing)?;
+    let answer = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
+    if let Enqueued::Held(id) = &answer {
+        talk(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
+    }
+    output::one(context.format(), &EnqueuedObject::from(&answer), || answer.id().to_string())?;
+    Ok(Code::Ok)
+}
+
+#[derive(Clone, Copy)]
+enum Change {
+    Pause,
+    Resume,
+}
+
+fn change(name: &str, change: Change, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
+    let store = context.open(settings, OpenMode::Existing)?;
+    context.block_on(async {
+        match change {
+            Change::Pause => store.pause_schedule(name).await?,
+            Change::Resume => store.resume_schedule(name).await?,
+        };
+        let row = ScheduleObject::new(find(&*store, name, settings).await?, Timestamp::now());
+        output::one(context.format(), &row, || match change {
+            Change::Pause => format!("{name} is paused"),
+            Change::Resume => format!("{name} goes on"),
+        })?;
+        Ok(Code::Ok)
+    })
+}

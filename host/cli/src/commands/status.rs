@@ -1,0 +1,127 @@
+//! `jobq status`: how many jobs there are in each state and of each type, and which daemons run.
+
+use std::path::Path;
+
+use bytesize::ByteSize;
+use comfy_table::{Cell, Color};
+use jobq_daemon::api::status::{StatusObject, count};
+use jobq_daemon::api::{daemons, pauses, when};
+use jobq_queue::{Daemon, Overview, PauseScope, Status, Storage, Timestamp, TypeOverview, TypeStates, summary};
+
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output::{Column, cell};
+use crate::print::{output, terminal};
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+The first line counts all jobs by state. The table below lists the types that have waiting, running
+or dead jobs. A job that a daemon has claimed but not started counts as pending.
+
+Examples:
+  jobq status
+  jobq status | head -1
+  jobq status --types              more about each type
+  jobq status -o json | jq .dead";
+
+/// Less than this on the disk of the database is worth a note: the write-ahead log alone may take it.
+const LITTLE_SPACE: u64 = 64 << 20;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Show only the types and what serves them
+    #[arg(long)]
+    pub(crate) types: bool,
+}
+
+pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    let (overview, running, states, storage) = context.block_on(async {
+        Ok((store.overview().await?, daemons::running(&*store).await?, store.types().await?, store.storage().await?))
+    })?;
+    let report = StatusObject::new(&overview, &running, &states, &settings);
+    output::one(context.format(), &report, || {
+        let little_space = settings.queue.database.file().and_then(|file| little_space(&storage, file));
+        let notes = little_space.map(|note| format!("\nnote: {note}")).unwrap_or_default();
+        people(&overview, &running, &states, &report) + &notes
+    })?;
+    Ok(Code::Ok)
+}
+
+/// A note if the disk of the database is full or soon will be.
+fn little_space(storage: &Storage, database: &Path) -> Option<String> {
+    let free = storage.free.filter(|free| *free < LITTLE_SPACE)?;
+    let (free, database) = (ByteSize::b(free), database.display());
+    Some(format!("the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"))
+}
+
+fn people(overview: &Overview, running: &[Daemon], states: &TypeStates, report: &StatusObject) -> String {
+    let mut blocks = vec![summary(&overview.counts)];
+    if !overview.types.is_empty() {
+        blocks.push(String::new());
+        blocks.push(type_table(&overview.types));
+    }
+    blocks.push(String::new());
+    blocks.push(daemon_table(running));
+    blocks.extend(paused(states).into_iter().map(|text| format!("note: {text}")));
+    blocks.extend(daemons::mixed_versions(running, Timestamp::now()).into_iter().map(|text| format!("note: {text}")));
+    let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());
+    blocks.extend(unserved.map(|reason| format!("note: {reason}")));
+    blocks.join("\n")
+}
+
+/// A line for each pause.
+pub(crate) fn paused(states: &TypeStates) -> Vec<String> {
+    let now = Timestamp::now();
+    let all = states.all.iter().map(|found| pauses::describe(&PauseScope::AllTypes.to_string(), found, now));
+    let named = states.by_type.iter().filter_map(|(name, state)| Some((name, state.pause.as_ref()?)));
+    all.chain(named.map(|(name, found)| pauses::describe(&format!("`{}`", cell(name, 64)), found, now))).collect()
+}
+
+/// A number of jobs in the colour of their state.
+pub(crate) fn counted(count: u64, status: Status) -> Cell {
+    Cell::new(count).fg(if count > 0 { terminal::of_status(status) } else { Color::Reset })
+}
+
+fn type_table(types: &[TypeOverview]) -> String {
+    let now = Timestamp::now();
+    let columns = [
+        Column::Cut("TYPE"),
+        Column::Whole("PENDING"),
+        Column::Whole("RUNNING"),
+        Column::Whole("FAILED"),
+        Column::Whole("DEAD"),
+        Column::Whole("OLDEST DUE"),
+    ];
+    let row = |found: &TypeOverview| {
+        let counted = |status| counted(count(&found.counts, status), status);
+        [
+            Cell::new(cell(&found.job_type, 64)),
+            counted(Status::Pending),
+            counted(Status::Running),
+            counted(Status::Failed),
+            counted(Status::Dead),
+            Cell::new(found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at, now))),
+        ]
+    };
+    output::table(columns, types.iter().map(row))
+}
+
+/// The daemons that run, or that there is none.
+pub(crate) fn daemon_table(running: &[Daemon]) -> String {
+    if running.is_empty() {
+        return daemons::describe(running);
+    }
+    let now = Timestamp::now();
+    let columns = [Column::Cut("DAEMON"), Column::Whole("STARTED"), Column::Whole("SEEN"), Column::Whole("BUSY")];
+    let row = |daemon: &Daemon| {
+        [
+            cell(&daemon.worker, 200),
+            when::relative(daemon.started_at, now),
+            when::relative(daemon.seen_at, now),
+            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.drained_at.map_or("", |_| ", drained")),
+        ]
+    };
+    output::table(columns, running.iter().map(row))
+}

@@ -1,0 +1,78 @@
+//! `jobq token`: access to the HTTP API for other machines.
+
+use anyhow::anyhow;
+use jobq_daemon::config::Role;
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+use tokio_rustls::rustls::crypto::ring;
+
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Command {
+    /// Make a token
+    #[command(after_help = NEW_HELP)]
+    New(NewArgs),
+}
+
+const NEW_HELP: &str = "\
+The token goes to stdout, and the lines for jobq.toml to stderr. Only its hash is kept there, so
+nobody can read the token from the settings. Clients send it as `Authorization: Bearer TOKEN`.
+
+The roles: `read` sees everything and changes nothing, `enqueue` adds jobs, `work` claims and
+handles jobs, `operate` does the rest: retry, cancel, edit, delete, pause. None includes another.
+
+Examples:
+  jobq token new shop --role enqueue --role read
+  jobq token new prometheus --role read > /etc/prometheus/jobq-token";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct NewArgs {
+    /// Who will use it; changes by hand are recorded under this name
+    #[arg(value_name = "NAME", value_parser = name)]
+    name: String,
+    /// What it allows; repeat it for more
+    #[arg(long = "role", value_name = "ROLE", required = true, value_parser = clap::builder::PossibleValuesParser::new(Role::WORDS.iter().map(|(word, _)| *word)))]
+    roles: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Token<'a> {
+    name: &'a str,
+    token: &'a str,
+    sha256: &'a str,
+    roles: &'a [String],
+}
+
+pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
+    let Command::New(NewArgs { name, roles }) = command;
+    let token = random()?;
+    let sha256 = hex::encode(Sha256::digest(&token));
+    output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles }, || {
+        let roles: Vec<String> = roles.iter().map(|role| format!("\"{role}\"")).collect();
+        let roles = roles.join(", ");
+        output::talk(format!(
+            "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n"
+        ));
+        token.clone()
+    })?;
+    Ok(Code::Ok)
+}
+
+/// 256 random bits, with a prefix by which scanners for leaked secrets can find them.
+fn random() -> anyhow::Result<String> {
+    let mut bytes = [0; 32];
+    let random = ring::default_provider().secure_random;
+    random.fill(&mut bytes).map_err(|_| anyhow!("the system has no random numbers"))?;
+    Ok(format!("jobq_{}", hex::encode(bytes)))
+}
+
+fn name(text: &str) -> Result<String, Failure> {
+    let is_plain = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'));
+    if is_plain {
+        return Ok(text.to_owned());
+    }
+    Err(Failure::usage(format!("`{text}` cannot be the name of a token: expected letters, digits, `_` and `-`")))
+}

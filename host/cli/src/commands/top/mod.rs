@@ -1,0 +1,84 @@
+//! `jobq top`: the queue in the terminal, redrawn while one looks at it.
+
+mod frame;
+mod screen;
+
+use std::io::{self, Read};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::mpsc;
+use tokio::time::{MissedTickBehavior, interval};
+
+use self::frame::Facts;
+use self::screen::Screen;
+use super::status;
+use crate::args::parse;
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output::Format;
+use crate::print::terminal;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+Shows what runs, what waits and how it goes, and redraws it every second. `q` quits. It reads the
+database, so it works without a daemon too. Where stdout is no terminal, it prints `jobq status`.
+
+Examples:
+  jobq top
+  jobq top --config /etc/jobq/jobq.toml
+  jobq top --every 5s";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Time between two looks, at least 200ms
+    #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse::duration)]
+    every: Duration,
+}
+
+/// The shortest time between two looks.
+const SHORTEST: Duration = Duration::from_millis(200);
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    if context.format() != Format::Table || !terminal::moves_cursor(&io::stdout()) {
+        return status::run(context);
+    }
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    context.block_on(async {
+        let listen = |kind| signal(kind).context("cannot listen to signals");
+        let (mut resized, mut interrupted, mut terminated) =
+            (listen(SignalKind::window_change())?, listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let mut ticks = interval(args.every.max(SHORTEST));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // An error must not be drawn over.
+        let mut facts = Facts::read(&*store).await?;
+        let screen = Screen::enter();
+        let mut keys = keys();
+        loop {
+            screen.draw(&facts.lines(&settings, terminal::height().unwrap_or(24)));
+            tokio::select! {
+                _ = ticks.tick() => facts = Facts::read(&*store).await?,
+                _ = resized.recv() => {}
+                Some(key) = keys.recv() => {
+                    if matches!(key, b'q' | b'Q' | ESCAPE) {
+                        break;
+                    }
+                }
+                _ = interrupted.recv() => break,
+                _ = terminated.recv() => break,
+            }
+        }
+        Ok(Code::Ok)
+    })
+}
+
+const ESCAPE: u8 = 0x1b;
+
+/// The keys that are pressed. Reading can't be interrupted, so the thread is left to the end of the process.
+fn keys() -> mpsc::UnboundedReceiver<u8> {
+    let (sender, keys) = mpsc::unbounded_channel();
+    std::thread::spawn(move || io::stdin().lock().bytes().map_while(Result::ok).try_for_each(|key| sender.send(key)));
+    keys
+}

@@ -1,0 +1,64 @@
+//! `jobq status --types`: the waiting, running and dead jobs of each type, and what serves them.
+
+use comfy_table::Cell;
+use jobq_daemon::api::daemons::DaemonObject;
+use jobq_daemon::api::types::{TypeFacts, TypeObject, Types};
+use jobq_daemon::api::when;
+use jobq_queue::{Status, Timestamp};
+
+use super::status;
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output::{Column, cell};
+use crate::print::{output, render};
+
+pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    let found = context.block_on(async { Ok(TypeFacts::read(&*store).await?) })?;
+    let report = Types {
+        types: TypeObject::all(&found, &settings),
+        daemons: found.daemons.iter().map(DaemonObject::from).collect(),
+    };
+    output::one(context.format(), &report, || people(&found, &report))?;
+    Ok(Code::Ok)
+}
+
+fn people(found: &TypeFacts, report: &Types) -> String {
+    let now = Timestamp::now();
+    let columns = [
+        Column::Cut("TYPE"),
+        Column::Whole("PENDING"),
+        Column::Whole("RUNNING"),
+        Column::Spare("STARTS LEFT"),
+        Column::Whole("FAILED"),
+        Column::Whole("DEAD"),
+        Column::Whole("OLDEST DUE"),
+        Column::Spare("VERSION"),
+    ];
+    let dash = |text: Option<String>| Cell::new(text.unwrap_or_else(|| "-".to_owned()));
+    let row = |found: &TypeObject| {
+        let running =
+            found.max_running.map_or(found.running.to_string(), |most| format!("{} of {most}", found.running));
+        let version = found.digest.as_ref().zip(found.version);
+        [
+            Cell::new(cell(&found.r#type, 64)),
+            status::counted(found.pending, Status::Pending),
+            Cell::new(running),
+            dash(found.starts_left.zip(found.rate.as_ref()).map(|(left, rate)| format!("{left} of {rate}"))),
+            status::counted(found.failed, Status::Failed),
+            status::counted(found.dead, Status::Dead),
+            dash(found.oldest_due.map(|at| when::relative(at.0, now))),
+            dash(version.map(|(digest, state)| format!("{} ({})", render::short_digest(digest), state.as_str()))),
+        ]
+    };
+    let mut blocks = Vec::new();
+    if !report.types.is_empty() {
+        blocks.push(output::table(columns, report.types.iter().map(row)));
+        blocks.push(String::new());
+    }
+    blocks.push(status::daemon_table(&found.daemons));
+    blocks.extend(status::paused(&found.states).into_iter().map(|text| format!("note: {text}")));
+    blocks.extend(report.types.iter().filter_map(|found| Some(format!("note: {}", found.unserved.as_ref()?))));
+    blocks.join("\n")
+}

@@ -1,0 +1,35 @@
+//! `jobq why ID`: why a job doesn't run, and what to do about it.
+
+use jobq_daemon::api::lookup::job_id;
+use jobq_daemon::api::why::Why;
+use jobq_queue::Id;
+
+use crate::context::Context;
+use crate::exit::Code;
+use crate::print::output;
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+It prints one line: the first thing that keeps the job from running, and what to do about it.
+
+Examples:
+  jobq why 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
+  jobq why ID -o json | jq -r .reason";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The id of the job, or its beginning where no other id has the same
+    #[arg(value_parser = Id::parse)]
+    id: Id,
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let settings = context.settings()?;
+    let store = context.open_to_read(&settings)?;
+    let why = context.block_on(async {
+        let id = job_id(&*store, &args.id).await?;
+        Ok(Why::find(&*store, &id, &settings).await?)
+    })?;
+    output::one(context.format(), &why, || why.message.clone())?;
+    Ok(Code::Ok)
+}

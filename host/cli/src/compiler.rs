@@ -1,0 +1,42 @@
+//! The process that compiles one plugin, started by the other commands: `jobq compile-plugin`, which is not in the help.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use jobq_sandbox::plugins::{CompileLimits, Compiler, compile_as_child};
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::exit::Code;
+
+/// The name of the command.
+pub(crate) const COMMAND: &str = "compile-plugin";
+
+/// This executable. The link works even if the file was replaced or deleted: a running daemon compiles with its own version.
+const THIS_EXECUTABLE: &str = "/proc/self/exe";
+
+/// A compiler that runs this executable.
+pub(crate) fn child_process() -> Compiler {
+    let link = Path::new(THIS_EXECUTABLE);
+    let program =
+        if link.exists() { link.to_owned() } else { std::env::current_exe().unwrap_or(PathBuf::from("jobq")) };
+    Compiler::child_process(program, [COMMAND], CompileLimits::default())
+}
+
+/// Runs `jobq compile-plugin`.
+pub(crate) fn run() -> ExitCode {
+    ignore_signals();
+    compile_as_child().unwrap_or_else(|error| {
+        eprintln!("{error}");
+        Code::Unexpected.into()
+    })
+}
+
+/// A signal to all processes of a service is for the daemon. This process ends with it.
+fn ignore_signals() {
+    let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
+    let _entered = runtime.enter();
+    for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
+        // The handler stays installed.
+        _ = signal(kind);
+    }
+}

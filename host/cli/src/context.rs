@@ -1,0 +1,114 @@
+//! What every command needs: the settings, the store and a runtime.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use jobq_daemon::api::known_types::NO_SETTINGS;
+use jobq_daemon::config;
+use jobq_daemon::config::{Environment, Location, Settings};
+use jobq_queue::{JobType, OpenError, OpenMode, Store};
+
+use crate::exit::{Code, Failure};
+use crate::print::output::Format;
+
+/// How long a command waits for another process that holds the database.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Flags of every command.
+#[derive(Clone, Debug, clap::Args)]
+pub struct Global {
+    // `Location` reads the variable. With clap's `env`, a set variable adds the flag to every usage line.
+    /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
+    #[arg(long, global = true, value_name = "FILE", help_heading = "Global options")]
+    pub(crate) config: Option<PathBuf>,
+    /// Output format: table, json (one document) or ndjson (one object per line)
+    #[arg(
+        short,
+        long,
+        global = true,
+        value_enum,
+        default_value_t,
+        hide_possible_values = true,
+        value_name = "FORMAT",
+        help_heading = "Global options"
+    )]
+    pub(crate) output: Format,
+}
+
+/// Passed to every command.
+#[derive(Clone)]
+pub struct Context {
+    global: Global,
+}
+
+impl Context {
+    pub(crate) fn new(global: Global) -> Self {
+        Self { global }
+    }
+
+    /// How data is printed.
+    pub fn format(&self) -> Format {
+        self.global.output
+    }
+
+    /// The settings. An error reports all problems at once.
+    pub fn settings(&self) -> anyhow::Result<Settings> {
+        Ok(self.load()?)
+    }
+
+    /// The settings, or all that is wrong with them.
+    pub(crate) fn load(&self) -> Result<Settings, config::ConfigError> {
+        config::load(&Location::find(self.global.config.clone()), &Environment::of_process())
+    }
+
+    /// The settings, with the default where one is invalid, and what is wrong. An error if the file can't be read at all.
+    pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<config::Problem>), config::ConfigError> {
+        config::load_valid_parts(&Location::find(self.global.config.clone()), &Environment::of_process())
+    }
+
+    /// The settings with the values of their secrets. Only a daemon needs those.
+    pub(crate) fn load_to_run(&self) -> Result<Settings, config::ConfigError> {
+        self.load()?.with_secrets(|name| std::env::var_os(name))
+    }
+
+    /// The settings with the secrets of one type, to run guests of it.
+    pub fn load_to_try(&self, job_type: &JobType) -> Result<Settings, config::ConfigError> {
+        self.load()?.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
+    }
+
+    /// The queue of the settings.
+    pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
+        jobq_queue::open(settings.store_options(Some(PATIENCE)), mode).map_err(|error| explain(error, settings))
+    }
+
+    /// Opens the queue for a command that only reads. Works for users who can't write it.
+    pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
+        match jobq_queue::open(settings.store_options(Some(PATIENCE)), OpenMode::Existing) {
+            Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
+            opened => opened.map_err(|error| explain(error, settings)),
+        }
+    }
+
+    /// Runs a command's work on one thread.
+    pub(crate) fn block_on<T>(&self, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.context("cannot start the runtime")?;
+        let done = runtime.block_on(work);
+        // A guest that reads from a dead file system must not block the exit.
+        runtime.shutdown_background();
+        done
+    }
+}
+
+/// A queue that is missing where no settings are is probably somewhere else.
+fn explain(error: OpenError, settings: &Settings) -> anyhow::Error {
+    match error {
+        OpenError::Missing(_) if settings.file.is_none() => {
+            let message = format!("there is no queue here: neither jobq.toml nor `{}`", settings.queue.database);
+            Failure::new(Code::NotFound, message).hint(NO_SETTINGS).into()
+        }
+        error => error.into(),
+    }
+}

@@ -1,0 +1,78 @@
+//! Exit codes, and errors that carry one.
+
+use jobq_daemon::StartError;
+use jobq_daemon::api::RequestError;
+pub use jobq_daemon::api::{Code, Failure};
+use jobq_daemon::config::{ConfigError, Look};
+use jobq_queue::{OpenError, StoreError};
+
+use crate::print::render::paragraph;
+use crate::print::{log, output, terminal};
+
+/// The exit codes, for `--help`.
+pub const HELP: &str = "\
+Exit codes:
+  0 success · 1 unexpected error · 2 usage error · 3 not found · 4 conflict, such as a job in the
+  wrong state · 5 `check` found problems, or a plugin cannot be loaded
+  75 `plugin run` ended in a retry or a snooze
+  100 the awaited job is dead, or `plugin run` ended in fatal, a trap or a limit
+  101 the awaited job was cancelled · 124 the wait timed out · 130 interrupted";
+
+/// Prints an error with its causes on stderr and returns its exit code.
+pub(crate) fn report(error: &anyhow::Error) -> Code {
+    if let Some(error) = error.downcast_ref::<ConfigError>() {
+        report_settings(error);
+        return Code::Usage;
+    }
+    report_error(&format!("{error:#}"), failure_of(error).and_then(Failure::advice));
+    code_of(error)
+}
+
+/// Prints an error and a hint on stderr.
+pub(crate) fn report_error(message: &str, hint: Option<&str>) {
+    if log::is_json() {
+        let hint = hint.map_or(String::new(), |hint| format!("; {hint}"));
+        return log::say_error(format!("{message}{hint}"));
+    }
+    let colour = terminal::has_colour(&std::io::stderr());
+    let label = |word: &str, code: u8| if colour { format!("\u{1b}[{code}m{word}\u{1b}[0m") } else { word.to_owned() };
+    output::talk(format!("{} {}", label("error:", 31), paragraph(message)));
+    if let Some(hint) = hint {
+        output::talk(format!("{} {}", label("hint:", 36), paragraph(hint)));
+    }
+}
+
+/// Prints every problem of the settings on stderr.
+pub(crate) fn report_settings(error: &ConfigError) {
+    let look = if terminal::has_colour(&std::io::stderr()) { Look::Colour } else { Look::Plain };
+    log::say_error(error.render(look).trim_end_matches('\n'));
+}
+
+/// The exit code of an error.
+pub(crate) fn code_of(error: &anyhow::Error) -> Code {
+    if let Some(failure) = failure_of(error) {
+        return failure.code();
+    }
+    let open_error = match error.downcast_ref() {
+        Some(StartError::Open(error)) => Some(error),
+        _ => error.downcast_ref(),
+    };
+    if let Some(error) = open_error {
+        return match error {
+            OpenError::Missing(_) => Code::NotFound,
+            OpenError::Conflict(_) => Code::Conflict,
+            OpenError::ReadOnly(_) | OpenError::Unreachable(_) | OpenError::Failed(_) => Code::Unexpected,
+        };
+    }
+    match (error.downcast_ref::<StoreError>(), error.downcast_ref::<RequestError>()) {
+        (Some(StoreError::Refused(_)), _) | (_, Some(RequestError::Store(StoreError::Refused(_)))) => Code::Usage,
+        _ => Code::Unexpected,
+    }
+}
+
+fn failure_of(error: &anyhow::Error) -> Option<&Failure> {
+    match error.downcast_ref::<RequestError>() {
+        Some(RequestError::Refused(failure)) => Some(failure),
+        _ => error.downcast_ref::<Failure>(),
+    }
+}

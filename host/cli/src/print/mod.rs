@@ -1,0 +1,6 @@
+//! Writes tables, JSON and log lines.
+
+pub(crate) mod log;
+pub(crate) mod output;
+pub(crate) mod render;
+pub(crate) mod terminal;

@@ -1,0 +1,139 @@
+//! Jobs, attempts and log lines as text for people. Their JSON is in `api`.
+
+use std::time::Duration;
+
+use bytesize::ByteSize;
+use comfy_table::Cell;
+use jobq_daemon::api::cell::first_line;
+use jobq_daemon::api::job::{Attempt, Change, Step};
+use jobq_daemon::api::when;
+use jobq_queue::LogLine;
+
+use super::output::{Column, cell, table};
+use super::terminal;
+
+/// Attempts for people: one line each, with the first line of its error.
+pub(crate) fn attempts(records: &[Attempt]) -> String {
+    let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+    let columns = [
+        Column::Whole("#"),
+        Column::Whole("OUTCOME"),
+        Column::Extra("STARTED"),
+        Column::Whole("TOOK"),
+        Column::Spare("FUEL"),
+        Column::Spare("MEMORY"),
+        Column::Spare("DIGEST"),
+        Column::Cut("ERROR"),
+    ];
+    let row = |record: &Attempt| {
+        [
+            Cell::new(record.attempt),
+            Cell::new(record.outcome.0).fg(terminal::of_outcome(record.outcome.0)),
+            Cell::new(record.started_at),
+            Cell::new(when::took(Duration::from_millis(record.duration_ms))),
+            Cell::new(dash(record.fuel.map(count))),
+            Cell::new(dash(record.peak_memory_bytes.map(|bytes| ByteSize(bytes).display().iec().to_string()))),
+            Cell::new(dash(record.digest.as_deref().map(short_digest))),
+            Cell::new(first_line(record.error.as_deref().unwrap_or(""), 120)),
+        ]
+    };
+    table(columns, records.iter().map(row))
+}
+
+/// Steps for people: one line each.
+pub(crate) fn steps(steps: &[Step]) -> String {
+    let columns = [
+        Column::Cut("STEP"),
+        Column::Whole("STATE"),
+        Column::Extra("BEGUN"),
+        Column::Whole("TOOK"),
+        Column::Spare("ATTEMPT"),
+        Column::Whole("INTERRUPTED"),
+        Column::Spare("SIZE"),
+    ];
+    let dash = || "-".to_owned();
+    let row = |step: &Step| {
+        [
+            Cell::new(cell(&step.name, 128)),
+            Cell::new(step.state),
+            Cell::new(step.begun_at),
+            Cell::new(step.took().map_or_else(dash, when::took)),
+            Cell::new(step.attempt),
+            Cell::new(step.interrupted),
+            Cell::new(step.size_bytes.map_or_else(dash, |bytes| ByteSize(bytes).display().iec().to_string())),
+        ]
+    };
+    table(columns, steps.iter().map(row))
+}
+
+/// Changes by hand for people: one line each.
+pub(crate) fn changes(changes: &[Change]) -> String {
+    let columns = [Column::Whole("CHANGED"), Column::Spare("BY"), Column::Whole("ACTION"), Column::Cut("DETAIL")];
+    let row = |change: &Change| {
+        [change.time.to_string(), cell(&change.who, 60), cell(&change.action, 20), cell(&change.detail, 200)]
+    };
+    table(columns, changes.iter().map(row))
+}
+
+/// The first characters of a digest: enough for people to tell versions apart.
+pub(crate) fn short_digest(digest: &str) -> String {
+    digest.chars().take(12).collect()
+}
+
+/// A large number in three digits: `950`, `12.3k`, `4.56M`.
+pub(crate) fn count(number: u64) -> String {
+    let (mut value, mut unit) = (number as f64, "");
+    for next in ["k", "M", "G", "T", "P", "E"] {
+        if value < 999.5 {
+            break;
+        }
+        (value, unit) = (value / 1000.0, next);
+    }
+    let digits = if unit.is_empty() || value >= 99.95 {
+        0
+    } else if value >= 9.995 {
+        1
+    } else {
+        2
+    };
+    format!("{value:.digits$}{unit}")
+}
+
+/// A log line for people. The further lines of a message, such as a traceback, are indented below the first.
+pub(crate) fn log_text(line: &LogLine) -> String {
+    let kind = line.level.unwrap_or_else(|| line.source.as_str());
+    let start = format!("{} #{} {kind:<6} ", line.time, line.attempt);
+    start.clone() + &indented(&line.message, start.chars().count())
+}
+
+/// Text for a terminal: its lines are kept, everything else that moves the cursor is not.
+pub(crate) fn paragraph(text: &str) -> String {
+    indented(text, 0)
+}
+
+/// The same, with spaces in front of each line but the first.
+pub(crate) fn indented(text: &str, spaces: usize) -> String {
+    let lines: Vec<String> = text.lines().map(|line| cell(&line.replace('\t', "    "), usize::MAX)).collect();
+    lines.join(&format!("\n{:spaces$}", ""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::count;
+
+    #[test]
+    fn large_numbers_keep_three_digits() {
+        for (number, text) in [
+            (0, "0"),
+            (999, "999"),
+            (1_000, "1.00k"),
+            (12_345, "12.3k"),
+            (999_499, "999k"),
+            (999_999, "1.00M"),
+            (1_000_000_000_000, "1.00T"),
+            (u64::MAX, "18.4E"),
+        ] {
+            assert_eq!(count(number), text, "{number}");
+        }
+    }
+}

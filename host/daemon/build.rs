@@ -1,0 +1,28 @@
+//! Embeds the dashboard bundle, gzipped as browsers receive it. Without the bundle, the daemon has no dashboard.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use walkdir::WalkDir;
+
+const BUNDLE: &str = "../../dashboard/dist";
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    println!("cargo::rerun-if-changed={BUNDLE}");
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+    let bundle = Path::new(BUNDLE).is_dir().then(|| WalkDir::new(BUNDLE).sort_by_file_name());
+    let mut entries = String::new();
+    for (number, entry) in bundle.into_iter().flatten().enumerate() {
+        let file = entry?.into_path();
+        if file.is_file() {
+            let compressed = out.join(format!("{number}.gz"));
+            let mut encoder = GzEncoder::new(fs::File::create(&compressed)?, Compression::best());
+            io::copy(&mut fs::File::open(&file)?, &mut encoder)?;
+            encoder.finish()?;
+            entries += &format!("({:?}, include_bytes!({compressed:?})),\n", file.strip_prefix(BUNDLE)?);
+        }
+    }
+    Ok(fs::write(out.join("dashboard.rs"), format!("&[{entries}]"))?)
+}

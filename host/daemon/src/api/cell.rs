@@ -1,0 +1,42 @@
+//! Text from elsewhere, made safe to print on one line of a terminal.
+
+/// Text that fits a cell: one line of at most `most` characters, without anything that moves a terminal's cursor.
+pub fn cell(text: &str, most: usize) -> String {
+    let mut line: String = text
+        .chars()
+        .map(|c| if c.is_control() || is_direction(c) { ' ' } else { c })
+        .take(most.saturating_add(1))
+        .collect();
+    if line.chars().count() > most {
+        line = line.chars().take(most.saturating_sub(1)).collect();
+        line.push('…');
+    }
+    line
+}
+
+/// Marks that change the direction of text; in a table they would turn the neighbours around.
+fn is_direction(c: char) -> bool {
+    matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// The first line with text, as a cell of at most `most` characters. A line that ends in a colon, as in the message of a Rust
+/// panic, is joined with the next.
+pub fn first_line(text: &str, most: usize) -> String {
+    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    match lines.next().unwrap_or_default() {
+        line if line.ends_with(':') => cell(format!("{line} {}", lines.next().unwrap_or_default()).trim_end(), most),
+        line => cell(line, most),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_are_one_short_line() {
+        assert_eq!(cell("a\nb\u{1b}[31m\u{202e}", 20), "a b [31m ");
+        assert_eq!(cell("äöü🦀x", 4), "äöü…");
+        assert_eq!(cell("four", 4), "four");
+    }
+}

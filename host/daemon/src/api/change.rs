@@ -1,0 +1,372 @@
+//! Retries, cancellations and deletions by hand: of one job, or of all that match a filter. Many jobs are changed in batches,
+//! each a transaction.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jobq_queue::{
+    BulkResult, Cancelled, Deleted, DropSteps, Id, JobRef, Payload, Retried, RetryPolicies, Selected, Status, Store,
+    StoreError,
+};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::cell::cell;
+use super::lookup::{job_id, no_such_job};
+use super::{Code, Failure, RequestError};
+
+/// Jobs in one transaction: a few milliseconds, so that other writers don't wait long.
+pub const BATCH: usize = 500;
+
+/// A batch that finds the disk full is tried again with this fraction of its jobs.
+const SHRINK: usize = 10;
+
+/// The most names of steps in a message.
+const LISTED_STEPS: usize = 20;
+
+/// What to do with jobs.
+#[derive(Clone, Debug)]
+pub enum Change {
+    /// Run them again, without these steps.
+    Retry(DropSteps),
+    /// Stop them.
+    Cancel,
+    /// Delete them with their attempts and logs.
+    Delete,
+}
+
+/// A change in words.
+#[derive(Debug)]
+pub struct Verb {
+    /// The command.
+    pub name: &'static str,
+    /// Its past participle.
+    pub done: &'static str,
+    /// What a job is afterwards.
+    pub now: &'static str,
+    /// The states of jobs that it can change.
+    pub from: &'static [Status],
+    /// The states that a filter without states selects.
+    pub default: &'static [Status],
+}
+
+pub const RETRY: Verb = Verb {
+    name: "retry",
+    done: "retried",
+    now: "pending",
+    from: &[Status::Failed, Status::Dead, Status::Cancelled],
+    default: &[Status::Dead],
+};
+
+const UNFINISHED: &[Status] = &[Status::Pending, Status::Running, Status::Failed];
+
+pub const CANCEL: Verb =
+    Verb { name: "cancel", done: "cancelled", now: "cancelled", from: UNFINISHED, default: UNFINISHED };
+
+pub const DELETE: Verb = Verb {
+    name: "delete",
+    done: "deleted",
+    now: "deleted",
+    from: &[Status::Pending, Status::Failed, Status::Completed, Status::Dead, Status::Cancelled],
+    default: &[Status::Completed, Status::Dead, Status::Cancelled],
+};
+
+/// What jobs are changed with.
+#[derive(Clone)]
+pub struct Queue {
+    pub store: Arc<dyn Store>,
+    /// Those of the settings.
+    pub policies: Arc<RetryPolicies>,
+}
+
+/// The result of one batch, or the sum of several.
+#[derive(Debug, Default)]
+pub struct Batch {
+    /// Jobs that were changed.
+    pub changed: usize,
+    /// Jobs that had left the given states or were deleted meanwhile.
+    pub gone: usize,
+    /// Jobs whose key another unfinished job holds.
+    pub key_taken: usize,
+    /// Jobs that do not have the given step.
+    pub no_step: usize,
+    /// Jobs that cannot be deleted.
+    pub kept: usize,
+    /// Why they can't.
+    pub obstacles: BTreeSet<String>,
+}
+
+impl From<BulkResult> for Batch {
+    fn from(result: BulkResult) -> Self {
+        let BulkResult { moved, gone, key_taken, no_step } = result;
+        Self { changed: moved, gone, key_taken, no_step, ..Self::default() }
+    }
+}
+
+impl From<Deleted> for Batch {
+    fn from(result: Deleted) -> Self {
+        let Deleted { deleted, gone, kept, obstacles } = result;
+        Self { changed: deleted, gone, kept, obstacles, ..Self::default() }
+    }
+}
+
+impl Change {
+    pub const fn verb(&self) -> &'static Verb {
+        match self {
+            Self::Retry(_) => &RETRY,
+            Self::Cancel => &CANCEL,
+            Self::Delete => &DELETE,
+        }
+    }
+
+    /// Changes one job, whose id may be abbreviated. Returns the state that it was in.
+    ///
+    /// # Errors
+    /// When there is no such job, or its state forbids it.
+    pub async fn one(self, queue: Queue, typed: Id) -> Result<Status, RequestError> {
+        let id = job_id(&*queue.store, &typed).await?;
+        match self {
+            Self::Retry(steps) => retry(&queue, &id, steps, None).await,
+            Self::Cancel => cancel(&queue, &id).await,
+            Self::Delete => delete(&queue, &id).await,
+        }
+    }
+
+    /// Changes those of `jobs` that are still in one of the states `from`. Calls `progress` after each batch with the number of
+    /// jobs that were changed.
+    ///
+    /// # Errors
+    /// When the store fails. The batches before have been changed.
+    pub async fn many(
+        &self,
+        queue: &Queue,
+        jobs: &[JobRef],
+        from: &[Status],
+        mut progress: impl FnMut(usize),
+    ) -> Result<Batch, Interrupted> {
+        let mut sum = Batch::default();
+        let (mut left, mut size) = (jobs, BATCH);
+        while !left.is_empty() {
+            let (now, later) = left.split_at(size.min(left.len()));
+            let batch = match self.batch(queue, now.to_vec(), from.to_vec()).await {
+                // A smaller batch needs less write-ahead log.
+                Err(StoreError::Full(_)) if size > 1 => {
+                    size = (size / SHRINK).max(1);
+                    continue;
+                }
+                Err(source) => {
+                    return Err(Interrupted { changed: sum.changed, all: jobs.len(), done: self.verb().done, source });
+                }
+                Ok(batch) => batch,
+            };
+            left = later;
+            sum.changed += batch.changed;
+            sum.gone += batch.gone;
+            sum.key_taken += batch.key_taken;
+            sum.no_step += batch.no_step;
+            sum.kept += batch.kept;
+            sum.obstacles.extend(batch.obstacles);
+            progress(sum.changed);
+        }
+        if matches!(self, Self::Delete) {
+            // Once for all jobs, because it waits for readers.
+            queue.store.erase_deleted().await;
+        }
+        Ok(sum)
+    }
+
+    async fn batch(&self, queue: &Queue, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Batch, StoreError> {
+        let Queue { store, policies } = queue;
+        Ok(match self {
+            Self::Retry(steps) => store.retry_many(jobs, from, policies.clone(), steps.clone()).await?.into(),
+            Self::Cancel => store.cancel_many(jobs, from).await?.into(),
+            Self::Delete => store.delete_many(jobs, from).await?.into(),
+        })
+    }
+
+    /// The sum as JSON.
+    pub fn object(&self, sum: &Batch) -> ChangedJobs {
+        let changed_meanwhile = sum.gone;
+        match self {
+            Self::Retry(_) => ChangedJobs::Retried(RetriedJobs {
+                retried: sum.changed,
+                key_taken: sum.key_taken,
+                no_step: sum.no_step,
+                changed_meanwhile,
+            }),
+            Self::Cancel => ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile }),
+            Self::Delete => {
+                ChangedJobs::Deleted(DeletedJobs { deleted: sum.changed, changed_meanwhile, kept: sum.kept })
+            }
+        }
+    }
+}
+
+/// The store failed after some batches.
+#[derive(Debug, thiserror::Error)]
+#[error("{changed} of {all} jobs were {done} before this")]
+pub struct Interrupted {
+    changed: usize,
+    all: usize,
+    done: &'static str,
+    pub(crate) source: StoreError,
+}
+
+/// Runs a job again, perhaps with another payload. Returns the state that it was in.
+///
+/// # Errors
+/// When there is no such job, or its state or its key forbid it.
+pub(crate) async fn retry(
+    queue: &Queue,
+    id: &Id,
+    steps: DropSteps,
+    payload: Option<Payload>,
+) -> Result<Status, RequestError> {
+    let (policies, dropped) = (queue.policies.clone(), steps.clone());
+    let retried = match payload {
+        Some(payload) => queue.store.retry_with(id, policies, dropped, payload).await?,
+        None => queue.store.retry(id, policies, dropped).await?,
+    };
+    match retried {
+        Retried::From(status) => Ok(status),
+        Retried::NotFound => Err(no_such_job(id).into()),
+        Retried::Forbidden(status) => {
+            let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be retried"));
+            Err(failure.hint("only failed, dead and cancelled jobs can be").into())
+        }
+        Retried::KeyTaken(holder) => {
+            let message = format!("the key of job {id} is held by unfinished job {holder}");
+            let hint = format!("wait for {holder} to end, or cancel it");
+            Err(Failure::new(Code::Conflict, message).hint(hint).into())
+        }
+        Retried::NoStep(names) => Err(no_such_step(id, &steps, &names).into()),
+    }
+}
+
+fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
+    let wanted = if let DropSteps::From(name) = steps { name.as_str() } else { "" };
+    let failure = Failure::new(Code::NotFound, format!("job {id} has no step `{}`", cell(wanted, 128)));
+    match names {
+        [] => failure.hint("no step of it is stored: retry it without `--from`"),
+        names => {
+            let listed: Vec<String> =
+                names.iter().take(LISTED_STEPS).map(|name| format!("`{}`", cell(name, 128))).collect();
+            let more = names.len().saturating_sub(LISTED_STEPS);
+            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+            failure.hint(format!("its steps are {}{more}", listed.join(", ")))
+        }
+    }
+}
+
+async fn cancel(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
+    match queue.store.cancel(id).await? {
+        Cancelled::From(status) => Ok(status),
+        Cancelled::NotFound => Err(no_such_job(id).into()),
+        Cancelled::Forbidden(Status::Cancelled) => {
+            Err(Failure::new(Code::Conflict, format!("job {id} is cancelled and cannot be cancelled again")).into())
+        }
+        Cancelled::Forbidden(status) => {
+            let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be cancelled"));
+            Err(failure.hint("only pending, running and failed jobs can be").into())
+        }
+    }
+}
+
+async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
+    let job = queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+    let deleted = queue.store.delete_many(vec![job.reference], DELETE.from.to_vec()).await?;
+    if deleted.deleted == 1 {
+        return Ok(job.status);
+    }
+    if let Some(obstacle) = deleted.obstacles.into_iter().next() {
+        return Err(Failure::new(Code::Conflict, format!("job {id} cannot be deleted: {obstacle}")).into());
+    }
+    // It was running, or another process deleted it meanwhile.
+    queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+    let failure = Failure::new(Code::Conflict, format!("job {id} is running and cannot be deleted"));
+    Err(failure.hint(format!("cancel it first: `jobq cancel {id}`")).into())
+}
+
+/// What became of a job that was named by its id.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct ChangedJob {
+    pub id: String,
+    /// The state it was in; `null` if nothing was done.
+    pub was: Option<&'static str>,
+    /// The state it is in now, or `deleted`; `null` if nothing was done.
+    pub status: Option<&'static str>,
+    /// Why nothing was done.
+    pub error: Option<String>,
+}
+
+impl ChangedJob {
+    /// A job that `was` in this state and is `now` in another one.
+    pub(crate) fn new(id: &Id, was: Status, now: &'static str) -> Self {
+        Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None }
+    }
+}
+
+/// What became of the jobs of a filter.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(untagged)]
+pub enum ChangedJobs {
+    Retried(RetriedJobs),
+    Cancelled(CancelledJobs),
+    Deleted(DeletedJobs),
+}
+
+/// Jobs that were retried.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct RetriedJobs {
+    retried: usize,
+    /// Left alone, because another unfinished job holds their key.
+    key_taken: usize,
+    /// Left alone, because they don't have the given step.
+    no_step: usize,
+    /// Left alone, because they changed before their turn.
+    changed_meanwhile: usize,
+}
+
+/// Jobs that were cancelled.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct CancelledJobs {
+    cancelled: usize,
+    /// Left alone, because they changed before their turn.
+    changed_meanwhile: usize,
+}
+
+/// Jobs that were deleted.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct DeletedJobs {
+    deleted: usize,
+    /// Left alone, because they changed before their turn.
+    changed_meanwhile: usize,
+    /// Left alone, because something refers to them.
+    kept: usize,
+}
+
+/// What a change would do.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct DryRun {
+    dry_run: bool,
+    /// How many jobs match.
+    pub matched: usize,
+    /// The ids of the first ten.
+    pub first: Vec<String>,
+}
+
+impl From<&Selected> for DryRun {
+    fn from(selected: &Selected) -> Self {
+        let first = selected.first.iter().map(|id| id.as_str().to_owned()).collect();
+        Self { dry_run: true, matched: selected.jobs.len(), first }
+    }
+}
+
+/// `failed, dead or cancelled`
+pub fn words(states: &[Status]) -> String {
+    let words: Vec<&str> = states.iter().map(|status| status.as_str()).collect();
+    match words.split_last() {
+        Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
+        _ => words.concat(),
+    }
+}

@@ -1,0 +1,259 @@
+//! The daemons that run on a queue and the types they serve, as they have announced it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::cell::cell;
+use super::instant::Instant;
+
+/// The most types listed for a daemon.
+const LISTED_TYPES: usize = 8;
+
+/// The most daemons described one by one.
+const LISTED_DAEMONS: usize = 3;
+
+/// A daemon as JSON.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Daemon")]
+pub struct DaemonObject {
+    /// Its name in the column `worker` of the jobs that it runs.
+    worker: String,
+    pid: u32,
+    started_at: Instant,
+    /// When it last reported.
+    seen_at: Instant,
+    /// Attempts that it can run at once.
+    slots: u32,
+    /// Attempts that it was running.
+    busy: u32,
+    /// Since when it claims no more jobs, because it was drained; `null` if it wasn't.
+    drained_at: Option<Instant>,
+}
+
+impl From<&Daemon> for DaemonObject {
+    fn from(daemon: &Daemon) -> Self {
+        Self {
+            worker: daemon.worker.clone(),
+            pid: daemon.pid,
+            started_at: Instant(daemon.started_at),
+            seen_at: Instant(daemon.seen_at),
+            slots: daemon.slots,
+            busy: daemon.busy,
+            drained_at: daemon.drained_at.map(Instant),
+        }
+    }
+}
+
+/// The daemons that have announced themselves lately. Others are frozen; those that have died are not listed at all.
+pub async fn running(store: &dyn Store) -> Result<Vec<Daemon>, StoreError> {
+    let now = Timestamp::now();
+    let mut daemons = store.daemons().await?;
+    daemons.retain(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
+    Ok(daemons)
+}
+
+/// What runs and what it serves, such as "1 daemon is running: web-1-4711 serves `resize`, `send_email`".
+pub fn describe(daemons: &[Daemon]) -> String {
+    let count = match daemons.len() {
+        0 => return "no daemon is running on this queue".to_owned(),
+        1 => "1 daemon is running".to_owned(),
+        count => format!("{count} daemons are running"),
+    };
+    let mut each: Vec<String> = daemons.iter().take(LISTED_DAEMONS).map(describe_one).collect();
+    let more = daemons.len().saturating_sub(LISTED_DAEMONS);
+    each.extend((more > 0).then(|| format!("and {more} more")));
+    format!("{count}: {}", each.join("; "))
+}
+
+fn describe_one(daemon: &Daemon) -> String {
+    let worker = cell(&daemon.worker, 80);
+    if daemon.drained_at.is_some() {
+        return format!("{worker} is drained and claims no jobs");
+    }
+    let types: Vec<String> = served(daemon).map(|plugin| format!("`{}`", cell(&plugin.job_type, 64))).collect();
+    if types.is_empty() {
+        return format!("{worker} serves no type");
+    }
+    let more = types.len().saturating_sub(LISTED_TYPES);
+    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    format!("{worker} serves {}{more}", types[..types.len().min(LISTED_TYPES)].join(", "))
+}
+
+/// The plugins that serve their type, or will once they are compiled.
+fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
+    daemon.plugins.iter().filter(|_| daemon.drained_at.is_none()).filter(|plugin| {
+        // A missing, broken or refused file with a digest has an older version that still serves.
+        plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "refused")
+    })
+}
+
+/// How long daemons may serve different versions of a type before that is worth a note: a new one reaches them one by one.
+const SWAP: Duration = Duration::from_secs(60);
+
+/// A line for each type of which the daemons serve different versions.
+pub fn mixed_versions(daemons: &[Daemon], now: Timestamp) -> Vec<String> {
+    let mut types: BTreeMap<&str, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
+    for daemon in daemons {
+        for plugin in daemon.plugins.iter().filter(|plugin| now.since(plugin.since) >= SWAP) {
+            if let Some(digest) = &plugin.digest {
+                types.entry(&plugin.job_type).or_default().entry(digest).or_default().push(&daemon.worker);
+            }
+        }
+    }
+    let describe = |(job_type, versions): (&str, BTreeMap<&str, Vec<&str>>)| {
+        let each = versions.iter().map(|(digest, workers)| {
+            let (digest, first) = (digest.chars().take(12).collect::<String>(), cell(workers.first()?, 80));
+            let more = workers.len() - 1;
+            Some(format!("{digest} on {first}{}", if more > 0 { format!(" and {more} more") } else { String::new() }))
+        });
+        let each: Vec<String> = each.flatten().collect();
+        format!("the daemons serve {} versions of `{}`: {}", each.len(), cell(job_type, 64), each.join("; "))
+    };
+    types.into_iter().filter(|(_, versions)| versions.len() > 1).map(describe).collect()
+}
+
+/// The daemons that serve a type.
+pub(crate) fn serving<'d>(job_type: &str, daemons: &'d [Daemon]) -> impl Iterator<Item = &'d Daemon> {
+    daemons.iter().filter(move |daemon| served(daemon).any(|plugin| plugin.job_type == job_type))
+}
+
+/// Whether a running daemon will run the jobs of a type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Service {
+    /// A daemon serves the type.
+    Served,
+    /// Daemons have the type's plugin, but none can load it.
+    Broken,
+    /// Daemons have the type's plugin, but this version may not serve.
+    Refused,
+    /// Daemons are running, but none serves the type.
+    Unserved {
+        /// What does run, see [`describe`].
+        running: String,
+    },
+    /// No daemon is running.
+    NoDaemon,
+}
+
+impl Service {
+    /// Looks up which of `daemons` serves `job_type`.
+    pub fn of(job_type: &str, daemons: &[Daemon]) -> Self {
+        let is_it = |plugin: &PluginReport| plugin.job_type == job_type;
+        let is_there = |state: &str| {
+            daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_it(plugin) && plugin.state == state)
+        };
+        if daemons.is_empty() {
+            Self::NoDaemon
+        } else if daemons.iter().flat_map(served).any(is_it) {
+            Self::Served
+        } else if is_there("refused") {
+            Self::Refused
+        } else if is_there("broken") {
+            Self::Broken
+        } else {
+            Self::Unserved { running: describe(daemons) }
+        }
+    }
+
+    /// Why jobs of the type don't run, and what to do about it. `None` if the type is served.
+    pub fn advice(&self, job_type: &str) -> Option<String> {
+        match self {
+            Self::Served => None,
+            Self::Broken => Some(format!(
+                "no running daemon can load the plugin of `{job_type}`: `jobq plugin list` shows the error"
+            )),
+            Self::Refused => Some(format!(
+                "the plugin of `{job_type}` is refused, and there is no version before it: `jobq plugin list` says why, and \
+                 `jobq plugin release {job_type}` tries it again"
+            )),
+            Self::Unserved { running } => Some(format!("no running daemon serves `{job_type}`: {running}")),
+            Self::NoDaemon => Some("no daemon is running on this queue: start one with `jobq run`".to_owned()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn daemon(worker: &str, plugins: &[(&str, &str, Option<&str>)]) -> Daemon {
+        let report = |(job_type, state, digest): &(&str, &str, Option<&str>)| PluginReport {
+            job_type: (*job_type).to_owned(),
+            file: format!("{job_type}.wasm"),
+            state: (*state).to_owned(),
+            digest: digest.map(str::to_owned),
+            reason: None,
+            since: Timestamp::now(),
+            attempts: 0,
+        };
+        Daemon {
+            worker: worker.to_owned(),
+            pid: 1,
+            started_at: Timestamp::now(),
+            seen_at: Timestamp::now(),
+            slots: 1,
+            busy: 0,
+            drained_at: None,
+            plugins: plugins.iter().map(report).collect(),
+        }
+    }
+
+    #[test]
+    fn different_versions_of_a_type_are_named_unless_they_are_just_being_swapped() {
+        let mut daemons = ["one", "two", "three"].map(|worker| daemon(worker, &[("a", "serving", Some("1"))]));
+        daemons[1].plugins[0].digest = Some("2".to_owned());
+        let now = Timestamp::now();
+        assert_eq!(mixed_versions(&daemons, now), [""; 0]);
+        let note = "the daemons serve 2 versions of `a`: 1 on one and 1 more; 2 on two";
+        assert_eq!(mixed_versions(&daemons, now.after(SWAP)), [note]);
+        assert_eq!(mixed_versions(&daemons[..1], now.after(SWAP)), [""; 0]);
+    }
+
+    #[test]
+    fn a_type_is_served_by_a_plugin_that_serves_or_compiles_or_has_an_older_version() {
+        let plugins = [
+            ("a", "serving", Some("1")),
+            ("b", "compiling", None),
+            ("c", "broken", Some("2")),
+            ("d", "missing", Some("3")),
+        ];
+        let daemons = [daemon("one", &[]), daemon("two", &plugins)];
+        for served in ["a", "b", "c", "d"] {
+            assert_eq!(Service::of(served, &daemons), Service::Served, "{served}");
+        }
+    }
+
+    #[test]
+    fn a_type_that_is_not_served_says_what_runs() {
+        let daemons = [daemon("one", &[]), daemon("two", &[("a", "serving", Some("1")), ("b", "missing", None)])];
+        let advice = Service::of("x", &daemons).advice("x").unwrap();
+        let expected = "no running daemon serves `x`: 2 daemons are running: one serves no type; two serves `a`";
+        assert_eq!(advice, expected);
+        assert!(matches!(Service::of("b", &daemons), Service::Unserved { .. }));
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", "broken", None)])]), Service::Broken);
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", "refused", None)])]), Service::Refused);
+        assert_eq!(Service::of("x", &[daemon("one", &[("x", "refused", Some("1"))])]), Service::Served);
+        assert_eq!(Service::of("x", &[]), Service::NoDaemon);
+    }
+
+    #[test]
+    fn a_drained_daemon_serves_nothing() {
+        let drained = Daemon { drained_at: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
+        let advice = Service::of("a", &[drained]).advice("a").unwrap();
+        assert!(advice.ends_with("1 daemon is running: one is drained and claims no jobs"), "{advice}");
+    }
+
+    #[test]
+    fn a_long_list_is_shortened() {
+        let types: Vec<String> = (0..20).map(|n| format!("t{n}")).collect();
+        let plugins: Vec<_> = types.iter().map(|name| (name.as_str(), "serving", None)).collect();
+        let daemons: Vec<_> = (0..5).map(|n| daemon(&format!("w{n}"), &plugins)).collect();
+        let text = describe(&daemons);
+        assert!(text.starts_with("5 daemons are running: w0 serves `t0`, "), "{text}");
+        assert!(text.contains("`t7` and 12 more; w1 ") && text.ends_with("; and 2 more"), "{text}");
+    }
+}

@@ -1,0 +1,134 @@
+//! Dead jobs in groups of the same type and the same error, apart from numbers and ids.
+
+use std::collections::HashMap;
+
+use jobq_queue::{Filter, JobRef, JobSummary, Order, Status, Store, StoreError, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+
+use super::cell::first_line;
+use super::instant::Instant;
+
+/// The dead jobs that are grouped: the newest.
+const GROUPED: usize = 10_000;
+
+/// The most characters of an error.
+const MAX_ERROR: usize = 300;
+
+/// Hex digits of a fingerprint.
+const FINGERPRINT: usize = 16;
+
+/// Dead jobs in groups.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct DeadGroups {
+    /// Those that died last come first.
+    pub groups: Vec<DeadGroup>,
+    /// How many jobs are in the groups: at most the newest 10,000.
+    pub counted: usize,
+    /// Whether there are others.
+    pub more: bool,
+}
+
+/// Dead jobs of one type with the same error.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct DeadGroup {
+    pub r#type: String,
+    /// The first line of the latest one. Errors that differ only in numbers and ids are the same.
+    pub error: String,
+    /// Names the group.
+    fingerprint: String,
+    pub count: usize,
+    first_at: Instant,
+    pub last_at: Instant,
+    /// The id of the job that died last.
+    pub example: String,
+    #[serde(skip)]
+    jobs: Vec<JobRef>,
+}
+
+impl DeadGroups {
+    /// Reads the newest dead jobs and groups them.
+    pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
+        let filter = Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() };
+        let page = store.summaries(filter).await?;
+        Ok(Self { counted: page.jobs.len(), more: page.next.is_some(), groups: group(page.jobs) })
+    }
+
+    /// The jobs of a group.
+    pub(crate) fn jobs_of(self, fingerprint: &str) -> Option<Vec<JobRef>> {
+        self.groups.into_iter().find(|group| group.fingerprint == fingerprint).map(|group| group.jobs)
+    }
+}
+
+/// Groups jobs, which come in the order of their end, the latest first.
+fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
+    let (mut groups, mut places) = (Vec::<DeadGroup>::new(), HashMap::new());
+    for job in jobs {
+        let error = first_line(job.error.as_deref().unwrap_or_default(), MAX_ERROR);
+        let same = without_numbers(&error);
+        let at = job.completed_at.unwrap_or(Timestamp::from_millis(0));
+        let place = *places.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
+            let (r#type, fingerprint) = (job.job_type.clone(), fingerprint(&job.job_type, &same));
+            let (first_at, last_at, example) = (Instant(at), Instant(at), job.id.as_str().to_owned());
+            groups.push(DeadGroup {
+                r#type,
+                error,
+                fingerprint,
+                count: 0,
+                first_at,
+                last_at,
+                example,
+                jobs: Vec::new(),
+            });
+            groups.len() - 1
+        });
+        groups[place].count += 1;
+        groups[place].first_at = Instant(at);
+        groups[place].jobs.push(job.reference);
+    }
+    groups
+}
+
+fn fingerprint(job_type: &str, error: &str) -> String {
+    let mut digest = hex::encode(Sha256::new().chain_update(job_type).chain_update([0]).chain_update(error).finalize());
+    digest.truncate(FINGERPRINT);
+    digest
+}
+
+/// An error with `…` for each word that has a digit, so that errors about different things are the same. The statuses of HTTP
+/// that mean an error stay.
+fn without_numbers(error: &str) -> String {
+    let mut kept = String::with_capacity(error.len());
+    let mut rest = error;
+    while let Some(start) = rest.find(|c: char| c.is_ascii_alphanumeric()) {
+        let end =
+            rest[start..].find(|c: char| !c.is_ascii_alphanumeric() && c != '-').map_or(rest.len(), |end| start + end);
+        let word = &rest[start..end];
+        kept.push_str(&rest[..start]);
+        let is_status = word.len() == 3 && word.parse::<u16>().is_ok_and(|number| (400..600).contains(&number));
+        let is_name = word.bytes().all(|byte| !byte.is_ascii_digit());
+        kept.push_str(if is_name || is_status { word } else { "…" });
+        rest = &rest[end..];
+    }
+    kept + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_about_different_things_are_the_same() {
+        for (error, expected) in [
+            ("connection refused", "connection refused"),
+            ("no customer 42 (id 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10)", "no customer … (id …)"),
+            ("took 1.5s: HTTP 503 from 10.0.0.7:80", "took ….…: HTTP 503 from ….….….…:…"),
+            ("größe: 7", "größe: …"),
+            ("", ""),
+        ] {
+            assert_eq!(without_numbers(error), expected);
+        }
+        assert_ne!(fingerprint("a", "b"), fingerprint("ab", ""));
+    }
+}

@@ -1,0 +1,79 @@
+//! New values for a job that waits, as users describe them: the flags of `edit`, or the body of `PATCH /v1/jobs/{id}`.
+
+use std::num::NonZeroU32;
+
+use jobq_queue::{Edit, Edited, Group, Id, Payload, Priority, Store};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use super::lookup::no_such_job;
+use super::new_job::{due, even_null, timeout, usage};
+use super::{Code, Failure, RequestError};
+use crate::config::Settings;
+
+/// New values for a job. What is left out stays as it is.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Edit")]
+pub struct EditFields {
+    /// Not before this instant: RFC 3339, or a local time such as `2026-12-01 03:00`.
+    pub at: Option<String>,
+    /// Not before this much time has passed from now, such as `10s` or `2h`; `0s` is now.
+    pub r#in: Option<String>,
+    /// Higher is claimed first.
+    pub priority: Option<Priority>,
+    /// Any JSON value. Steps that are finished keep their results.
+    #[serde(default, deserialize_with = "even_null")]
+    #[schemars(with = "serde_json::Value")]
+    pub payload: Option<Box<RawValue>>,
+    /// Attempts before the job is dead; it gets another one in any case.
+    pub max_attempts: Option<NonZeroU32>,
+    /// Time limit of one attempt, such as `30s`.
+    pub timeout: Option<String>,
+    /// The group whose limits it shares, and which takes turns with others.
+    pub group: Option<String>,
+}
+
+impl EditFields {
+    /// Gives a pending or failed job the new values. `payload` is JSON text.
+    ///
+    /// # Errors
+    /// When there is no such job, its state forbids it, or a value is wrong.
+    pub async fn apply(
+        &self,
+        store: &dyn Store,
+        id: &Id,
+        payload: Option<String>,
+        settings: &Settings,
+    ) -> Result<(), RequestError> {
+        let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+        let edit = self.edit(&job.job_type, payload, settings)?;
+        if edit == Edit::default() {
+            let failure = Failure::usage(format!("nothing says what to change about job {id}"));
+            return Err(failure.hint("give a new value, such as `--in 2h` or `--priority 5`").into());
+        }
+        match store.edit(id, edit).await? {
+            Edited::Done => Ok(()),
+            Edited::NotFound => Err(no_such_job(id).into()),
+            Edited::Forbidden(status) => {
+                let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be edited"));
+                Err(failure.hint("only pending and failed jobs can be").into())
+            }
+        }
+    }
+
+    fn edit(&self, job_type: &str, payload: Option<String>, settings: &Settings) -> Result<Edit, Failure> {
+        let job_types = &settings.worker.job_types;
+        let payload = payload.map(|text| Payload::parse(text, job_types.max_payload)).transpose().map_err(usage)?;
+        let max_timeout = job_types.of(job_type).max_timeout;
+        Ok(Edit {
+            payload,
+            priority: self.priority,
+            due: due(self.at.as_deref(), self.r#in.as_deref())?,
+            max_attempts: self.max_attempts.map(NonZeroU32::get),
+            timeout: self.timeout.as_deref().map(|text| timeout(text, max_timeout)).transpose()?,
+            group: self.group.as_deref().map(Group::parse).transpose().map_err(usage)?,
+        })
+    }
+}

@@ -1,0 +1,39 @@
+//! Types whose jobs programs outside the daemon run: whether any of them asks for jobs.
+
+use std::time::Duration;
+
+use jobq_queue::{Daemon, PluginReport, Timestamp};
+
+use super::cell::cell;
+use super::when;
+use crate::config::Settings;
+
+/// A worker asks at least once a minute, and daemons report it within another.
+const SILENT: Duration = Duration::from_secs(180);
+
+/// Whether the settings leave the jobs of this type to programs outside the daemon.
+pub fn is_external(job_type: &str, settings: &Settings) -> bool {
+    settings.worker.job_types.of(job_type).is_external
+}
+
+/// When a worker last asked for jobs of an external type, or else when the daemons started. `None` if the type isn't external.
+pub(crate) fn last_asked(job_type: &str, daemons: &[Daemon]) -> Option<Timestamp> {
+    reports(job_type, daemons).map(|report| report.since).max()
+}
+
+/// Whether any worker has asked for jobs of an external type since the daemons started.
+pub(crate) fn was_asked(job_type: &str, daemons: &[Daemon]) -> bool {
+    reports(job_type, daemons).any(|report| report.reason.is_none())
+}
+
+fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item = &'a PluginReport> {
+    let reports = daemons.iter().flat_map(|daemon| &daemon.plugins);
+    reports.filter(move |report| report.job_type == job_type && report.state == PluginReport::EXTERNAL)
+}
+
+/// Says that no worker asks for jobs of a type, if that is so.
+pub(crate) fn unasked(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
+    let since = last_asked(job_type, daemons).filter(|since| now.since(*since) >= SILENT)?;
+    let (job_type, time) = (cell(job_type, 64), when::coarse(now.since(since)));
+    Some(format!("`{job_type}` is served by external workers, and none has asked for jobs for {time}"))
+}

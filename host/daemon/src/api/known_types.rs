@@ -1,0 +1,105 @@
+//! The job types that are known, and those that nothing serves.
+
+use std::collections::BTreeSet;
+
+use jobq_queue::{Daemon, JobType, Timestamp};
+use jobq_sandbox::plugins::{NotServed, PluginTypes};
+
+use super::cell::cell;
+use super::daemons::Service;
+use super::external::{is_external, unasked};
+use super::{Code, Failure};
+use crate::config::{Settings, suggest};
+
+/// What helps a user without settings.
+pub const NO_SETTINGS: &str = "run this in the directory of the queue, or set `--config` or JOBQ_CONFIG";
+
+/// The types that can be enqueued: those the settings name, and those that a file in the plugin directory serves by its name.
+pub fn known_types(settings: &Settings) -> Vec<String> {
+    let plugins = PluginTypes::read(&settings.plugins);
+    let external = settings.worker.job_types.external().map(JobType::as_str);
+    let names: BTreeSet<&str> = plugins.names().chain(external).collect();
+    names.into_iter().map(str::to_owned).collect()
+}
+
+/// The types that may be enqueued.
+#[derive(Clone, Debug)]
+pub enum KnownTypes {
+    /// All, whether anything serves them or not.
+    All,
+    /// Those that a daemon with the settings would serve.
+    Only {
+        /// Their names.
+        names: Vec<String>,
+        /// How to enqueue others anyway, such as "`--force` enqueues it anyway".
+        force: &'static str,
+    },
+}
+
+impl KnownTypes {
+    /// Those of the settings. `force` is how to enqueue others anyway.
+    pub fn of(settings: &Settings, force: &'static str) -> Self {
+        Self::Only { names: known_types(settings), force }
+    }
+
+    /// Refuses a type that no daemon with these settings would serve. A type that the settings name passes even if its file is
+    /// missing: the file may be on another machine, or be added later.
+    pub fn require(&self, job_type: &JobType, settings: &Settings) -> Result<(), Failure> {
+        let Self::Only { names, force } = self else { return Ok(()) };
+        if names.iter().any(|name| name == job_type.as_str()) {
+            return Ok(());
+        }
+        let served = PluginTypes::read(&settings.plugins).serving(job_type.as_str()).cloned();
+        if let Err(why @ NotServed::ServesOthers { .. }) = served {
+            let failure = Failure::new(Code::NotFound, why.message(job_type.as_str()));
+            return Err(failure.hint(format!("add `[jobs.{job_type}]` to the settings; {force}")));
+        }
+        let dir = std::path::absolute(&settings.plugins.dir).unwrap_or_else(|_| settings.plugins.dir.clone());
+        let message = format!(
+            "unknown job type `{job_type}`: neither `[jobs.{job_type}]` in the settings nor `{job_type}.wasm` in `{}`",
+            dir.display()
+        );
+        let hint = match suggest::closest(job_type.as_str(), names.iter().map(String::as_str)) {
+            Some(near) => format!("did you mean `{near}`? {force}"),
+            None if settings.file.is_none() => format!("there is no jobq.toml here: {NO_SETTINGS}"),
+            None => format!("`jobq plugin list` shows the known types; {force}"),
+        };
+        Err(Failure::new(Code::NotFound, message).hint(hint))
+    }
+}
+
+/// A hint if neither the settings nor the plugins have this type.
+pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
+    let known = known_types(settings);
+    if known.iter().any(|name| name == typed) {
+        return None;
+    }
+    let near = suggestion(typed, &known);
+    Some(format!("no job has the type `{}`, and nothing serves it{near}", cell(typed, 64)))
+}
+
+/// Why no jobs of this type run, with a suggestion for a misspelt name.
+pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Option<String> {
+    let quoted = cell(job_type, 64);
+    match Service::of(job_type, running) {
+        Service::Served => unasked(job_type, running, Timestamp::now()),
+        Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
+        Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` says why")),
+        Service::Unserved { .. } => {
+            let served: Vec<String> =
+                running.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.clone()).collect();
+            Some(format!("no running daemon serves `{quoted}`{}", suggestion(job_type, &served)))
+        }
+        Service::NoDaemon if is_external(job_type, settings) => None,
+        Service::NoDaemon => match PluginTypes::read(&settings.plugins).serving(job_type) {
+            Ok(_) | Err(NotServed::FileMissing { .. }) => None,
+            Err(_) => Some(format!("nothing serves `{quoted}`{}", suggestion(job_type, &known_types(settings)))),
+        },
+    }
+}
+
+/// The known type that was probably meant, as the end of a message. Not `typed` itself, which a daemon may know and not serve.
+fn suggestion(typed: &str, known: &[String]) -> String {
+    let near = suggest::closest(typed, known.iter().map(String::as_str).filter(|name| *name != typed));
+    near.map_or(String::new(), |near| format!("; did you mean `{near}`?"))
+}

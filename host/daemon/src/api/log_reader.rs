@@ -1,0 +1,82 @@
+//! Reads the log of a job as it grows.
+
+use jobq_queue::{Id, LogLine, Store, StoreError};
+
+/// Continues where it stopped. The store deletes the oldest attempts of a job that has many, so the number of lines read is
+/// not enough to find the position again.
+#[derive(Debug, Default)]
+pub struct LogReader {
+    /// Lines that were read and are still kept.
+    seen: usize,
+    last: Option<LogLine>,
+    /// Lines read of the attempt of the last one.
+    of_last: usize,
+}
+
+impl LogReader {
+    /// The lines since the last call.
+    pub async fn next(&mut self, store: &dyn Store, id: &Id) -> Result<Vec<LogLine>, StoreError> {
+        let mut lines = store.logs(id, self.seen.saturating_sub(1)).await?;
+        if lines.first() == self.last.as_ref() || self.last.is_none() {
+            lines.drain(..self.seen.min(1));
+        } else {
+            lines = store.logs(id, 0).await?;
+            self.seen = self.forget_known(&mut lines);
+        }
+        self.take(&lines);
+        Ok(lines)
+    }
+
+    /// Drops the lines that were read before and returns their number.
+    fn forget_known(&self, lines: &mut Vec<LogLine>) -> usize {
+        let lease = self.last.as_ref().map_or(i64::MIN, |line| line.lease);
+        let older = lines.iter().take_while(|line| line.lease < lease).count();
+        let same = lines[older..].iter().take_while(|line| line.lease == lease).count();
+        let known = older + same.min(self.of_last);
+        lines.drain(..known);
+        known
+    }
+
+    fn take(&mut self, lines: &[LogLine]) {
+        self.seen += lines.len();
+        let Some(last) = lines.last() else { return };
+        let of_last = lines.iter().filter(|line| line.lease == last.lease).count();
+        let goes_on = self.last.as_ref().is_some_and(|before| before.lease == last.lease);
+        self.of_last = if goes_on { self.of_last + of_last } else { of_last };
+        self.last = Some(last.clone());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{LogSource, Timestamp};
+
+    use super::*;
+
+    fn line(lease: i64, message: &str) -> LogLine {
+        let (time, message) = (Timestamp::from_millis(0), message.to_owned());
+        LogLine { attempt: 1, lease, time, source: LogSource::Log, level: None, message }
+    }
+
+    #[test]
+    fn a_reader_finds_its_place_again_when_attempts_were_forgotten() {
+        let mut reader = LogReader::default();
+        reader.take(&[line(1, "a"), line(2, "b"), line(2, "b")]);
+        let mut kept = vec![line(2, "b"), line(2, "b"), line(2, "b"), line(3, "c")];
+        assert_eq!(reader.forget_known(&mut kept), 2);
+        assert_eq!(kept, [line(2, "b"), line(3, "c")]);
+        let mut kept = vec![line(3, "c")];
+        assert_eq!(reader.forget_known(&mut kept), 0);
+        assert_eq!(kept, [line(3, "c")]);
+    }
+
+    #[test]
+    fn a_reader_counts_the_lines_of_its_last_attempt() {
+        let mut reader = LogReader::default();
+        reader.take(&[line(1, "a"), line(1, "b")]);
+        reader.take(&[line(1, "c")]);
+        assert_eq!((reader.seen, reader.of_last), (3, 3));
+        reader.take(&[line(2, "d")]);
+        assert_eq!((reader.seen, reader.of_last), (4, 1));
+    }
+}

@@ -1,0 +1,36 @@
+//! Finds jobs by what users type: an id, or an unambiguous prefix of one.
+
+use jobq_queue::{Id, Resolved, Store};
+
+use super::cell::cell;
+use super::{Code, Failure, RequestError};
+
+/// Resolves an id or an unambiguous prefix of one. Ids that jobq makes are lower-case, but some programs show them in capitals.
+pub async fn job_id(store: &dyn Store, typed: &Id) -> Result<Id, RequestError> {
+    let mut resolved = store.resolve(typed).await?;
+    if resolved == Resolved::NotFound
+        && let Ok(lower) = Id::parse(&typed.as_str().to_ascii_lowercase())
+        && lower != *typed
+    {
+        resolved = store.resolve(&lower).await?;
+    }
+    match resolved {
+        Resolved::Job(id) => Ok(id),
+        Resolved::NotFound => Err(no_such_job(typed).into()),
+        Resolved::Ambiguous(ids) => {
+            let more = if ids.len() < Resolved::LISTED { "" } else { "\n…" };
+            let ids: String = ids.iter().map(|id| format!("\n{}", cell(id.as_str(), 255))).collect();
+            let message = format!("more than one job has an id that begins with `{typed}`:{ids}{more}");
+            Err(Failure::usage(message).hint("type more of the id").into())
+        }
+    }
+}
+
+/// The error for an id that no job has.
+pub fn no_such_job(id: &Id) -> Failure {
+    let failure = Failure::new(Code::NotFound, format!("no job has the id `{id}`"));
+    if id.as_str().chars().count() < Resolved::MIN_PREFIX {
+        return failure.hint(format!("the beginning of an id needs at least {} characters", Resolved::MIN_PREFIX));
+    }
+    failure.hint("`jobq list` shows the ids")
+}

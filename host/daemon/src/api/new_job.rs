@@ -1,0 +1,242 @@
+//! A new job as users describe it: the flags of `enqueue`, a line of a bulk file, or the body of `POST /v1/jobs`.
+
+use std::collections::{BTreeMap, HashMap};
+use std::fmt::Display;
+use std::time::Duration;
+
+use jobq_queue::{Dependency, Due, Enqueued, Id, JobType, Key, NewJob, Payload, Priority, Status, Store};
+use jobq_worker::job_options;
+use jobq_worker::job_options::{JobOptionError, JobOptions};
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::value::RawValue;
+
+use super::known_types::KnownTypes;
+use super::lookup::{job_id, no_such_job};
+use super::{Code, Failure, RequestError, parse};
+use crate::config::Settings;
+
+/// A job to be enqueued.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "NewJob")]
+pub struct JobFields {
+    /// The job type.
+    pub r#type: String,
+    /// The input of its handler: any JSON value, kept byte for byte. Default `{}`.
+    // `null` is a payload too; only an object without the field gets the default.
+    #[serde(default, deserialize_with = "even_null")]
+    #[schemars(with = "serde_json::Value")]
+    pub payload: Option<Box<RawValue>>,
+    /// Higher is claimed first. Default: that of the type.
+    pub priority: Option<Priority>,
+    /// Earliest start: RFC 3339, or a local time such as `2026-12-01 03:00`.
+    pub at: Option<String>,
+    /// Earliest start from now, such as `10s` or `2h`.
+    pub r#in: Option<String>,
+    /// The most attempts. Default: that of the type.
+    pub max_attempts: Option<u32>,
+    /// Time limit of one attempt, such as `30s`. Default: that of the type.
+    pub timeout: Option<String>,
+    /// Unique key: while an unfinished job holds it, nothing is added.
+    pub key: Option<String>,
+    /// Take the place of a waiting job that holds the key, or wait for the end of a running one.
+    #[serde(default)]
+    pub replace: bool,
+    /// With `replace`: start at the latest this long after the job was first enqueued.
+    pub max_wait: Option<String>,
+    /// Hold the key for this long, even if the job completes before.
+    pub unique_for: Option<String>,
+    /// Names with values, by which the job can be found.
+    #[serde(default)]
+    pub tags: BTreeMap<String, String>,
+    /// Cancel the job if its first attempt has not started this long after it is due. Default: that of the type.
+    pub start_within: Option<String>,
+    /// Jobs of a type take turns by group, and share the limits `per_key` of their group.
+    pub group: Option<String>,
+    /// Of many jobs that are enqueued together: a name for later ones, to be used in `after` and `after_settled`.
+    pub r#ref: Option<String>,
+    /// Start after these jobs have completed. If one of them is dead or cancelled, this job is cancelled.
+    #[serde(default)]
+    pub after: Vec<String>,
+    /// Start after these jobs have ended, whether they completed or not.
+    #[serde(default)]
+    pub after_settled: Vec<String>,
+    /// The trace that the job continues, as W3C Trace Context writes it.
+    pub traceparent: Option<String>,
+}
+
+/// Tells `null` from an absent value.
+pub(crate) fn even_null<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Box<RawValue>>, D::Error> {
+    Box::<RawValue>::deserialize(value).map(Some)
+}
+
+impl JobFields {
+    /// Parses a JSON object.
+    ///
+    /// # Errors
+    /// When it is something else, or has unknown fields or wrong values.
+    pub(crate) fn parse(object: &[u8]) -> Result<Self, String> {
+        if !object.trim_ascii_start().starts_with(b"{") {
+            return Err("it is not a JSON object".to_owned());
+        }
+        serde_json::from_slice(object).map_err(|error| error.to_string().replace(" at line 1 column", " at column"))
+    }
+
+    /// The payload as text.
+    pub(crate) fn payload(&self) -> String {
+        self.payload.as_ref().map_or_else(|| "{}".to_owned(), |raw| raw.get().to_owned())
+    }
+
+    /// Checks the fields and makes the job, without its parents.
+    pub fn job(&self, payload: String, settings: &Settings) -> Result<NewJob, Failure> {
+        let job_type = JobType::parse(&self.r#type).map_err(usage)?;
+        let rule = settings.worker.job_types.of(job_type.as_str());
+        let payload = Payload::parse(payload, settings.worker.job_types.max_payload).map_err(usage)?;
+        if self.max_attempts == Some(0) {
+            return Err(Failure::usage("max attempts is 0: expected at least 1"));
+        }
+        let job = NewJob {
+            priority: self.priority.unwrap_or(rule.priority),
+            due: due(self.at.as_deref(), self.r#in.as_deref())?.unwrap_or(Due::In(Duration::ZERO)),
+            max_attempts: self.max_attempts,
+            key: self.key.as_deref().map(Key::parse).transpose().map_err(usage)?,
+            ..NewJob::new(job_type, payload)
+        };
+        let job = self.options().apply(job, &settings.worker.job_types).map_err(refused)?;
+        Ok(NewJob { after: Vec::new(), ..job })
+    }
+
+    fn options(&self) -> JobOptions {
+        JobOptions {
+            timeout: self.timeout.clone(),
+            group: self.group.clone(),
+            tags: self.tags.clone(),
+            start_within: self.start_within.clone(),
+            replace: self.replace,
+            max_wait: self.max_wait.clone(),
+            unique_for: self.unique_for.clone(),
+            after: self.after.clone(),
+            after_settled: self.after_settled.clone(),
+            traceparent: self.traceparent.clone(),
+        }
+    }
+
+    fn parents(&self) -> impl Iterator<Item = (&String, bool)> {
+        let settled = self.after_settled.iter().map(|parent| (parent, true));
+        self.after.iter().map(|parent| (parent, false)).chain(settled)
+    }
+
+    /// Looks up the parents, whose ids may be abbreviated.
+    ///
+    /// # Errors
+    /// When there is no such job, or it has ended so that the new job could never start.
+    pub async fn find_parents(&self, store: &dyn Store) -> Result<Vec<Dependency>, RequestError> {
+        let mut found = Vec::new();
+        for (typed, any_end) in self.parents() {
+            let parent = job_id(store, &Id::parse(typed).map_err(usage)?).await?;
+            let status = store.find(&parent).await?.ok_or_else(|| no_such_job(&parent))?.status;
+            if !any_end && matches!(status, Status::Dead | Status::Cancelled) {
+                let failure = Failure::new(Code::Conflict, format!("job {parent} is {status} and won't complete"));
+                return Err(failure.hint("retry it first, or use `--after-settled`").into());
+            }
+            found.push(Dependency { parent, any_end });
+        }
+        Ok(found)
+    }
+}
+
+/// Makes many jobs that are enqueued together.
+pub struct ManyJobs<'s> {
+    settings: &'s Settings,
+    known: &'s KnownTypes,
+    /// The ids of earlier jobs by their `ref`.
+    refs: HashMap<String, Id>,
+}
+
+impl<'s> ManyJobs<'s> {
+    pub fn new(settings: &'s Settings, known: &'s KnownTypes) -> Self {
+        Self { settings, known, refs: HashMap::new() }
+    }
+
+    /// The next job, from a JSON object.
+    ///
+    /// # Errors
+    /// In one line, what is wrong with it.
+    pub fn add(&mut self, object: &[u8]) -> Result<NewJob, String> {
+        let fields = JobFields::parse(object)?;
+        self.job(&fields).map_err(|failure| failure.in_one_line())
+    }
+
+    /// The next job.
+    ///
+    /// # Errors
+    /// When a field is wrong.
+    pub(crate) fn job(&mut self, fields: &JobFields) -> Result<NewJob, Failure> {
+        let mut job = fields.job(fields.payload(), self.settings)?;
+        // Any other name is the id of a job.
+        let parent = |name: &String| self.refs.get(name).cloned().map_or_else(|| Id::parse(name).map_err(usage), Ok);
+        let parents = fields.parents().map(|(name, any_end)| Ok(Dependency { parent: parent(name)?, any_end }));
+        job.after = parents.collect::<Result<_, Failure>>()?;
+        self.known.require(&job.job_type, self.settings)?;
+        if let Some(name) = &fields.r#ref
+            && self.refs.insert(name.clone(), job.id.clone()).is_some()
+        {
+            return Err(Failure::usage(format!("an earlier line has the ref `{name}` too")));
+        }
+        Ok(job)
+    }
+}
+
+/// When a job is due; `None` if neither is given.
+pub(crate) fn due(at: Option<&str>, delay: Option<&str>) -> Result<Option<Due>, Failure> {
+    match (at, delay) {
+        (Some(_), Some(_)) => Err(Failure::usage("both `at` and `in` are given: expected one of them")),
+        (Some(text), None) => parse::instant(text).map(|instant| Some(Due::At(instant))),
+        (None, Some(text)) => match parse::duration(text)? {
+            delay if delay <= parse::FARTHEST => Ok(Some(Due::In(delay))),
+            _ => Err(Failure::usage(format!("`{text}` is too far ahead: expected at most 1000 years"))),
+        },
+        (None, None) => Ok(None),
+    }
+}
+
+/// The limit of one attempt, at most what the type allows.
+pub(crate) fn timeout(text: &str, max: Duration) -> Result<Duration, Failure> {
+    job_options::timeout(text, max).map_err(refused)
+}
+
+fn refused(error: JobOptionError) -> Failure {
+    let failure = usage(&error);
+    match error.hint() {
+        Some(hint) => failure.hint(hint),
+        None => failure,
+    }
+}
+
+/// Wrong input.
+pub(super) fn usage(error: impl Display) -> Failure {
+    Failure::usage(error.to_string())
+}
+
+/// What became of a job that was enqueued.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "EnqueuedJob")]
+pub struct EnqueuedObject {
+    /// The id of the job; if another job holds its key, the id of that one.
+    pub(crate) id: String,
+    /// Whether it was added.
+    pub(crate) added: bool,
+    /// Whether the job that holds the key has the new payload and time.
+    replaced: bool,
+}
+
+impl From<&Enqueued> for EnqueuedObject {
+    fn from(answer: &Enqueued) -> Self {
+        Self {
+            id: answer.id().as_str().to_owned(),
+            added: matches!(answer, Enqueued::Added(_)),
+            replaced: matches!(answer, Enqueued::Replaced(_)),
+        }
+    }
+}

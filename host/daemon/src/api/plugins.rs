@@ -1,0 +1,119 @@
+//! Plugins as JSON: what serves which type, in each daemon.
+
+use jobq_queue::{Daemon, PluginReport, Store, StoreError, TypeStates, VersionRecord, VersionState};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::daemons;
+use super::external::is_external;
+use super::instant::Instant;
+use crate::config::Settings;
+
+/// One type in one daemon; without a daemon, what the settings and the directory say.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "PluginState")]
+pub struct PluginObject {
+    pub r#type: String,
+    /// Its name in the plugin directory; `(external workers)` if programs outside the daemon run the jobs.
+    pub file: String,
+    /// `compiling`, `serving`, `refused`, `broken`, `missing` or `external`; without a daemon `present`, `missing` or `external`.
+    pub state: String,
+    /// SHA-256 of the version that serves.
+    pub digest: Option<String>,
+    /// Why the file is refused or broken, or that no external worker has asked for jobs yet.
+    pub reason: Option<String>,
+    /// When it entered this state; if it is `external`, when a worker last asked for jobs, or else when the daemon started.
+    pub since: Option<Instant>,
+    /// Attempts that this daemon has run on the version that serves.
+    pub attempts: Option<u64>,
+    /// The daemon.
+    pub worker: Option<String>,
+    /// Since when no job of the type is claimed.
+    paused_at: Option<Instant>,
+    /// The counts of the version that serves, while it is on trial.
+    pub trial: Option<OnTrial>,
+}
+
+/// A trial that goes on.
+#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+pub struct OnTrial {
+    /// Attempts that completed.
+    good: u32,
+    bad_in_a_row: u32,
+}
+
+/// What the queue knows about plugins.
+#[derive(Default)]
+pub struct PluginFacts {
+    /// Those that run.
+    pub daemons: Vec<Daemon>,
+    /// Those that have served.
+    pub(crate) versions: Vec<VersionRecord>,
+    pub states: TypeStates,
+}
+
+impl PluginFacts {
+    pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
+        let daemons = daemons::running(store).await?;
+        Ok(Self { daemons, versions: store.versions().await?, states: store.types().await? })
+    }
+
+    fn trial_of(&self, plugin: &PluginReport) -> Option<OnTrial> {
+        let is_it = |version: &&VersionRecord| {
+            version.job_type == plugin.job_type && Some(version.digest.to_string()) == plugin.digest
+        };
+        let version = self.versions.iter().find(is_it).filter(|version| version.state == VersionState::Trial)?;
+        Some(OnTrial { good: version.trial.good, bad_in_a_row: version.trial.bad_in_a_row })
+    }
+}
+
+impl PluginObject {
+    /// Every plugin of every daemon.
+    pub fn all(facts: &PluginFacts) -> Vec<Self> {
+        let each = |daemon: &Daemon| daemon.plugins.iter().map(|plugin| Self::new(plugin, daemon, facts)).collect();
+        facts.daemons.iter().flat_map::<Vec<_>, _>(each).collect()
+    }
+
+    fn new(plugin: &PluginReport, daemon: &Daemon, facts: &PluginFacts) -> Self {
+        Self {
+            r#type: plugin.job_type.clone(),
+            file: plugin.file.clone(),
+            state: plugin.state.clone(),
+            digest: plugin.digest.clone(),
+            reason: plugin.reason.clone(),
+            since: Some(Instant(plugin.since)),
+            attempts: Some(plugin.attempts),
+            worker: Some(daemon.worker.clone()),
+            paused_at: paused_at(&plugin.job_type, &facts.states),
+            trial: facts.trial_of(plugin),
+        }
+    }
+
+    /// What a daemon with these settings would serve a type with.
+    pub fn without_daemon(name: String, states: &TypeStates, settings: &Settings) -> Self {
+        let named = settings.plugins.types.get(&name);
+        let file = named.map_or_else(|| format!("{name}.wasm"), |source| source.file.clone());
+        let (file, state) = if is_external(&name, settings) {
+            (PluginReport::NO_FILE.to_owned(), PluginReport::EXTERNAL)
+        } else {
+            let state = if settings.plugins.dir.join(&file).is_file() { "present" } else { "missing" };
+            (file, state)
+        };
+        Self {
+            paused_at: paused_at(&name, states),
+            r#type: name,
+            file,
+            state: state.to_owned(),
+            digest: None,
+            reason: None,
+            since: None,
+            attempts: None,
+            worker: None,
+            trial: None,
+        }
+    }
+}
+
+fn paused_at(job_type: &str, states: &TypeStates) -> Option<Instant> {
+    states.pause_of(job_type).map(|pause| Instant(pause.since))
+}

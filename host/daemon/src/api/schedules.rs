@@ -1,0 +1,118 @@
+//! Schedules as JSON, with their next times.
+
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jobq_queue::{Due, Enqueued, Schedule, Store, StoreError, Timestamp};
+use jobq_worker::Plan;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::cell::cell;
+use super::instant::Instant;
+use super::{Code, Failure, RequestError};
+use crate::config::{Settings, suggest};
+
+/// How many of the next slots are shown.
+const SHOWN: usize = 5;
+
+/// What is enqueued regularly, and when.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Schedule")]
+pub struct ScheduleObject {
+    pub name: String,
+    /// `toml` for the settings, `sql` for other programs.
+    source: &'static str,
+    pub r#type: String,
+    /// The payload of its jobs, as JSON text.
+    payload: String,
+    pub cron: Option<String>,
+    pub every_ms: Option<i64>,
+    /// The time zone of `cron`.
+    pub zone: String,
+    /// What happens to times that passed while no daemon ran: `last`, `all` or `skip`.
+    missed: String,
+    /// Whether a job is enqueued while an earlier one is unfinished: `allow` or `skip`.
+    overlap: String,
+    jitter_ms: i64,
+    /// `null` until a daemon has computed it.
+    pub next_at: Option<Instant>,
+    /// The latest time that has passed.
+    pub last_at: Option<Instant>,
+    pub paused_at: Option<Instant>,
+    /// Why it enqueues nothing.
+    pub error: Option<String>,
+    /// The next five times; none if it is paused or can't be used.
+    pub upcoming: Vec<Instant>,
+    /// The time zone in which people expect to read the times.
+    #[serde(skip)]
+    pub clock: Option<TimeZone>,
+}
+
+impl ScheduleObject {
+    pub fn new(schedule: Schedule, now: Timestamp) -> Self {
+        let Schedule { spec, is_from_settings, next_at, last_at, paused_at, error } = schedule;
+        let plan = Plan::of(&spec);
+        let error = error.or_else(|| plan.as_ref().err().map(ToString::to_string));
+        let plan = plan.ok().filter(|_| paused_at.is_none());
+        let upcoming = plan.as_ref().map_or(Vec::new(), |plan| upcoming(plan, next_at, now));
+        Self {
+            name: spec.name,
+            source: if is_from_settings { "toml" } else { "sql" },
+            r#type: spec.job_type,
+            payload: spec.payload,
+            cron: spec.cron,
+            every_ms: spec.every_ms,
+            zone: spec.zone,
+            missed: spec.missed,
+            overlap: spec.overlap,
+            jitter_ms: spec.jitter_ms,
+            next_at: next_at.map(Instant),
+            last_at: last_at.map(Instant),
+            paused_at: paused_at.map(Instant),
+            error,
+            upcoming: upcoming.into_iter().map(Instant).collect(),
+            clock: plan.map(|plan| plan.zone()),
+        }
+    }
+}
+
+/// The next slots of a schedule that is not paused.
+pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<Timestamp> {
+    let first = next_at.filter(|next_at| *next_at > now);
+    first.into_iter().chain(plan.recurrence().after(first.unwrap_or(now))).take(SHOWN).collect()
+}
+
+/// The schedule with this name.
+///
+/// # Errors
+/// When there is none.
+pub async fn find(store: &dyn Store, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
+    let mut all = store.schedules().await?.all;
+    if let Some(at) = all.iter().position(|schedule| schedule.spec.name == name) {
+        return Ok(all.swap_remove(at));
+    }
+    let failure = Failure::new(Code::NotFound, format!("there is no schedule `{}` in the queue", cell(name, 64)));
+    let is_written = settings.worker.schedules.iter().flatten().any(|spec| spec.name == name);
+    let names = all.iter().map(|schedule| schedule.spec.name.as_str());
+    Err(match suggest::closest(name, names) {
+        _ if is_written => failure.hint("a daemon takes it over from the settings when it starts or gets SIGHUP"),
+        Some(near) => failure.hint(format!("did you mean `{near}`?")),
+        None => failure.hint("`jobq schedule list` shows those there are"),
+    }
+    .into())
+}
+
+/// Enqueues a job of a schedule now. The times of the schedule stay as they are.
+///
+/// # Errors
+/// When there is no such schedule, or it can't be used.
+pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Result<Enqueued, RequestError> {
+    let schedule = find(store, name, settings).await?;
+    let plan = Plan::of(&schedule.spec)
+        .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
+    let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
+    let job = plan.job(Due::In(Duration::ZERO), priority);
+    let answer = store.enqueue(vec![job]).await?.pop();
+    Ok(answer.ok_or(StoreError::Closed)?)
+}

@@ -1,0 +1,87 @@
+//! The state of the queue as JSON: how many jobs there are in each state and of each type, what is paused, and what runs.
+
+use jobq_queue::{Counts, Daemon, Overview, Status, TypeOverview, TypeStates};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::daemons::DaemonObject;
+use super::instant::Instant;
+use super::known_types::unserved;
+use super::pauses::PauseObject;
+use crate::config::Settings;
+
+/// The state of the queue.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Overview")]
+pub struct StatusObject {
+    #[serde(flatten)]
+    counts: StateCounts,
+    /// The types that have waiting, running or dead jobs.
+    pub types: Vec<TypeCounts>,
+    paused: Vec<PauseObject>,
+    /// Those that run.
+    daemons: Vec<DaemonObject>,
+}
+
+/// The number of jobs in each state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub(crate) struct StateCounts {
+    pending: u64,
+    running: u64,
+    completed: u64,
+    failed: u64,
+    dead: u64,
+    cancelled: u64,
+}
+
+impl From<&Counts> for StateCounts {
+    fn from(counts: &Counts) -> Self {
+        Self {
+            pending: count(counts, Status::Pending),
+            running: count(counts, Status::Running),
+            completed: count(counts, Status::Completed),
+            failed: count(counts, Status::Failed),
+            dead: count(counts, Status::Dead),
+            cancelled: count(counts, Status::Cancelled),
+        }
+    }
+}
+
+/// The jobs of one type.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct TypeCounts {
+    r#type: String,
+    pending: u64,
+    running: u64,
+    failed: u64,
+    dead: u64,
+    /// Since when the job that waits longest has been due; `null` if none is due.
+    pub(crate) oldest_due: Option<Instant>,
+    /// Why its due jobs do not run; `null` if they do or none is due.
+    pub unserved: Option<String>,
+}
+
+impl StatusObject {
+    pub fn new(overview: &Overview, running: &[Daemon], states: &TypeStates, settings: &Settings) -> Self {
+        let of_type = |found: &TypeOverview| TypeCounts {
+            r#type: found.job_type.clone(),
+            pending: count(&found.counts, Status::Pending),
+            running: count(&found.counts, Status::Running),
+            failed: count(&found.counts, Status::Failed),
+            dead: count(&found.counts, Status::Dead),
+            oldest_due: found.oldest_due.map(Instant),
+            unserved: found.oldest_due.and_then(|_| unserved(&found.job_type, running, settings)),
+        };
+        Self {
+            counts: StateCounts::from(&overview.counts),
+            types: overview.types.iter().map(of_type).collect(),
+            paused: PauseObject::all(states),
+            daemons: running.iter().map(DaemonObject::from).collect(),
+        }
+    }
+}
+
+/// The number of jobs in a state.
+pub fn count(counts: &Counts, status: Status) -> u64 {
+    counts.get(&status).copied().unwrap_or(0)
+}

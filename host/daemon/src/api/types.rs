@@ -1,0 +1,105 @@
+//! Job types as JSON: what waits, what it waits for, and which version of the plugin serves it.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+
+use jobq_queue::{Daemon, Status, Store, StoreError, TypeOverview, TypeStates, VersionRecord};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::daemons;
+use super::daemons::DaemonObject;
+use super::external::is_external;
+use super::instant::Instant;
+use super::known_types::unserved;
+use super::status::count;
+use super::words::PluginVersionState;
+use crate::config::Settings;
+
+/// The object of `jobq status --types`.
+#[derive(Debug, Serialize)]
+pub struct Types {
+    pub types: Vec<TypeObject>,
+    pub daemons: Vec<DaemonObject>,
+}
+
+/// One type.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "JobType")]
+pub struct TypeObject {
+    pub r#type: String,
+    pub pending: u64,
+    pub running: u64,
+    /// The most jobs that all daemons run at once, if the type has such a limit.
+    pub max_running: Option<u32>,
+    /// How many may start in a time, such as `100/1m`, if the type has such a limit.
+    pub rate: Option<String>,
+    /// How many more jobs the rate lets start now.
+    pub starts_left: Option<usize>,
+    pub failed: u64,
+    pub dead: u64,
+    /// Since when the job that waits longest has been due; `null` if none is due.
+    pub oldest_due: Option<Instant>,
+    /// The newest version of its plugin.
+    pub digest: Option<String>,
+    /// The state of that version.
+    pub version: Option<PluginVersionState>,
+    paused_at: Option<Instant>,
+    /// Whether programs outside the daemon run its jobs.
+    external: bool,
+    /// Why its due jobs do not run; `null` if they do or none is due.
+    pub unserved: Option<String>,
+}
+
+/// What the queue knows about the types.
+pub struct TypeFacts {
+    /// The types with unfinished or dead jobs.
+    types: Vec<TypeOverview>,
+    /// Those that run.
+    pub daemons: Vec<Daemon>,
+    versions: Vec<VersionRecord>,
+    /// Pauses and limits.
+    pub states: TypeStates,
+}
+
+impl TypeFacts {
+    pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
+        let (types, daemons) = (store.backlog().await?, daemons::running(store).await?);
+        Ok(Self { types, daemons, versions: store.versions().await?, states: store.types().await? })
+    }
+}
+
+impl TypeObject {
+    /// The types that have jobs or are served, by name.
+    pub fn all(found: &TypeFacts, settings: &Settings) -> Vec<Self> {
+        let served = found.daemons.iter().flat_map(|daemon| &daemon.plugins);
+        let served = served.map(|plugin| (plugin.job_type.clone(), TypeOverview::default()));
+        let mut types: BTreeMap<String, TypeOverview> = served.collect();
+        types.extend(found.types.iter().map(|found| (found.job_type.clone(), found.clone())));
+        types.into_iter().map(|(name, overview)| Self::new(name, &overview, found, settings)).collect()
+    }
+
+    fn new(name: String, overview: &TypeOverview, found: &TypeFacts, settings: &Settings) -> Self {
+        let count = |status| count(&overview.counts, status);
+        let state = found.states.by_type.get(&name);
+        let limit = state.map(|state| state.limits.total).unwrap_or_default();
+        let versions = found.versions.iter().filter(|version| version.job_type == name);
+        let newest = versions.max_by_key(|version| version.activated_at);
+        Self {
+            pending: count(Status::Pending),
+            running: count(Status::Running),
+            max_running: limit.max_running.map(NonZeroU32::get),
+            rate: limit.rate.map(|rate| rate.to_string()),
+            starts_left: state.and_then(|state| state.starts_left),
+            failed: count(Status::Failed),
+            dead: count(Status::Dead),
+            oldest_due: overview.oldest_due.map(Instant),
+            digest: newest.map(|version| version.digest.to_string()),
+            version: newest.map(|version| PluginVersionState(version.state)),
+            paused_at: found.states.pause_of(&name).map(|pause| Instant(pause.since)),
+            external: is_external(&name, settings),
+            unserved: overview.oldest_due.and_then(|_| unserved(&name, &found.daemons, settings)),
+            r#type: name,
+        }
+    }
+}

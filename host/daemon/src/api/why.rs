@@ -1,0 +1,389 @@
+//! Why a job doesn't run, and what to do about it. `decide` is pure: all it looks at is in [`Facts`].
+
+use std::num::NonZeroU32;
+
+use jobq_queue::{
+    Daemon, DependencyState, Filter, Id, Job, Obstacle, PluginReport, Quota, Relative, Status, Store, Timestamp,
+};
+use jobq_worker::default_share;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::cell::{cell, first_line};
+use super::daemons::Service;
+use super::external::{last_asked, unasked, was_asked};
+use super::instant::Instant;
+use super::lookup::no_such_job;
+use super::words::JobStatus;
+use super::{RequestError, daemons, pauses, when};
+use crate::config::Settings;
+
+/// The most characters of an error in a message.
+const MAX_ERROR: usize = 200;
+
+/// Running jobs are counted up to here.
+const COUNTED: usize = 100_000;
+
+/// Why a job doesn't run, as JSON.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct Why {
+    id: String,
+    r#type: String,
+    status: JobStatus,
+    /// The reason in a word, for programs.
+    reason: &'static str,
+    /// The reason for people, and what to do about it.
+    pub message: String,
+    /// When the reason ends by itself, if that is known.
+    until: Option<Instant>,
+}
+
+impl Why {
+    /// Finds the first thing that keeps a job from running.
+    ///
+    /// # Errors
+    /// When there is no such job, or the store fails.
+    pub async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
+        let facts = Facts::read(store, id, settings).await?;
+        let Reason { word, message, until } = decide(&facts);
+        Ok(Self {
+            id: facts.job.id.as_str().to_owned(),
+            r#type: facts.job.job_type,
+            status: JobStatus(facts.job.status),
+            reason: word,
+            message,
+            until: until.map(Instant),
+        })
+    }
+}
+
+/// A job, and what could keep it from running.
+#[derive(Debug)]
+struct Facts {
+    now: Timestamp,
+    job: Job,
+    /// The jobs that it waits for.
+    parents: Vec<Relative>,
+    /// A pause or a limit.
+    obstacle: Option<Obstacle>,
+    /// The daemons that run.
+    daemons: Vec<Daemon>,
+    /// How many jobs of its type a daemon runs at once; `None`: its default share of the slots.
+    concurrency: Option<NonZeroU32>,
+    /// The running jobs of its type.
+    running: usize,
+}
+
+impl Facts {
+    async fn read(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
+        let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+        let (parents, obstacle) = (store.relatives(id).await?.parents, store.obstacle(id).await?);
+        let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
+        let of_type =
+            Filter { states: vec![Status::Running], job_type: Some(job.job_type.clone()), ..Filter::default() };
+        let running = store.matching(of_type, COUNTED).await?;
+        let daemons = daemons::running(store).await?;
+        Ok(Self { now: Timestamp::now(), job, parents, obstacle, daemons, concurrency, running })
+    }
+}
+
+/// Why a job doesn't run.
+#[derive(Debug)]
+struct Reason {
+    /// The same in a word, for programs.
+    word: &'static str,
+    /// A line for people: the reason, and what to do about it.
+    message: String,
+    /// When it ends by itself, if that is known.
+    until: Option<Timestamp>,
+}
+
+impl Reason {
+    fn new(word: &'static str, message: String) -> Self {
+        Self { word, message, until: None }
+    }
+}
+
+/// The first thing that keeps the job from running.
+fn decide(facts: &Facts) -> Reason {
+    let obstacles = [state, parents, due, service, pause_or_limit, external, slots];
+    obstacles.into_iter().find_map(|obstacle| obstacle(facts)).unwrap_or_else(|| next(facts))
+}
+
+/// It has ended, it runs, or it is about to.
+fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
+    let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
+    let error = job.error.as_deref().map_or(String::new(), |error| format!(" ({})", first_line(error, MAX_ERROR)));
+    let worker = cell(job.worker.as_deref().unwrap_or("a daemon"), 80);
+    let id = cell(job.id.as_str(), 255);
+    Some(match job.status {
+        Status::Completed => Reason::new("completed", format!("it completed{ended}")),
+        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: `jobq retry {id}` runs it again")),
+        Status::Cancelled => {
+            Reason::new("cancelled", format!("it was cancelled{ended}{error}: `jobq retry {id}` runs it again"))
+        }
+        Status::Running if daemons.is_empty() => {
+            let message = "the daemon that ran it has ended: start one with `jobq run`, and the job runs again";
+            Reason::new("no_daemon", message.to_owned())
+        }
+        // External workers aren't daemons.
+        Status::Running
+            if !daemons.iter().any(|it| Some(&it.worker) == job.worker.as_ref())
+                && last_asked(&job.job_type, daemons).is_none() =>
+        {
+            let until = job.lease_until.filter(|until| until > now);
+            let when = until.map_or("within seconds".to_owned(), |until| {
+                format!("when its lease expires, {}", when::both(until, *now))
+            });
+            let message = format!("{worker}, which ran it, is gone: another daemon takes the job over {when}");
+            Reason { until, ..Reason::new("daemon_gone", message) }
+        }
+        Status::Running => {
+            let time = when::coarse(now.since(job.started_at.unwrap_or(*now)));
+            Reason::new(
+                "running",
+                format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it"),
+            )
+        }
+        Status::Pending if job.lease_until.is_some() => {
+            Reason::new("starting", format!("{worker} has claimed it and is about to start it"))
+        }
+        Status::Pending | Status::Failed => return None,
+    })
+}
+
+/// Other jobs have to end first.
+fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
+    let waiting: Vec<&Relative> =
+        parents.iter().filter(|parent| parent.dependency == DependencyState::Waiting).collect();
+    if !job.waits_for_parents() {
+        return None;
+    }
+    let Some(first) = waiting.first() else {
+        let message = "the jobs that it waited for have ended: a running daemon releases it within seconds";
+        return Some(Reason::new("parents", message.to_owned()));
+    };
+    let (id, status) = (cell(first.id.as_str(), 255), first.status);
+    let count = if waiting.len() > 1 { format!("{} jobs, first for", waiting.len()) } else { "job".to_owned() };
+    Some(Reason::new("parents", format!("it waits for {count} {id}, which is {status}: `jobq why {id}` says why")))
+}
+
+/// Its time has not come.
+fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
+    if job.scheduled_at <= *now {
+        return None;
+    }
+    let at = when::both(job.scheduled_at, *now);
+    let reason = match (job.status, &job.error) {
+        (Status::Failed, Some(error)) => {
+            let (error, id) = (first_line(error, MAX_ERROR), cell(job.id.as_str(), 255));
+            Reason::new("retry", format!("it has failed ({error}) and is retried {at}: `jobq retry {id}` does so now"))
+        }
+        _ => Reason::new("not_due", format!("it is due {at}")),
+    };
+    Some(Reason { until: Some(job.scheduled_at), ..reason })
+}
+
+/// No daemon can run its type.
+fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
+    let service = Service::of(&job.job_type, daemons);
+    let word = match service {
+        Service::NoDaemon => "no_daemon",
+        Service::Broken => "broken_plugin",
+        Service::Refused => "refused_plugin",
+        Service::Unserved { .. } => "no_plugin",
+        Service::Served => {
+            let plugins: Vec<&PluginReport> =
+                daemons.iter().flat_map(|daemon| &daemon.plugins).filter(|it| it.job_type == job.job_type).collect();
+            let is_compiling =
+                plugins.iter().all(|plugin| plugin.digest.is_none() && plugin.state != PluginReport::EXTERNAL);
+            let message = || format!("the plugin of `{}` is being compiled", cell(&job.job_type, 64));
+            return is_compiling.then(|| Reason::new("compiling", message()));
+        }
+    };
+    Some(Reason::new(word, service.advice(&job.job_type)?))
+}
+
+/// Its type is paused, or a limit that counts the jobs of all daemons is used up.
+fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
+    let job_type = cell(&job.job_type, 64);
+    let used_up = |word, whose: String, quota: &Quota, until: Option<Timestamp>| {
+        let end = match until {
+            Some(until) => format!("until {}", when::both(until, *now)),
+            None => "until one of its jobs ends".to_owned(),
+        };
+        Reason { until, ..Reason::new(word, format!("the limit of {whose} is used up ({quota}) {end}")) }
+    };
+    Some(match obstacle.as_ref()? {
+        Obstacle::Paused(pause) => {
+            let paused = pauses::describe(&format!("`{job_type}`"), pause, *now);
+            let message = format!("{paused}; `jobq resume {job_type}` ends the pause");
+            Reason { until: pause.until, ..Reason::new("paused", message) }
+        }
+        Obstacle::TypeLimit(quota, until) => used_up("type_limit", format!("`{job_type}`"), quota, *until),
+        Obstacle::GroupLimit(quota, until) => {
+            let group = cell(job.group.as_deref().unwrap_or_default(), 64);
+            used_up("group_limit", format!("the group `{group}`"), quota, *until)
+        }
+        Obstacle::GroupHeld(until) => {
+            let (group, end) = (cell(job.group.as_deref().unwrap_or_default(), 64), when::both(*until, *now));
+            let message = format!("a job of the group `{group}` was told to try again later, so all wait until {end}");
+            Reason { until: Some(*until), ..Reason::new("group_held", message) }
+        }
+    })
+}
+
+/// It waits for a program outside the daemon.
+fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
+    let asked = last_asked(&job.job_type, daemons)?;
+    let message = unasked(&job.job_type, daemons, *now).unwrap_or_else(|| {
+        let waits = format!("it waits for an external worker of `{}`", cell(&job.job_type, 64));
+        if was_asked(&job.job_type, daemons) {
+            format!("{waits} that has room: the last one asked for jobs {}", when::relative(asked, *now))
+        } else {
+            format!("{waits}, and none has asked for jobs yet: start one")
+        }
+    });
+    Some(Reason::new("external_worker", message))
+}
+
+/// The daemons that serve its type are busy.
+fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
+    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    let job_type = cell(&job.job_type, 64);
+    if serving.iter().all(|daemon| daemon.busy >= daemon.slots) {
+        let slots: u32 = serving.iter().map(|daemon| daemon.slots).sum();
+        let message = format!(
+            "all {slots} slots for `{job_type}` are busy: raise `worker.concurrency`, start another daemon, or wait \
+             until one is free"
+        );
+        return Some(Reason::new("slots_full", message));
+    }
+    let share = |daemon: &&Daemon| match concurrency {
+        Some(most) => most.get() as usize,
+        None => default_share(daemon.slots as usize, daemon.plugins.len()),
+    };
+    let most: usize = serving.iter().map(share).sum();
+    (*running >= most).then(|| {
+        let message = format!(
+            "{running} jobs of `{job_type}` run, as many as one type may: raise `jobs.{job_type}.concurrency`, or wait \
+             until one ends"
+        );
+        Reason::new("type_full", message)
+    })
+}
+
+/// Nothing does.
+fn next(Facts { now, job, .. }: &Facts) -> Reason {
+    let message = format!(
+        "it has been due for {}, and starts after jobs of a higher priority and those due earlier",
+        when::coarse(now.since(job.scheduled_at))
+    );
+    Reason::new("next", message)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use jobq_memory::Table;
+    use jobq_queue::{Id, JobType, NewJob, Pause, Payload};
+
+    use super::*;
+
+    fn plugin(state: &str, digest: Option<&str>) -> PluginReport {
+        PluginReport {
+            job_type: "mail".into(),
+            file: "mail.wasm".into(),
+            state: state.into(),
+            digest: digest.map(str::to_owned),
+            reason: None,
+            since: Timestamp::now(),
+            attempts: 0,
+        }
+    }
+
+    /// A due job that a daemon with a free slot serves.
+    fn facts() -> Facts {
+        let now = Timestamp::from_millis(1_800_000_000_000);
+        let new = NewJob::new(JobType::parse("mail").unwrap(), Payload::parse("{}".to_owned(), 9).unwrap());
+        let mut table = Table::new();
+        table.enqueue(vec![new], now).unwrap();
+        let daemon = Daemon {
+            worker: "web-1".into(),
+            pid: 1,
+            started_at: now,
+            seen_at: now,
+            slots: 2,
+            busy: 1,
+            drained_at: None,
+            plugins: vec![plugin("serving", Some("1"))],
+        };
+        let job = table.jobs().next().unwrap().clone();
+        Facts { now, job, parents: Vec::new(), obstacle: None, daemons: vec![daemon], concurrency: None, running: 0 }
+    }
+
+    type Change = fn(&mut Facts);
+
+    #[test]
+    fn the_first_obstacle_is_named() {
+        let changes: [(&str, Change); 24] = [
+            ("next", |_| ()),
+            ("completed", |facts| facts.job.status = Status::Completed),
+            ("dead", |facts| facts.job.status = Status::Dead),
+            ("cancelled", |facts| facts.job.status = Status::Cancelled),
+            ("running", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-1".into()))),
+            ("daemon_gone", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-2".into()))),
+            ("starting", |facts| facts.job.lease_until = Some(facts.now)),
+            ("parents", |facts| {
+                let dependency = DependencyState::Waiting;
+                facts.parents = vec![Relative { id: Id::stored("p"), status: Status::Failed, dependency }];
+                facts.job.scheduled_at = Timestamp::LATEST_DUE;
+            }),
+            ("not_due", |facts| {
+                facts.daemons.clear();
+                facts.job.scheduled_at = facts.now.after(Duration::from_millis(1));
+            }),
+            ("retry", |facts| {
+                (facts.job.status, facts.job.error) = (Status::Failed, Some("no answer".into()));
+                facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
+            }),
+            ("paused", |facts| {
+                let pause = Pause { since: facts.now, until: None, reason: None };
+                facts.obstacle = Some(Obstacle::Paused(pause));
+            }),
+            ("type_limit", |facts| facts.obstacle = Some(Obstacle::TypeLimit(Quota::default(), None))),
+            ("group_held", |facts| facts.obstacle = Some(Obstacle::GroupHeld(facts.now))),
+            ("group_limit", |facts| facts.obstacle = Some(Obstacle::GroupLimit(Quota::default(), Some(facts.now)))),
+            ("no_daemon", |facts| facts.daemons.clear()),
+            ("no_daemon", |facts| {
+                facts.job.status = Status::Running;
+                facts.daemons.clear();
+            }),
+            ("no_plugin", |facts| facts.job.job_type = "male".into()),
+            ("broken_plugin", |facts| facts.daemons[0].plugins = vec![plugin("broken", None)]),
+            ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin("refused", None)]),
+            ("compiling", |facts| facts.daemons[0].plugins = vec![plugin("compiling", None)]),
+            ("external_worker", |facts| facts.daemons[0].plugins = vec![plugin(PluginReport::EXTERNAL, None)]),
+            ("slots_full", |facts| facts.daemons[0].busy = 2),
+            ("type_full", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 3)),
+            ("next", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 2)),
+        ];
+        for (word, change) in changes {
+            let mut facts = facts();
+            change(&mut facts);
+            assert_eq!(decide(&facts).word, word, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn only_daemons_that_serve_the_type_have_slots_for_it() {
+        let mut facts = facts();
+        let idle = Daemon { busy: 0, plugins: Vec::new(), ..facts.daemons[0].clone() };
+        facts.daemons[0].busy = 2;
+        facts.daemons.push(idle);
+        assert!(decide(&facts).message.starts_with("all 2 slots for `mail` are busy"));
+        facts.daemons[1].plugins = vec![plugin("serving", Some("1"))];
+        assert_eq!(decide(&facts).word, "next");
+    }
+}

@@ -1,0 +1,63 @@
+//! The words of the queue that JSON contains: states, outcomes, sources. Their schemas list what is possible.
+
+use std::borrow::Cow;
+
+use jobq_queue::{DependencyState, LogSource, Outcome, Status, VersionState};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Serialize, Serializer};
+
+macro_rules! words {
+    ($(#[$about:meta])* $name:ident($word:ty) = $all:expr) => {
+        $(#[$about])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub struct $name(pub $word);
+
+        impl $name {
+            /// The word.
+            pub const fn as_str(self) -> &'static str {
+                self.0.as_str()
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
+            }
+        }
+
+        impl JsonSchema for $name {
+            fn schema_name() -> Cow<'static, str> {
+                stringify!($name).into()
+            }
+
+            fn json_schema(_: &mut SchemaGenerator) -> Schema {
+                json_schema!({ "type": "string", "enum": $all.map(|word| word.as_str()) })
+            }
+        }
+    };
+}
+
+words! {
+    /// The state of a job.
+    JobStatus(Status) = Status::ALL
+}
+
+words! {
+    /// How an attempt ended.
+    AttemptOutcome(Outcome) = Outcome::ALL
+}
+
+words! {
+    /// What a dependency means for the job that waits.
+    Dependency(DependencyState) = [DependencyState::Waiting, DependencyState::Met, DependencyState::Broken]
+}
+
+words! {
+    /// The state of a plugin version.
+    PluginVersionState(VersionState) = VersionState::ALL
+}
+
+words! {
+    /// Where a log line comes from.
+    LineSource(LogSource) = [LogSource::Log, LogSource::Stdout, LogSource::Stderr]
+}

@@ -1,0 +1,31 @@
+//! Turns the settings into the options of a queue backend.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use jobq_queue::postgres::PostgresUrl;
+use jobq_queue::{Backend, PostgresOptions, QueueOptions};
+
+use super::{Database, Queue, Settings};
+
+impl Settings {
+    /// How the store of the settings is opened.
+    pub fn store_options(&self, patience: Option<Duration>) -> Backend {
+        match self.queue.database.clone() {
+            Database::File(file) => self.file_options(file, patience).into(),
+            Database::Postgres(url) => self.server_options(url).into(),
+        }
+    }
+
+    /// The queue of the settings, in this file.
+    pub fn file_options(&self, database: PathBuf, patience: Option<Duration>) -> QueueOptions {
+        let Queue { table, durability, .. } = self.queue.clone();
+        QueueOptions { database, table, durability, busy_timeout: patience }
+    }
+
+    /// The queue of the settings, on this server.
+    pub fn server_options(&self, url: PostgresUrl) -> PostgresOptions {
+        let Queue { schema, table, durability, .. } = self.queue.clone();
+        PostgresOptions { url, schema, table, durability, worker_files: Some(self.plugins.cache_dir.join("workers")) }
+    }
+}

@@ -1,0 +1,184 @@
+//! From text to [`Settings`]: reads every section, and collects every problem.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use jobq_sandbox::plugins::PluginOptions;
+use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
+
+use super::keys::{defaults, hooks, jobs, schedules, server, tables};
+use super::problem::{ConfigError, Findings, Problem, UnknownKey, shown};
+use super::section::{DeclaredKey, Section};
+use super::settings::Settings;
+use super::source::environment::Environment;
+use super::source::span::{Origin, Source};
+use super::source::tree;
+use super::source::tree::{Entry, Shape, Table};
+use super::{problem, suggest};
+
+/// Checks the text of a settings file. Reads no file: `name` is how messages call the text, and relative paths start at `base`.
+///
+/// # Errors
+/// When anything is wrong: every problem of the text and the variables at once. Syntax errors are reported alone.
+pub fn check(text: &str, name: &str, base: &Path, environment: &Environment) -> Result<Settings, ConfigError> {
+    match check_valid_parts(text, name, base, environment)? {
+        (settings, problems) if problems.is_empty() => Ok(settings),
+        (_, problems) => Err(ConfigError::new(problems)),
+    }
+}
+
+/// [`check`], with the default in place of each setting that is invalid, and every problem.
+///
+/// # Errors
+/// When the syntax is wrong.
+pub(super) fn check_valid_parts(
+    text: &str,
+    name: &str,
+    base: &Path,
+    environment: &Environment,
+) -> Result<(Settings, Vec<Problem>), ConfigError> {
+    let source = Source::new(Origin::File, name, text.strip_prefix('\u{feff}').unwrap_or(text).to_owned());
+    let mut root = tree::parse(&source).map_err(ConfigError::new)?;
+    let (declared, mut findings) = (declared(), Findings::default());
+    environment.overlay(&mut root, &names(&declared), &mut findings);
+    let mut settings = Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base);
+    for entry in root.entries.iter().filter(|entry| !names(&declared).contains(&entry.key.as_str())) {
+        findings.problems.push(unknown_section(entry, &declared));
+    }
+    for UnknownKey { key, problem, help } in std::mem::take(&mut findings.unknown_keys) {
+        let help = match tables_with(&declared, &key)[..] {
+            [] => help,
+            ref others => format!("`{key}` belongs in {}", others.join(" or ")),
+        };
+        findings.problems.push(problem.with_help(help));
+    }
+    settings.notes = findings.notes;
+    problem::sort(&mut findings.problems);
+    Ok((settings, findings.problems))
+}
+
+/// A table of the settings, with the keys that it may have. The tables `jobs`, `schedules` and `hooks` have those of a
+/// `[jobs.NAME]`, a `[schedules.NAME]` and a `[hooks.NAME]`.
+#[derive(Debug)]
+pub(super) struct DeclaredTable {
+    pub(super) name: &'static str,
+    pub(super) keys: Vec<DeclaredKey>,
+}
+
+impl DeclaredTable {
+    /// Whether its keys belong to tables with names of their own.
+    pub(super) fn has_names(&self) -> bool {
+        matches!(self.name, "jobs" | "schedules" | "hooks")
+    }
+
+    /// How the table of the keys is written.
+    pub(super) fn path(&self) -> String {
+        if self.has_names() { format!("{}.NAME", self.name) } else { self.name.to_owned() }
+    }
+}
+
+/// Every table with its keys: what is declared while an example is read.
+pub(super) fn declared() -> Vec<DeclaredTable> {
+    let example = "[jobs.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
+    let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();
+    let mut declared = Vec::new();
+    let mut findings = Findings::default();
+    Reader { root: &root, findings: &mut findings, declared: &mut declared }.read(Path::new(""));
+    declared
+}
+
+fn names(declared: &[DeclaredTable]) -> Vec<&'static str> {
+    declared.iter().map(|table| table.name).collect()
+}
+
+/// The tables that have a key, as they are written.
+fn tables_with(declared: &[DeclaredTable], key: &str) -> Vec<String> {
+    let tables = declared.iter().filter(|table| table.keys.iter().any(|known| known.name == key));
+    tables.map(|table| format!("[{}]", table.path())).collect()
+}
+
+/// Reads a document, table by table.
+struct Reader<'a> {
+    root: &'a Table,
+    findings: &'a mut Findings,
+    declared: &'a mut Vec<DeclaredTable>,
+}
+
+impl Reader<'_> {
+    fn read(mut self, base: &Path) -> Settings {
+        let queue = self.section("queue", |section| tables::queue(section, base));
+        let mut worker = WorkerOptions::default();
+        self.section("worker", |section| tables::worker(section, &mut worker));
+        let (dir, fetches, cache_dir) = self.section("plugins", |section| tables::plugins(section, base));
+        let proxy = self.section("http", tables::http);
+        let server = self.section("server", |section| server::read(section, base));
+        worker.retention = self.section("retention", tables::retention);
+        let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
+        let (metering, admission) = (default.limits.metering(), jobs::admission(&default));
+        let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, base, self.findings);
+        self.declared.push(DeclaredTable { name: "jobs", keys: jobs.keys });
+        worker.job_types = JobTypes {
+            default: Arc::new(default),
+            by_type: jobs.by_type,
+            max_payload: queue.max_payload,
+            completed_kept: worker.retention.completed,
+        };
+        let schedules =
+            schedules::read(self.root.get("schedules").map(|entry| &entry.value), queue.max_payload, self.findings);
+        self.declared.push(DeclaredTable { name: "schedules", keys: schedules.keys });
+        worker.schedules = Some(schedules.specs);
+        let hooks = hooks::read(self.root.get("hooks").map(|entry| &entry.value), &worker.job_types, self.findings);
+        self.declared.push(DeclaredTable { name: "hooks", keys: hooks.keys });
+        worker.hooks = hooks.all;
+        note_unused_limits(&worker, self.findings);
+        let plugins =
+            PluginOptions { dir, fetches, cache_dir, shared_cache_dir: None, types: jobs.sources, metering, admission };
+        Settings { file: None, queue, worker, plugins, proxy, server, secrets: jobs.secrets, notes: Vec::new() }
+    }
+
+    fn section<T>(&mut self, name: &'static str, read: impl FnOnce(&mut Section<'_, '_>) -> T) -> T {
+        let table = self.root.get(name).map(|entry| &entry.value);
+        let mut section = Section::open(name.to_owned(), table, self.findings);
+        let value = read(&mut section);
+        self.declared.push(DeclaredTable { name, keys: section.close() });
+        value
+    }
+}
+
+fn unknown_section(entry: &Entry, declared: &[DeclaredTable]) -> Problem {
+    let key = shown(&entry.key);
+    let problem = match entry.value.shape {
+        Shape::Table(_) => Problem::new(format!("unknown section [{key}]")),
+        _ => Problem::new(format!("`{key}` is not in a section")),
+    };
+    let elsewhere = tables_with(declared, &entry.key);
+    if !elsewhere.is_empty() {
+        return problem.at(&entry.key_span, format!("belongs in {}", elsewhere.join(" or ")));
+    }
+    let names = names(declared);
+    match suggest::closest(&entry.key, names.iter().copied()) {
+        Some(near) => problem.at(&entry.key_span, format!("did you mean [{near}]?")),
+        None => {
+            let problem = problem.at(&entry.key_span, "no such section");
+            problem.with_help(format!("the sections are {}", names.join(", ")))
+        }
+    }
+}
+
+/// A type's own concurrency has no effect above that of the daemon, nor the limit of an outcome above that of the type.
+fn note_unused_limits(options: &WorkerOptions, findings: &mut Findings) {
+    for (name, own_options) in &options.job_types.by_type {
+        let (all, by_outcome) = (own_options.policy.max_attempts, &own_options.policy.by_outcome);
+        for (outcome, own) in by_outcome.iter().filter_map(|(outcome, policy)| Some((outcome, policy.max_attempts?))) {
+            if own > all {
+                findings
+                    .notes
+                    .push(format!("`{name}` may end {own} times as {outcome}, but its max_attempts is {all}"));
+            }
+        }
+        if let Some(own) = own_options.concurrency.filter(|own| *own > options.concurrency) {
+            let all = options.concurrency;
+            findings.notes.push(format!("`{name}` may run {own} at once, but worker.concurrency is {all}"));
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! The keys of `[defaults]` and of each `[jobs.NAME]`: what an attempt may use, and what follows a failure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use jobq_queue::{AfterTrip, Backoff, Outcome, OutcomePolicy, Priority, TrialRules};
+use jobq_worker::{JobTypeOptions, StepReuse};
+use serde_json::json;
+
+use crate::config::kind::{Kind, duration, fraction, integer, list, size};
+use crate::config::problem::{Problem, shown};
+use crate::config::section::Section;
+use crate::config::setting::Setting;
+use crate::config::{kind, section, suggest};
+
+const TIMEOUT: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(366 * 86_400);
+const DELAY: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(366 * 86_400);
+/// From one page of WebAssembly to a whole 32-bit address space.
+const MEMORY: RangeInclusive<u64> = 64 << 10..=4 << 30;
+const STEPS: &[(&str, StepReuse)] = &[("any_version", StepReuse::AnyVersion), ("same_version", StepReuse::SameVersion)];
+const MAX_BYTES: u64 = 512 << 20;
+const MAX_TRANSFER: u64 = 1 << 40;
+const THEN: &[(&str, AfterTrip)] =
+    &[("rollback", AfterTrip::Rollback), ("pause", AfterTrip::Pause), ("report", AfterTrip::Report)];
+
+/// Reads the options of one table; a key that is absent keeps its value of `base`.
+pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobTypeOptions {
+    let mut options = base.clone();
+    let (limits, policy) = (&mut options.limits, &mut options.policy);
+    section.key("timeout", duration(TIMEOUT, limits.timeout), &mut limits.timeout);
+    section.key("fuel", fuel(), &mut limits.fuel);
+    section.key("memory", size(MEMORY), &mut limits.memory);
+    section.key("priority", priority(), &mut options.priority);
+    section.key("max_timeout", duration(TIMEOUT, options.max_timeout), &mut options.max_timeout);
+    section.in_order(("timeout", limits.timeout), ("max_timeout", options.max_timeout));
+    let failure = outcome(Outcome::is_failure, "is not a failure");
+    let dead_on = list("a list of outcomes, such as [\"out_of_fuel\"]", failure);
+    section.key("dead_on", dead_on.map(|outcomes| outcomes.into_iter().collect()), &mut policy.dead_on);
+    section.key("max_result", size(1..=MAX_BYTES), &mut limits.max_result);
+    section.key("max_log", size(0..=MAX_BYTES).help("0 keeps no line"), &mut limits.max_log);
+    section.key("max_response", size(1..=MAX_BYTES), &mut limits.max_response);
+    section.key("max_transfer", size(1..=MAX_TRANSFER), &mut limits.max_transfer);
+    section.key("max_attempts", max_attempts(i32::MAX.unsigned_abs()), &mut policy.max_attempts);
+    section.key("backoff", backoff(), &mut policy.backoff);
+    section.key("retry", by_outcome(), &mut policy.by_outcome);
+    section.key("hold_key_on_retry_after", kind::boolean(), &mut options.hold_key_on_retry_after);
+    section.key("steps", kind::word(STEPS), &mut options.step_reuse);
+    section.key("keep_steps", kind::boolean(), &mut options.keep_steps);
+    section.key("trial", trial(), &mut options.trial);
+    options
+}
+
+fn fuel<'k>() -> Kind<'k, Option<u64>> {
+    let fuel = integer(1..=i64::MAX, "a number, or \"unlimited\"").map(|fuel| u64::try_from(fuel).ok());
+    fuel.or_word("unlimited", None).help("\"unlimited\" counts no fuel, so only the timeout stops a guest")
+}
+
+fn priority<'k>() -> Kind<'k, Priority> {
+    let range = i64::from(Priority::MIN)..=i64::from(Priority::MAX);
+    let priority = integer(range, "a whole number from -32768 to 32767");
+    priority.map(|priority| Priority::try_from(priority).unwrap_or_default())
+}
+
+fn max_attempts<'k>(most: u32) -> Kind<'k, u32> {
+    let number = integer(1..=i64::from(most), "a number of attempts").help("1 runs a job once, without a retry");
+    number.map(|number| u32::try_from(number).unwrap_or(u32::MAX))
+}
+
+/// What differs after some outcomes. The table replaces the inherited one.
+fn by_outcome<'k>() -> Kind<'k, BTreeMap<Outcome, OutcomePolicy>> {
+    section::table(|section, policies: &mut BTreeMap<_, _>| {
+        for outcome in Outcome::ALL.into_iter().filter(|outcome| outcome.is_failure()) {
+            let kind = after_outcome().doc(&format!("What differs after the outcome `{outcome}`."));
+            policies.extend(section.optional(outcome.as_str(), kind).map(|policy| (outcome, policy)));
+        }
+    })
+}
+
+fn after_outcome<'k>() -> Kind<'k, OutcomePolicy> {
+    section::table(|section, policy: &mut OutcomePolicy| {
+        let most = max_attempts(OutcomePolicy::MOST_ATTEMPTS).doc("Attempts with this outcome before a job is dead.");
+        policy.max_attempts = section.optional("max_attempts", most);
+        let backoff = backoff().doc("The delay after this outcome. It doubles with each attempt that ends like this.");
+        policy.backoff = section.optional("backoff", backoff);
+    })
+}
+
+/// An outcome that `fits`; `misfit` says what is wrong with the others.
+fn outcome<'k>(fits: fn(Outcome) -> bool, misfit: &'static str) -> Kind<'k, Outcome> {
+    let names = move || Outcome::ALL.into_iter().filter(move |outcome| fits(*outcome)).map(Outcome::as_str);
+    let read = move |setting: &Setting<'_>| -> Result<Outcome, Problem> {
+        let word = setting.text("the name of an outcome")?;
+        let expected = || format!("expected one of {}", names().collect::<Vec<_>>().join(", "));
+        match Outcome::parse(word) {
+            Some(outcome) if fits(outcome) => Ok(outcome),
+            Some(_) => Err(setting.problem(&format!("names `{}`, which {misfit}", shown(word)), expected())),
+            None => {
+                let problem = setting.problem(&format!("names `{}`, which is not an outcome", shown(word)), expected());
+                Err(match suggest::closest(word, names()) {
+                    Some(near) => problem.with_help(format!("did you mean \"{near}\"?")),
+                    None => problem,
+                })
+            }
+        }
+    };
+    Kind::new(json!({ "enum": names().collect::<Vec<_>>() }), read)
+}
+
+/// The delay between attempts. A table replaces the inherited one; keys that it leaves out have the built-in defaults.
+fn backoff<'k>() -> Kind<'k, Backoff> {
+    section::table(|section, backoff: &mut Backoff| {
+        let base = duration(DELAY, backoff.base).doc("The delay before the second attempt.");
+        section.key("base", base, &mut backoff.base);
+        section.key("max", duration(DELAY, backoff.max).doc("The longest delay."), &mut backoff.max);
+        let jitter = fraction().doc("The share by which a delay may be shorter or longer.");
+        section.key("jitter", jitter, &mut backoff.jitter);
+        section.in_order(("base", backoff.base), ("max", backoff.max));
+    })
+}
+
+/// How a new version of a plugin proves itself.
+#[derive(Default)]
+struct Trial {
+    rules: TrialRules,
+    is_off: bool,
+}
+
+/// The trial of new versions; `None` if it is off. Like [`backoff`], a table replaces the inherited one.
+fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
+    let table = section::table(|section, Trial { rules, is_off }: &mut Trial| {
+        let attempts = count(1, "a number of attempts").doc("Completed attempts that end the trial of a version.");
+        section.key("attempts", attempts, &mut rules.attempts);
+        let trip = count(3, "a number of attempts").help("they must be of 3 jobs: one bad payload proves nothing");
+        section.key("trip", trip.doc("Bad attempts in a row that quarantine a version."), &mut rules.trip);
+        section.key("on", bad_outcomes().doc("The outcomes of a bad attempt."), &mut rules.on);
+        section.key("then", kind::word(THEN).doc("What follows."), &mut rules.then);
+        section.key("off", kind::boolean().doc("Whether new versions serve without a trial."), is_off);
+    });
+    table.map(|trial| (!trial.is_off).then_some(trial.rules))
+}
+
+fn count<'k>(least: i64, expected: &'static str) -> Kind<'k, u32> {
+    integer(least..=1_000_000, expected).map(|number| u32::try_from(number).unwrap_or(u32::MAX))
+}
+
+/// Outcomes that say something about the version: the handler was stopped. At least one.
+fn bad_outcomes<'k>() -> Kind<'k, BTreeSet<Outcome>> {
+    let is_bad = |outcome: Outcome| outcome.is_failure() && !matches!(outcome, Outcome::Failed | Outcome::Lost);
+    let outcomes = list("a list of outcomes, such as [\"trapped\"]", outcome(is_bad, "says nothing about the version"));
+    let mut schema = outcomes.schema().clone();
+    schema["minItems"] = json!(1);
+    Kind::with_findings(schema, move |setting, findings| {
+        let before = findings.problems.len();
+        let outcomes = outcomes.read(setting, findings)?;
+        if outcomes.is_empty() && findings.problems.len() == before {
+            let problem =
+                setting.problem("is empty, so no version could fail its trial", "expected a list of outcomes");
+            findings.problems.push(problem.with_help("`off = true` switches the trial off"));
+        }
+        Some(outcomes.into_iter().collect())
+    })
+}

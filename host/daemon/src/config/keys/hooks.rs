@@ -1,0 +1,99 @@
+//! `[hooks.NAME]`: URLs that are told when something goes wrong.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jobq_queue::JobType;
+use jobq_sandbox::{HttpGrant, OriginError};
+use jobq_worker::{HookEvent, HookOptions, JobTypes, ServedTypes};
+use serde_json::json;
+
+use super::tables::served_types;
+use crate::config::kind;
+use crate::config::kind::{Kind, duration, list, word};
+use crate::config::problem::{Findings, Problem, shown};
+use crate::config::section::{DeclaredKey, Section};
+use crate::config::setting::Setting;
+use crate::config::source::tree::{Entry, Shape, Value};
+
+const LATE: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
+const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(86_400);
+
+/// The hooks that the settings name.
+#[derive(Debug, Default)]
+pub(crate) struct Hooks {
+    pub(crate) all: Vec<HookOptions>,
+    /// The keys that each of them may have; none if there is no hook.
+    pub(crate) keys: Vec<DeclaredKey>,
+}
+
+/// Reads `[hooks]`. A hook with a problem is left out.
+pub(crate) fn read(hooks: Option<&Value>, job_types: &JobTypes, findings: &mut Findings) -> Hooks {
+    let mut read = Hooks::default();
+    let Some(value) = hooks else { return read };
+    let setting = Setting { path: "hooks".to_owned(), value };
+    let table = findings.take(setting.table("tables: [hooks.NAME], and the keys of that hook below"));
+    for entry in table.into_iter().flat_map(|table| &table.entries) {
+        if JobType::parse(&entry.key).is_err() {
+            let problem = Problem::new(format!("`{}` cannot be the name of a hook", shown(&entry.key)));
+            findings.problems.push(problem.at(&entry.key_span, JobType::EXPECTED));
+            continue;
+        }
+        let path =
+            if entry.key.contains('.') { format!("hooks.\"{}\"", entry.key) } else { format!("hooks.{}", entry.key) };
+        require_url(entry, &path, findings);
+        let mut section = Section::open(path, Some(&entry.value), findings);
+        read.all.extend(read_one(&mut section, &entry.key, job_types));
+        read.keys = section.close();
+    }
+    read
+}
+
+fn require_url(entry: &Entry, path: &str, findings: &mut Findings) {
+    let Shape::Table(table) = &entry.value.shape else { return };
+    if table.get("url").is_none() {
+        let problem = Problem::new(format!("`{path}` has no `url`"));
+        findings.problems.push(problem.at(&entry.key_span, "expected url = \"https://…\", where messages are posted"));
+    }
+}
+
+fn read_one(section: &mut Section<'_, '_>, name: &str, job_types: &JobTypes) -> Option<HookOptions> {
+    let url = section.optional("url", url());
+    let mut on: BTreeSet<HookEvent> = HookEvent::WORDS.iter().map(|(_, event)| *event).collect();
+    let events = list("a list such as [\"dead\", \"late\"]", word(HookEvent::WORDS));
+    section.key("on", events.map(|events| events.into_iter().collect()), &mut on);
+    let (mut late_after, mut every) = (Duration::from_secs(300), Duration::from_secs(60));
+    section.key("late_after", duration(LATE, late_after), &mut late_after);
+    section.key("every", duration(EVERY, every), &mut every);
+    let mut types = ServedTypes::All;
+    section.key("types", served_types(), &mut types);
+    let mut job_type = JobType::parse("webhook").ok()?;
+    section.key("type", kind::job_type(), &mut job_type);
+
+    let (url, needed) = url?;
+    let grants = &job_types.of(job_type.as_str()).grants.http;
+    if !grants.iter().any(|grant| grant.includes(&needed)) {
+        section.refuse("url", |setting| {
+            let problem = setting.problem("is out of reach", format!("`{job_type}` may not send requests there"));
+            problem.with_help(format!("add \"{needed}\" to `http` in [jobs.{job_type}]"))
+        });
+        return None;
+    }
+    Some(HookOptions { name: name.to_owned(), url, on, types, late_after, every, job_type })
+}
+
+/// A URL, and the grant that a request to it needs.
+fn url<'k>() -> Kind<'k, (String, HttpGrant)> {
+    Kind::new(json!({ "type": "string", "pattern": "^https?://[^/?#@]+([/?].*)?$" }), |setting| {
+        let expected = "a URL such as \"https://hooks.example.com/jobq\"";
+        let text = setting.text(expected)?;
+        let needed = HttpGrant::for_url(text).map_err(|error| {
+            let help = match error {
+                OriginError::ExtraParts => "leave out the user".to_owned(),
+                error => error.to_string(),
+            };
+            setting.problem("is not a URL that can be used", format!("expected {expected}")).with_help(help)
+        })?;
+        Ok((text.to_owned(), needed))
+    })
+}

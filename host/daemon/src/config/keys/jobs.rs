@@ -1,0 +1,152 @@
+//! `[jobs.NAME]`: the limits, the plugin and the grants of one job type.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::JobType;
+use jobq_sandbox::plugins::{Admission, Source};
+use jobq_worker::JobTypeOptions;
+use serde_json::json;
+
+use super::secrets::SecretSource;
+use super::{defaults, grants, limits, secrets};
+use crate::config::kind;
+use crate::config::kind::{Kind, concurrency, duration};
+use crate::config::problem::{Findings, Problem, shown};
+use crate::config::section::{DeclaredKey, Section};
+use crate::config::setting::Setting;
+use crate::config::source::tree::{Entry, Value};
+
+/// Whether the jobs of a type are left to programs outside the daemon.
+const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
+
+/// The keys that only concern plugins.
+const FOR_PLUGINS: &[&str] = &[
+    "plugin",
+    "digest",
+    "concurrency",
+    "fuel",
+    "memory",
+    "max_response",
+    "max_transfer",
+    "steps",
+    "trial",
+    "env",
+    "dirs",
+    "secrets",
+    "http",
+    "tcp",
+    "enqueue",
+];
+
+const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
+
+/// The job types that the settings name.
+#[derive(Debug, Default)]
+pub(crate) struct Jobs {
+    pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
+    pub(crate) sources: BTreeMap<String, Source>,
+    pub(crate) secrets: Vec<SecretSource>,
+    /// The keys that each of them may have; none if there is no type.
+    pub(crate) keys: Vec<DeclaredKey>,
+}
+
+/// Reads `[jobs]`; a key that a type does not have keeps its value of `default`.
+pub(crate) fn read(jobs: Option<&Value>, default: &JobTypeOptions, base: &Path, findings: &mut Findings) -> Jobs {
+    let mut read = Jobs::default();
+    let Some(value) = jobs else { return read };
+    let setting = Setting { path: "jobs".to_owned(), value };
+    let table = findings.take(setting.table("tables: [jobs.NAME], and the keys of that type below"));
+    for entry in table.into_iter().flat_map(|table| &table.entries) {
+        match JobType::parse(&entry.key) {
+            Ok(job_type) => read.add(entry, job_type, default, base, findings),
+            Err(_) => findings.problems.push(bad_name(entry)),
+        }
+    }
+    read
+}
+
+impl Jobs {
+    fn add(
+        &mut self,
+        entry: &Entry,
+        job_type: JobType,
+        default: &JobTypeOptions,
+        base: &Path,
+        findings: &mut Findings,
+    ) {
+        let mut section = Section::open(path(&entry.key), Some(&entry.value), findings);
+        let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
+        let file = section.optional("plugin", plugin()).unwrap_or_else(|| format!("{}.wasm", entry.key));
+        let slots =
+            concurrency("a number of attempts").help("without this key only worker.concurrency limits the type");
+        let concurrency = section.optional("concurrency", slots);
+        let start_within = section.optional("start_within", duration(START_WITHIN, Duration::from_secs(600)));
+        let queue_limits = limits::read(&mut section);
+        let pinned = section.optional("digest", digest());
+        let grants = grants::read(&mut section, base);
+        let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env));
+        let inherited = defaults::read(&mut section, default);
+        if is_external {
+            section.without_effect(FOR_PLUGINS, "handler = \"external\" leaves the jobs to other programs");
+        }
+        let options = JobTypeOptions { is_external, concurrency, start_within, queue_limits, grants, ..inherited };
+        self.keys = section.close();
+        self.secrets.extend(secrets.unwrap_or_default());
+        let admission = pinned.map_or_else(|| admission(&options), Admission::Pinned);
+        if !is_external {
+            self.sources.insert(entry.key.clone(), Source { file, metering: options.limits.metering(), admission });
+        }
+        self.by_type.insert(job_type, Arc::new(options));
+    }
+}
+
+/// Which versions serve a type that pins none.
+pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
+    if options.trial.is_some() { Admission::Named } else { Admission::Every }
+}
+
+fn bad_name(entry: &Entry) -> Problem {
+    Problem::new(format!("`{}` cannot be a job type", shown(&entry.key))).at(&entry.key_span, JobType::EXPECTED)
+}
+
+/// How messages write the table of a type.
+fn path(name: &str) -> String {
+    if name.contains('.') { format!("jobs.\"{name}\"") } else { format!("jobs.{name}") }
+}
+
+/// A file name in the plugin directory.
+fn plugin<'k>() -> Kind<'k, String> {
+    Kind::new(json!({ "type": "string", "pattern": r"^[^/\\]+\.wasm$" }), |setting| {
+        let expected = "a file name such as \"send_email.wasm\"";
+        let file = setting.text(expected)?;
+        let expected = format!("expected {expected}");
+        if file.contains(['/', '\\']) {
+            let problem = setting.problem("is a path", expected);
+            return Err(problem.with_help("plugins are in plugins.dir itself: write only the file name"));
+        }
+        if file.chars().any(char::is_control) || file.strip_suffix(".wasm").is_none_or(str::is_empty) {
+            return Err(setting.problem("is not the name of a .wasm file", expected));
+        }
+        Ok(file.to_owned())
+    })
+}
+
+/// The SHA-256 of a plugin file.
+fn digest<'k>() -> Kind<'k, [u8; 32]> {
+    Kind::new(json!({ "type": "string", "pattern": "^sha256:[0-9a-fA-F]{64}$" }), |setting| {
+        let expected = "\"sha256:\" and 64 hexadecimal digits";
+        let text = setting.text(expected)?;
+        let parse = |digits: &str| <[u8; 32]>::try_from(hex::decode(digits).ok()?).ok();
+        text.strip_prefix("sha256:").and_then(parse).ok_or_else(|| {
+            let problem = setting.problem("is not the digest of a plugin", format!("expected {expected}"));
+            match parse(text) {
+                Some(_) => problem.with_help(format!("write \"sha256:{text}\"")),
+                None => problem.with_help("`jobq plugin inspect FILE` and `sha256sum FILE` print it"),
+            }
+        })
+    })
+}

@@ -1,0 +1,65 @@
+//! The limits of a job type that count the jobs of all daemons: `max_running`, `rate`, `burst` and `per_key`.
+
+use std::num::NonZeroU32;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use jobq_queue::{Quota, Rate, TypeLimits};
+use serde_json::json;
+
+use crate::config::kind::{Kind, integer};
+use crate::config::section;
+use crate::config::section::Section;
+use crate::config::setting::Setting;
+
+const COUNT: RangeInclusive<i64> = 1..=1_000_000;
+const PERIOD: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(366 * 86_400);
+const PAUSE: &str = "`jobq pause` stops a type altogether";
+
+/// Reads the limits of one `[jobs.NAME]`.
+pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
+    let mut limits = TypeLimits::default();
+    quota(section, &mut limits.total);
+    section.key("per_key", section::table(quota), &mut limits.per_key);
+    limits
+}
+
+fn quota(section: &mut Section<'_, '_>, quota: &mut Quota) {
+    let most = count("a number of jobs").help(PAUSE).doc("Jobs that run at once, under all daemons together.");
+    quota.max_running = section.optional("max_running", most);
+    quota.rate = section.optional("rate", rate().doc("Jobs that start in a time, under all daemons together."));
+    let burst = section.optional("burst", count("a number of jobs").doc("The most of them that start at once."));
+    if let (Some(rate), Some(burst)) = (&mut quota.rate, burst) {
+        rate.burst = burst;
+    }
+    section.requires("burst", "rate");
+}
+
+fn count<'k>(expected: &'static str) -> Kind<'k, NonZeroU32> {
+    integer(COUNT, expected).map(|count| u32::try_from(count).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN))
+}
+
+/// Starts in a time, such as `100/1m`.
+fn rate<'k>() -> Kind<'k, Rate> {
+    Kind::new(json!({ "type": "string", "pattern": r"^\s*[0-9]+\s*/\s*[0-9].*$" }), |setting: &Setting<'_>| {
+        let expected = "starts in a time, such as \"100/1m\"";
+        let text = setting.text(expected)?;
+        let problem = || setting.problem("is not a rate", format!("expected {expected}"));
+        let (starts, period) = text.split_once('/').ok_or_else(problem)?;
+        let starts: i64 = starts.trim().parse().map_err(|_| problem())?;
+        let period =
+            jobq_duration::parse(period.trim()).map_err(|_| problem().with_help("a time has a number: 1m, 10s"))?;
+        if starts == 0 {
+            return Err(setting.problem("lets no job start", format!("expected {expected}")).with_help(PAUSE));
+        }
+        let Some(starts) = u32::try_from(starts).ok().and_then(NonZeroU32::new).filter(|_| COUNT.contains(&starts))
+        else {
+            return Err(setting.problem("is out of range", format!("expected 1 to {} starts", COUNT.end())));
+        };
+        if !PERIOD.contains(&period) {
+            let (least, most) = (jobq_duration::format(*PERIOD.start()), jobq_duration::format(*PERIOD.end()));
+            return Err(setting.problem("is out of range", format!("expected a time from {least} to {most}")));
+        }
+        Ok(Rate { starts, period, burst: starts })
+    })
+}

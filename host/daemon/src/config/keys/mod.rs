@@ -1,0 +1,12 @@
+//! The keys of `jobq.toml`, one file per table or subject.
+
+pub(crate) mod database;
+pub(crate) mod defaults;
+pub(crate) mod grants;
+pub(crate) mod hooks;
+pub(crate) mod jobs;
+pub(crate) mod limits;
+pub(crate) mod schedules;
+pub(crate) mod secrets;
+pub(crate) mod server;
+pub(crate) mod tables;

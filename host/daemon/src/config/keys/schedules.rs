@@ -1,0 +1,205 @@
+//! `[schedules.NAME]`: what is enqueued regularly, and when.
+
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jobq_queue::{JobType, Payload, ScheduleSpec};
+use jobq_worker::{CronExpression, Missed, Overlap, Plan};
+use serde_json::{Value as Json, json};
+
+use crate::config::kind::{Kind, duration, word};
+use crate::config::problem::{Findings, Problem, shown};
+use crate::config::section::{DeclaredKey, Section};
+use crate::config::setting::Setting;
+use crate::config::source::tree::{Entry, Shape, Value};
+use crate::config::{kind, suggest};
+
+/// The schedules that the settings name.
+#[derive(Debug, Default)]
+pub(crate) struct Schedules {
+    pub(crate) specs: Vec<ScheduleSpec>,
+    /// The keys that each of them may have; none if there is no schedule.
+    pub(crate) keys: Vec<DeclaredKey>,
+}
+
+/// Reads `[schedules]`. A schedule with a problem is left out.
+pub(crate) fn read(schedules: Option<&Value>, max_payload: usize, findings: &mut Findings) -> Schedules {
+    let mut read = Schedules::default();
+    let Some(value) = schedules else { return read };
+    let setting = Setting { path: "schedules".to_owned(), value };
+    let table = findings.take(setting.table("tables: [schedules.NAME], and the keys of that schedule below"));
+    for entry in table.into_iter().flat_map(|table| &table.entries) {
+        if JobType::parse(&entry.key).is_err() {
+            let problem = Problem::new(format!("`{}` cannot be the name of a schedule", shown(&entry.key)));
+            findings.problems.push(problem.at(&entry.key_span, JobType::EXPECTED));
+            continue;
+        }
+        let mut section = Section::open(path(&entry.key), Some(&entry.value), findings);
+        let spec = read_one(&mut section, &entry.key, max_payload);
+        read.keys = section.close();
+        check_type_and_times(entry, findings);
+        read.specs.extend(spec.filter(|spec| Plan::of(spec).is_ok()));
+    }
+    read
+}
+
+fn read_one(section: &mut Section<'_, '_>, name: &str, max_payload: usize) -> Option<ScheduleSpec> {
+    let job_type = section.optional("type", kind::job_type());
+    let payload = section.optional("payload", payload(max_payload));
+    let cron = section.optional("cron", cron());
+    let every = section.optional("every", duration(Plan::EVERY, Duration::from_secs(60)));
+    let zone = section.optional("zone", zone());
+    let missed = section.optional("missed", word(Missed::WORDS));
+    let overlap = section.optional("overlap", word(Overlap::WORDS));
+    let jitter = section.optional("jitter", duration(Plan::JITTER, Duration::from_secs(1)));
+    Some(ScheduleSpec {
+        name: name.to_owned(),
+        job_type: job_type?.to_string(),
+        payload: payload.unwrap_or_else(|| "{}".to_owned()),
+        cron,
+        every_ms: every.map(millis),
+        zone: zone.unwrap_or_else(|| "UTC".to_owned()),
+        missed: missed.unwrap_or(Missed::Last).as_str().to_owned(),
+        overlap: overlap.unwrap_or(Overlap::Allow).as_str().to_owned(),
+        jitter_ms: jitter.map_or(0, millis),
+    })
+}
+
+fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// How messages write the table of a schedule.
+fn path(name: &str) -> String {
+    if name.contains('.') { format!("schedules.\"{name}\"") } else { format!("schedules.{name}") }
+}
+
+/// Reports keys that are missing or exclude each other.
+fn check_type_and_times(entry: &Entry, findings: &mut Findings) {
+    let Shape::Table(table) = &entry.value.shape else { return };
+    let path = path(&entry.key);
+    let missing = |what: &str, expected: &str| {
+        Problem::new(format!("`{path}` {what}")).at(&entry.key_span, format!("expected {expected}"))
+    };
+    if table.get("type").is_none() {
+        findings.problems.push(missing("has no `type`", "type = \"...\", the type of its jobs"));
+    }
+    let excluded = |entry: &Entry, what: &str, help: &str| {
+        Problem::new(format!("`{path}` has {what}")).at(&entry.key_span, "remove one of them").with_help(help)
+    };
+    match (table.get("cron"), table.get("every"), table.get("zone")) {
+        (None, None, _) => {
+            let expected = "cron = \"30 2 * * *\" or every = \"15m\"";
+            findings.problems.push(missing("says neither `cron` nor `every`", expected));
+        }
+        (Some(_), Some(every), _) => {
+            let help = "`cron` names times of the day, `every` is an interval";
+            findings.problems.push(excluded(every, "both `cron` and `every`", help));
+        }
+        (None, Some(_), Some(zone)) => {
+            let help = "an interval has no time zone; for a time of the day, use `cron`";
+            findings.problems.push(excluded(zone, "both `every` and `zone`", help));
+        }
+        _ => {}
+    }
+}
+
+fn cron<'k>() -> Kind<'k, String> {
+    Kind::new(json!({ "type": "string", "minLength": 1 }), |setting| {
+        let expected = "five fields: minute, hour, day of the month, month, weekday";
+        let text = setting.text(expected)?;
+        match CronExpression::parse(text) {
+            Ok(_) => Ok(text.to_owned()),
+            Err(error) => {
+                let problem = setting.problem("is not a cron expression that fires", format!("expected {expected}"));
+                Err(problem.with_help(shown_error(&error)))
+            }
+        }
+    })
+}
+
+/// What is written may be long, or move the cursor.
+fn shown_error(error: &impl std::fmt::Display) -> String {
+    error.to_string().chars().take(300).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
+}
+
+fn zone<'k>() -> Kind<'k, String> {
+    Kind::new(json!({ "type": "string", "minLength": 1 }), |setting| {
+        let expected = "the name of a time zone such as \"Europe/Madrid\"";
+        let name = setting.text(expected)?;
+        if TimeZone::get(name).is_ok() {
+            return Ok(name.to_owned());
+        }
+        let problem = setting.problem("is not a time zone", format!("expected {expected}"));
+        Err(match similar_zone(name) {
+            Some(near) => problem.with_help(format!("did you mean \"{near}\"?")),
+            None => problem,
+        })
+    })
+}
+
+/// The zone that a misspelt name means, or a city without its continent.
+fn similar_zone(name: &str) -> Option<String> {
+    let zones: Vec<String> = jiff::tz::db().available().map(|zone| zone.as_str().to_owned()).collect();
+    // Names without a continent are mostly abbreviations, which resemble each other too much.
+    let zones = zones.iter().filter_map(|zone| Some((zone, zone.rsplit_once('/')?.1)));
+    if name.contains('/') {
+        return suggest::closest(name, zones.map(|(zone, _)| zone.as_str())).map(str::to_owned);
+    }
+    let zones: Vec<_> = zones.collect();
+    let city = suggest::closest(&name.replace(' ', "_"), zones.iter().map(|(_, city)| *city))?;
+    zones.iter().find(|(_, other)| *other == city).map(|(zone, _)| (*zone).clone())
+}
+
+/// A table, or JSON text.
+fn payload<'k>(max: usize) -> Kind<'k, String> {
+    Kind::new(json!({ "type": ["object", "array", "string", "number", "boolean"] }), move |setting| {
+        let expected = "a table such as { full = true }, or JSON text";
+        let text = match &setting.value.shape {
+            Shape::Text(text) => text.clone(),
+            _ => to_json(setting.value)
+                .ok_or_else(|| setting.problem("has no equivalent in JSON", format!("expected {expected}")))?
+                .to_string(),
+        };
+        let problem = |error: jobq_queue::PayloadError| {
+            setting.problem("cannot be a payload", format!("expected {expected}")).with_help(shown_error(&error))
+        };
+        Payload::parse(text, max).map(Payload::into_text).map_err(problem)
+    })
+}
+
+/// The same value in JSON. `None` for numbers that JSON does not have.
+fn to_json(value: &Value) -> Option<Json> {
+    Some(match &value.shape {
+        Shape::Text(text) => json!(text),
+        Shape::Integer(number) => json!((*number)?),
+        Shape::Float(number) => serde_json::Number::from_f64(*number).map(Json::Number)?,
+        Shape::Boolean => json!(value.span.text() == "true"),
+        Shape::Datetime => json!(value.span.text()),
+        Shape::List(items) => Json::Array(items.iter().map(to_json).collect::<Option<_>>()?),
+        Shape::Table(table) => {
+            let entries = table.entries.iter().map(|entry| Some((entry.key.clone(), to_json(&entry.value)?)));
+            Json::Object(entries.collect::<Option<_>>()?)
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::similar_zone;
+
+    #[test]
+    fn misspelt_zones_and_cities_find_their_zone() {
+        for (typed, meant) in [
+            ("Europe/Madird", Some("Europe/Madrid")),
+            ("europe-madrid", None),
+            ("Madrid", Some("Europe/Madrid")),
+            ("new york", Some("America/New_York")),
+            ("PST", None),
+            ("", None),
+            ("Mars/Base_One", None),
+        ] {
+            assert_eq!(similar_zone(typed).as_deref(), meant, "{typed}");
+        }
+    }
+}

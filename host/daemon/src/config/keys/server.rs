@@ -1,0 +1,227 @@
+//! `[server]`: where the HTTP interface listens, and who may use it.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use serde_json::json;
+
+use crate::config::kind::{Kind, integer, list, word};
+use crate::config::problem::{Findings, Problem, shown};
+use crate::config::section::Section;
+use crate::config::setting::Setting;
+use crate::config::source::tree::Entry;
+use crate::config::{kind, section};
+
+/// `[server]`: the HTTP interface of the daemon.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Server {
+    /// Where it listens; `None`: nowhere. Default 127.0.0.1:7440.
+    pub listen: Option<SocketAddr>,
+    /// Further names by which it may be called, in lower case. Default: none.
+    pub hosts: Vec<String>,
+    /// While more jobs wait, it takes no new ones. `None`: no limit, the default.
+    pub max_pending: Option<u64>,
+    /// With it, the daemon speaks HTTPS. Default: none.
+    pub tls: Option<TlsFiles>,
+    /// Who may use it, by name. Default: none, so everybody on this machine may.
+    pub tokens: BTreeMap<String, AccessToken>,
+}
+
+/// The files for TLS, in PEM format.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsFiles {
+    /// The certificate, followed by those between it and the authority.
+    pub cert: PathBuf,
+    /// Its private key.
+    pub key: PathBuf,
+}
+
+/// A token of which only the hash is known here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AccessToken {
+    /// The SHA-256 of the token.
+    pub sha256: [u8; 32],
+    /// What its holder may do.
+    pub roles: Vec<Role>,
+}
+
+/// What the holder of a token may do. No role includes another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// See jobs, logs, types, metrics: everything that changes nothing.
+    Read,
+    /// Enqueue jobs.
+    Enqueue,
+    /// Claim and handle jobs.
+    Work,
+    /// Everything else: retry, cancel, edit, delete, pause.
+    Operate,
+}
+
+impl Role {
+    /// How the roles are written.
+    pub const WORDS: &[(&'static str, Self)] =
+        &[("read", Self::Read), ("enqueue", Self::Enqueue), ("work", Self::Work), ("operate", Self::Operate)];
+
+    /// How it is written.
+    pub fn as_str(self) -> &'static str {
+        Self::WORDS.iter().find(|(_, role)| *role == self).map_or("", |(word, _)| word)
+    }
+}
+
+impl Default for Server {
+    fn default() -> Self {
+        Self {
+            listen: Some(SocketAddr::from(([127, 0, 0, 1], 7440))),
+            hosts: Vec::new(),
+            max_pending: None,
+            tls: None,
+            tokens: BTreeMap::new(),
+        }
+    }
+}
+
+/// Reads `[server]`.
+pub(crate) fn read(section: &mut Section<'_, '_>, base: &Path) -> Server {
+    let mut server = Server::default();
+    section.key("listen", address().map(Some).or_word("off", None), &mut server.listen);
+    section.key("hosts", list("a list of names, such as [\"jobs.example.com\"]", host_name()), &mut server.hosts);
+    let jobs = integer(1..=i64::MAX, "a number of jobs, or \"off\"").map(|jobs| u64::try_from(jobs).ok());
+    section.key("max_pending", jobs.or_word("off", None), &mut server.max_pending);
+    section.key("tls", tls_files(base).map(Some).or_word("off", None), &mut server.tls);
+    section.key("tokens", tokens(), &mut server.tokens);
+    check_exposure(section, &server);
+    server
+}
+
+/// Whoever reaches the interface without a token can do everything.
+fn check_exposure(section: &mut Section<'_, '_>, server: &Server) {
+    if server.listen.is_none_or(|address| address.ip().to_canonical().is_loopback()) {
+        return;
+    }
+    if server.tokens.is_empty() {
+        section.refuse("listen", |setting| {
+            let expected = "expected a loopback address, such as 127.0.0.1, or tokens";
+            let help = "whoever reaches the address could control the queue: `jobq token new NAME` makes a token for [server.tokens]";
+            setting.problem("can be reached by other machines", expected).with_help(help)
+        });
+    } else if server.tls.is_none() {
+        section.note(
+            "listen",
+            "without `tls`, tokens travel in clear text, unless a proxy in front of the daemon adds it",
+        );
+    }
+}
+
+fn address<'k>() -> Kind<'k, SocketAddr> {
+    let expected = "an address such as \"127.0.0.1:7440\", or \"off\"";
+    let schema = json!({ "type": "string", "pattern": "^([0-9.]+|\\[[0-9A-Fa-f:.]+\\]):[0-9]+$" });
+    Kind::new(schema, move |setting| {
+        let text = setting.text(expected)?;
+        text.parse().map_err(|_| {
+            let problem = setting.problem(&format!("cannot be `{}`", shown(text)), format!("expected {expected}"));
+            match text.strip_prefix("localhost:").or(text.strip_prefix(':')) {
+                Some(port) => problem.with_help(format!("write \"127.0.0.1:{port}\"")),
+                None => problem,
+            }
+        })
+    })
+}
+
+/// A name without a port, as it is in the header `Host`.
+fn host_name<'k>() -> Kind<'k, String> {
+    Kind::new(json!({ "type": "string", "pattern": "^[A-Za-z0-9._-]+$" }), |setting| {
+        let text = setting.text("the name of a host")?;
+        if !is_plain(text) {
+            let what = format!("names `{}`, which is not a host", shown(text));
+            return Err(setting.problem(&what, "expected a name without scheme and port, such as jobs.example.com"));
+        }
+        Ok(text.to_ascii_lowercase())
+    })
+}
+
+/// Letters, digits, `.`, `_` and `-`.
+fn is_plain(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'))
+}
+
+/// [`TlsFiles`] that are not complete yet.
+#[derive(Default)]
+struct Files {
+    cert: Option<PathBuf>,
+    key: Option<PathBuf>,
+}
+
+fn tls_files(base: &Path) -> Kind<'_, TlsFiles> {
+    let expected = "\"off\", or a table such as { cert = \"cert.pem\", key = \"key.pem\" }";
+    let files = section::complete_table(expected, &["cert", "key"], move |section, files: &mut Files| {
+        let file = || kind::path("the path of a PEM file", base);
+        files.cert =
+            section.optional("cert", file().doc("The certificate, followed by those between it and the authority."));
+        files.key = section.optional("key", file().doc("Its private key."));
+    });
+    Kind::with_findings(files.schema().clone(), move |setting, findings| {
+        let Files { cert, key } = files.read(setting, findings)?;
+        Some(TlsFiles { cert: cert?, key: key? })
+    })
+}
+
+/// The tokens by name, each a table of its own: `[server.tokens.NAME]`.
+fn tokens<'k>() -> Kind<'k, BTreeMap<String, AccessToken>> {
+    let one = token();
+    let schema = json!({
+        "type": "object",
+        "propertyNames": { "pattern": "^[A-Za-z0-9._-]+$" },
+        "additionalProperties": one.schema(),
+    });
+    Kind::with_findings(schema, move |setting, findings| {
+        let table = findings.take(setting.table("a table for each token: [server.tokens.NAME]"))?;
+        let named = |entry: &Entry, findings: &mut Findings| {
+            if !is_plain(&entry.key) {
+                let problem = Problem::new(format!("`{}` cannot be the name of a token", shown(&entry.key)));
+                findings.problems.push(problem.at(&entry.key_span, "expected letters, digits, `.`, `_` and `-`"));
+            }
+            let path = format!("{}.{}", setting.path, shown(&entry.key));
+            Some((entry.key.clone(), one.read(&Setting { path, value: &entry.value }, findings)?))
+        };
+        Some(table.entries.iter().filter_map(|entry| named(entry, findings)).collect())
+    })
+}
+
+/// An [`AccessToken`] that is not complete yet.
+#[derive(Default)]
+struct Written {
+    sha256: Option<[u8; 32]>,
+    roles: Vec<Role>,
+}
+
+fn token<'k>() -> Kind<'k, AccessToken> {
+    let expected = "a table such as { sha256 = \"…\", roles = [\"read\"] }";
+    let token = section::complete_table(expected, &["sha256", "roles"], |section, token: &mut Written| {
+        token.sha256 = section.optional("sha256", digest().doc("The SHA-256 of the token, in hex."));
+        let roles = list("a list such as [\"read\", \"enqueue\"]", word(Role::WORDS));
+        section.key("roles", roles.doc("What its holder may do."), &mut token.roles);
+    });
+    Kind::with_findings(token.schema().clone(), move |setting, findings| {
+        let Written { sha256, roles } = token.read(setting, findings)?;
+        Some(AccessToken { sha256: sha256?, roles })
+    })
+}
+
+fn digest<'k>() -> Kind<'k, [u8; 32]> {
+    Kind::new(json!({ "type": "string", "pattern": "^[0-9A-Fa-f]{64}$" }), |setting| {
+        let expected = "the SHA-256 of a token: 64 hex digits";
+        let mut digest = [0; 32];
+        match hex::decode_to_slice(setting.text(expected)?, &mut digest) {
+            Ok(()) => Ok(digest),
+            // The line may hold the token itself, so it is not drawn.
+            Err(_) => {
+                let (span, path) = (&setting.value.span, &setting.path);
+                let (line, _) = span.line_and_column();
+                Err(Problem::new(format!("{}:{line}: `{path}` is not {expected}", span.source.text.name()))
+                    .with_help("`jobq token new NAME` prints it with the token"))
+            }
+        }
+    })
+}

@@ -1,0 +1,164 @@
+//! The tables that hold for the whole daemon: `[queue]`, `[worker]`, `[plugins]`, `[http]` and `[retention]`.
+
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use jobq_queue::{Durability, JobType, Retention, TableName, Tags};
+use jobq_sandbox::{HttpProxy, OriginError};
+use jobq_worker::{ServedTypes, WorkerOptions, auto_concurrency};
+use serde_json::json;
+
+use super::database::{Database, database};
+use crate::config::kind;
+use crate::config::kind::{Kind, concurrency, duration, job_type, list, size, word};
+use crate::config::problem::shown;
+use crate::config::section::Section;
+use crate::config::setting::Setting;
+use crate::config::settings::Queue;
+
+const DAY: Duration = Duration::from_secs(86_400);
+const LEASE: RangeInclusive<Duration> = Duration::from_millis(100)..=DAY;
+const GRACE: RangeInclusive<Duration> = Duration::ZERO..=DAY;
+const INTERVAL: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(3600);
+const AGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(36_525 * 86_400);
+
+/// SQLite takes no value of 1 GB or more.
+const MAX_PAYLOAD: u64 = 512 << 20;
+
+/// Reads `[queue]`: where the jobs are kept.
+pub(crate) fn queue(section: &mut Section<'_, '_>, base: &Path) -> Queue {
+    let mut queue = Queue {
+        database: Database::File(base.join("jobq.db")),
+        schema: TableName::parse("jobq").unwrap_or_default(),
+        table: TableName::default(),
+        durability: Durability::Full,
+        max_payload: 1 << 20,
+        indexed_tags: Vec::new(),
+    };
+    section.key("database", database(base), &mut queue.database);
+    section.key("schema", schema_name(), &mut queue.schema);
+    section.key("table", table_name(), &mut queue.table);
+    let durability = word(&[("full", Durability::Full), ("normal", Durability::Normal)]);
+    section.key("durability", durability, &mut queue.durability);
+    section.key("max_payload", size(1..=MAX_PAYLOAD), &mut queue.max_payload);
+    section.key("indexed_tags", indexed_tags(), &mut queue.indexed_tags);
+    queue
+}
+
+fn schema_name<'k>() -> Kind<'k, TableName> {
+    let read = |setting: &Setting<'_>| {
+        let name = setting.text("the name of a schema")?;
+        let problem =
+            |_| setting.problem("is not the name of a schema", "expected 1 to 48 of the characters A-Z a-z 0-9 _");
+        TableName::parse(name).map_err(problem)
+    };
+    Kind::new(json!({ "type": "string", "pattern": "^(?!.*__)[A-Za-z_][A-Za-z0-9_]{0,47}$" }), read)
+}
+
+fn table_name<'k>() -> Kind<'k, TableName> {
+    let read = |setting: &Setting<'_>| {
+        let name = setting.text("the name of a table")?;
+        TableName::parse(name).map_err(|_| {
+            setting
+                .problem("is not a table name", "expected 1 to 48 of the characters A-Z a-z 0-9 _")
+                .with_help("it must not begin with a digit or sqlite_, contain __, or be jobq_queues")
+        })
+    };
+    Kind::new(json!({ "type": "string", "pattern": "^(?!.*__)[A-Za-z_][A-Za-z0-9_]{0,47}$" }), read)
+}
+
+/// SQLite ignores the case of names, also of indexes.
+fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
+    let name = Kind::new(json!({ "type": "string", "pattern": JobType::PATTERN }), |setting| {
+        let name = setting.text("the name of a tag")?;
+        let problem = |_| setting.problem(&format!("names `{}`, which is not a tag", shown(name)), JobType::EXPECTED);
+        Tags::check_name(name).map(|()| name.to_owned()).map_err(problem)
+    });
+    let names = list("a list of tags, such as [\"customer\"]", name);
+    Kind::with_findings(names.schema().clone(), move |setting, findings| {
+        let mut names = names.read(setting, findings)?;
+        let given = names.len();
+        names.sort_unstable_by_key(|name| name.to_ascii_lowercase());
+        names.dedup_by(|one, other| one.eq_ignore_ascii_case(other));
+        if names.len() < given {
+            findings
+                .problems
+                .push(setting.problem("has a name twice", "expected names that differ in more than capitals"));
+        }
+        Some(names)
+    })
+}
+
+/// Reads `[worker]`: how much runs at once, and how the daemon looks for work.
+pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions) {
+    let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
+    section.key("concurrency", slots.help("\"auto\" is 4 for each core"), &mut options.concurrency);
+    section.key("types", served_types(), &mut options.types);
+    let (least, most) = (&mut options.poll_interval, &mut options.max_poll_interval);
+    section.key("poll_interval", duration(INTERVAL, *least), least);
+    section.key("max_poll_interval", duration(INTERVAL, *most), most);
+    section.in_order(("poll_interval", *least), ("max_poll_interval", *most));
+    section.key("lease", duration(LEASE, options.lease), &mut options.lease);
+    let grace = duration(GRACE, options.shutdown_grace).help("\"0s\" stops running attempts at once");
+    section.key("shutdown_grace", grace, &mut options.shutdown_grace);
+}
+
+pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
+    let types = list("\"all\", or a list of job types", job_type());
+    let mut schema = types.schema().clone();
+    schema["minItems"] = json!(1);
+    let types = Kind::with_findings(schema, move |setting, findings| {
+        let before = findings.problems.len();
+        let types = types.read(setting, findings)?;
+        if types.is_empty() && findings.problems.len() == before {
+            let expected = "expected \"all\", or a list of job types";
+            findings.problems.push(setting.problem("is empty, so no job would run", expected));
+        }
+        Some(ServedTypes::Only(types.into_iter().collect()))
+    });
+    types.or_word("all", ServedTypes::All)
+}
+
+/// Reads `[plugins]`: the directory of the handlers, whether they are fetched from the queue, and the directory of their
+/// compiled code.
+pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> (PathBuf, bool, PathBuf) {
+    let (mut dir, mut fetches, mut cache_dir) = (base.join("plugins"), false, base.join(".jobq/cache"));
+    section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
+    section.key("source", word(&[("directory", false), ("database", true)]), &mut fetches);
+    section.key("cache_dir", kind::path("the path of a directory, such as \".jobq/cache\"", base), &mut cache_dir);
+    (dir, fetches, cache_dir)
+}
+
+/// Reads `[http]`: how the requests of handlers reach the network.
+pub(crate) fn http(section: &mut Section<'_, '_>) -> Option<HttpProxy> {
+    let expected = "\"off\", or a URL such as \"http://proxy.example.com:3128\"";
+    let proxy = Kind::new(json!({ "type": "string", "pattern": "^http://[^/?#@]+:[0-9]+/?$" }), move |setting| {
+        let text = setting.text(expected)?;
+        HttpProxy::parse(text).map(Some).map_err(|error| {
+            let help = match error {
+                OriginError::Scheme => "jobq speaks plain HTTP to the proxy: start it with http://".to_owned(),
+                OriginError::ExtraParts => "leave out user and path".to_owned(),
+                OriginError::Port => "add its port, such as :3128".to_owned(),
+                other => other.to_string(),
+            };
+            setting.problem("is not the address of a proxy", format!("expected {expected}")).with_help(help)
+        })
+    });
+    let mut read = None;
+    section.key("proxy", proxy.or_word("off", None), &mut read);
+    read
+}
+
+/// Reads `[retention]`: how long finished jobs are kept.
+pub(crate) fn retention(section: &mut Section<'_, '_>) -> Retention {
+    let mut retention = Retention { completed: Some(DAY * 7), cancelled: Some(DAY * 7), dead: Some(DAY * 30) };
+    section.key("completed", age(), &mut retention.completed);
+    section.key("cancelled", age(), &mut retention.cancelled);
+    section.key("dead", age(), &mut retention.dead);
+    retention
+}
+
+fn age<'k>() -> Kind<'k, Option<Duration>> {
+    duration(AGE, DAY).map(Some).or_word("off", None).help("\"off\" keeps them forever")
+}

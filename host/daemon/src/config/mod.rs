@@ -1,0 +1,70 @@
+//! `jobq.toml` and the variables, checked into the options of the other modules.
+//!
+//! Start with [`load`], which returns [`Settings`], or a [`ConfigError`] with every problem at once.
+//! [`Location`] finds the file, `tree` parses it into values with locations, [`Environment`] is laid over it, and `check` reads
+//! each table. `tables`, `server`, `defaults`, `jobs`, `grants`, `schedules` and `hooks` declare the keys: each name with a `kind`, which reads the value and describes
+//! it for the JSON Schema, and the option that it sets. To add a key, declare it there and document it in `jobq.toml`.
+//!
+//! This module opens only the settings file and, for commands that run guests, the secrets that it names
+//! ([`Settings::with_secrets`]). Whether a directory or a plugin exists is checked elsewhere.
+
+mod backend;
+mod check;
+mod keys;
+mod kind;
+mod problem;
+mod schema;
+mod section;
+mod setting;
+mod settings;
+mod source;
+pub mod suggest;
+
+use std::path::Path;
+
+pub use self::check::check;
+use self::check::check_valid_parts;
+pub use self::keys::database::Database;
+pub use self::keys::secrets::SecretSource;
+pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
+pub use self::problem::{ConfigError, Look, Problem, render};
+pub use self::schema::{keys, schema};
+pub use self::settings::{Queue, Settings};
+pub use self::source::environment::Environment;
+pub use self::source::location::Location;
+pub use self::source::written::Written;
+
+/// Reads and checks the settings: defaults < file < environment.
+///
+/// # Errors
+/// When the file cannot be read, or when the file or a variable is wrong.
+pub fn load(location: &Location, environment: &Environment) -> Result<Settings, ConfigError> {
+    match load_valid_parts(location, environment)? {
+        (settings, problems) if problems.is_empty() => Ok(settings),
+        (_, problems) => Err(ConfigError::new(problems)),
+    }
+}
+
+/// [`load`], with the default in place of each setting that is invalid, and every problem.
+///
+/// # Errors
+/// When the file cannot be read or its syntax is wrong.
+pub fn load_valid_parts(
+    location: &Location,
+    environment: &Environment,
+) -> Result<(Settings, Vec<Problem>), ConfigError> {
+    let read = location.read().map_err(|problem| ConfigError::new(vec![problem]))?;
+    match read {
+        Some(found) => {
+            let name = found.path.display().to_string();
+            let (settings, problems) = check_valid_parts(&found.text, &name, found.base(), environment)?;
+            Ok((Settings { file: Some(found.path), ..settings }, problems))
+        }
+        None => {
+            let (mut settings, problems) = check_valid_parts("", "jobq.toml", Path::new(""), environment)?;
+            let note = "there is no jobq.toml here: the defaults apply, and paths start at the current directory";
+            settings.notes.push(note.to_owned());
+            Ok((settings, problems))
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The checked settings: the options of every module.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use jobq_queue::{Durability, JobType, TableName};
+use jobq_sandbox::{HttpProxy, NetworkOptions, Secret, plugins};
+
+use super::keys::database::Database;
+use super::keys::secrets::SecretSource;
+use super::keys::server::Server;
+use super::problem::{ConfigError, Findings};
+
+/// Everything that `jobq.toml` and the variables set, with defaults for the rest.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Settings {
+    /// The file that was read; `None` if there is none, so the built-in defaults apply.
+    pub file: Option<PathBuf>,
+    /// Where the jobs are kept.
+    pub queue: Queue,
+    /// How they are run: concurrency, polling, leases, retention, and the options of each type.
+    pub worker: jobq_worker::WorkerOptions,
+    /// Where the handlers are, and which type uses which.
+    pub plugins: plugins::PluginOptions,
+    /// The proxy for the requests of handlers.
+    pub proxy: Option<HttpProxy>,
+    /// The HTTP interface.
+    pub server: Server,
+    /// Where to find the secrets of the types. Only [`with_secrets`](Self::with_secrets) adds them to the grants.
+    pub secrets: Vec<SecretSource>,
+    /// Warnings that aren't errors, one per line.
+    pub notes: Vec<String>,
+}
+
+/// `[queue]`: where the jobs are kept.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Queue {
+    /// The SQLite file or the PostgreSQL server. Default: the file `jobq.db`.
+    pub database: Database,
+    /// The schema of the table, if it is in PostgreSQL. Default `jobq`.
+    pub schema: TableName,
+    /// The table in it. Default `jobs`.
+    pub table: TableName,
+    /// What an acknowledged enqueue survives. Default: a power cut.
+    pub durability: Durability,
+    /// Bytes of the longest payload that jobq accepts. Default 1 MiB. Not enforced for jobs inserted by SQL.
+    pub max_payload: usize,
+    /// The tags by which jobs are found fast. Default: none.
+    pub indexed_tags: Vec<String>,
+}
+
+impl Settings {
+    /// Whether `[jobs.NAME]` names this type.
+    pub fn names(&self, job_type: &str) -> bool {
+        self.worker.job_types.by_type.contains_key(job_type)
+    }
+
+    /// The names of the secrets that a type is given, whether their values have been read or not.
+    pub fn secret_names(&self, job_type: &str) -> impl Iterator<Item = &str> {
+        self.secrets.iter().filter(move |source| source.job_type().as_str() == job_type).map(SecretSource::name)
+    }
+
+    /// How the requests of handlers reach the network.
+    pub fn network(&self) -> NetworkOptions {
+        NetworkOptions::through(self.proxy.clone())
+    }
+
+    /// The highest memory limit of all types in bytes, which each slot of the sandbox's pool reserves.
+    pub fn max_memory(&self) -> usize {
+        let job_types = &self.worker.job_types;
+        job_types.by_type.values().chain([&job_types.default]).map(|options| options.limits.memory).max().unwrap_or(0)
+    }
+
+    /// The keys that `new` changes and that only a restart applies. `self` holds the settings at the start of the daemon.
+    /// Less memory or concurrency fits into the pool made at the start; more does not.
+    pub fn needs_restart(&self, new: &Self) -> Vec<&'static str> {
+        [
+            ("queue.database", self.queue.database != new.queue.database),
+            ("queue.schema", self.queue.schema != new.queue.schema),
+            ("queue.table", self.queue.table != new.queue.table),
+            ("queue.durability", self.queue.durability != new.queue.durability),
+            ("queue.indexed_tags", self.queue.indexed_tags != new.queue.indexed_tags),
+            ("plugins.dir", self.plugins.dir != new.plugins.dir),
+            ("plugins.source", self.plugins.fetches != new.plugins.fetches),
+            ("plugins.cache_dir", self.plugins.cache_dir != new.plugins.cache_dir),
+            ("http.proxy", self.proxy != new.proxy),
+            ("server.listen", self.server.listen != new.server.listen),
+            ("worker.concurrency", self.worker.concurrency < new.worker.concurrency),
+            ("memory", self.max_memory() < new.max_memory()),
+        ]
+        .into_iter()
+        .filter_map(|(key, differs)| differs.then_some(key))
+        .collect()
+    }
+
+    /// The tables whose settings `new` changes, and the types, which may also have inherited a change of `[defaults]`.
+    pub fn changes(&self, new: &Self) -> Vec<String> {
+        let without_types = |settings: &Self| {
+            let (mut worker, mut plugins) = (settings.worker.clone(), settings.plugins.clone());
+            worker.job_types = jobq_worker::JobTypes::default();
+            worker.retention = jobq_queue::Retention::default();
+            worker.schedules = None;
+            worker.hooks.clear();
+            plugins.types.clear();
+            (worker, plugins)
+        };
+        let ((worker, plugins), (new_worker, new_plugins)) = (without_types(self), without_types(new));
+        let (jobs, new_jobs) = (&self.worker.job_types, &new.worker.job_types);
+        let tables = [
+            ("[queue]", self.queue != new.queue),
+            ("[plugins]", plugins != new_plugins),
+            ("[worker]", worker != new_worker),
+            ("[server]", self.server != new.server),
+            ("[retention]", self.worker.retention != new.worker.retention),
+            ("[schedules]", self.worker.schedules != new.worker.schedules),
+            ("[hooks]", self.worker.hooks != new.worker.hooks),
+            ("[defaults]", jobs.default != new_jobs.default),
+        ];
+        let mut changes: Vec<String> =
+            tables.into_iter().filter(|(_, differs)| *differs).map(|(table, _)| table.to_owned()).collect();
+        let types: BTreeSet<&JobType> = jobs.by_type.keys().chain(new_jobs.by_type.keys()).collect();
+        let source = |settings: &Self, name: &JobType| settings.plugins.types.get(name.as_str()).cloned();
+        for name in types {
+            match (jobs.by_type.get(name), new_jobs.by_type.get(name)) {
+                (Some(_), None) => changes.push(format!("type `{name}` (removed)")),
+                (None, Some(_)) => changes.push(format!("type `{name}` (added)")),
+                (old, now) if old != now || source(self, name) != source(new, name) => {
+                    changes.push(format!("type `{name}`"));
+                }
+                _ => {}
+            }
+        }
+        changes
+    }
+
+    /// Drops the secrets of every other type, for a command that runs guests of only this one.
+    #[must_use]
+    pub fn with_secrets_of_none_but(mut self, job_type: &JobType) -> Self {
+        self.secrets.retain(|source| source.job_type() == job_type);
+        self
+    }
+
+    /// Reads the secrets of every type and adds them to its grants. `variable` looks up a variable of the daemon.
+    ///
+    /// # Errors
+    /// When one is missing or cannot be kept secret: every such problem, each with its line.
+    pub fn with_secrets(mut self, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
+        let (mut found, mut findings) = (BTreeMap::<JobType, Vec<(String, Secret)>>::new(), Findings::default());
+        for source in &self.secrets {
+            let Some(value) = findings.take(source.value(&variable)) else { continue };
+            let secret = (source.name().to_owned(), Secret::new(&value));
+            found.entry(source.job_type().clone()).or_default().push(secret);
+            source.note_if_open(&mut findings);
+        }
+        if !findings.problems.is_empty() {
+            return Err(ConfigError::new(findings.problems));
+        }
+        self.notes.extend(findings.notes);
+        for (job_type, secrets) in found {
+            if let Some(options) = self.worker.job_types.by_type.get_mut(&job_type) {
+                Arc::make_mut(options).grants.secrets = secrets.into_iter().collect();
+            }
+        }
+        Ok(self)
+    }
+}

@@ -1,0 +1,134 @@
+//! `JOBQ_SECTION__KEY` variables: each sets one key. Other `JOBQ_*` variables are ignored.
+
+use super::span::Span;
+use super::tree::{Shape, Table, from_variable};
+use crate::config::problem::{Findings, Problem};
+use crate::config::suggest;
+
+/// The variables of a process that begin with `JOBQ_`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Environment(Vec<(String, String)>);
+
+impl Environment {
+    /// The variables of this process.
+    pub fn of_process() -> Self {
+        // Invalid UTF-8 becomes U+FFFD, which `overlay` refuses in a setting.
+        std::env::vars_os()
+            .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()))
+            .collect()
+    }
+
+    /// Sets the keys that the variables name, over those of the file. `sections` are the tables that exist.
+    pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
+        for (name, value) in &self.0 {
+            let Some((section, key)) = name["JOBQ_".len()..].split_once("__") else { continue };
+            let (name_span, value) = from_variable(name, value);
+            match path(root, sections, &section.to_lowercase(), key, &name_span) {
+                Ok(Some(_)) if value.span.text().contains('\u{fffd}') => {
+                    let problem = Problem::new(format!("`{name}` is not UTF-8")).at(&value.span, "expected UTF-8");
+                    findings.problems.push(problem);
+                }
+                Ok(Some(path)) if root.set(&path, &name_span, value) => {}
+                Ok(Some(_)) => findings
+                    .problems
+                    .push(Problem::new("the variable does not name a key").at(&name_span, "no such setting")),
+                Ok(None) => findings.notes.extend(note_typo(name, sections, section, key)),
+                Err(problem) => findings.problems.push(problem),
+            }
+        }
+    }
+}
+
+impl FromIterator<(String, String)> for Environment {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
+        let mut ours: Vec<_> = variables.into_iter().filter(|(name, _)| name.starts_with("JOBQ_")).collect();
+        ours.sort();
+        Self(ours)
+    }
+}
+
+/// A section whose tables have names of their own, such as `[jobs.NAME]`.
+#[derive(Clone, Copy)]
+struct NamedTables {
+    section: &'static str,
+    /// What such a table is about.
+    what: &'static str,
+}
+
+const NAMED: [NamedTables; 3] = [
+    NamedTables { section: "jobs", what: "job type" },
+    NamedTables { section: "schedules", what: "schedule" },
+    NamedTables { section: "hooks", what: "hook" },
+];
+
+/// The path of the key that a variable sets; `None` if there is no such section.
+fn path(
+    root: &Table,
+    sections: &[&str],
+    section: &str,
+    key: &str,
+    name: &Span,
+) -> Result<Option<Vec<String>>, Problem> {
+    if let Some(kind) = NAMED.into_iter().find(|kind| kind.section == section) {
+        let (table, key) = named_table(kind, root, key, name)?;
+        return Ok(Some([vec![section.to_owned(), table], inner_path(key)].concat()));
+    }
+    Ok(sections.contains(&section).then(|| [vec![section.to_owned()], inner_path(key)].concat()))
+}
+
+/// `BACKOFF__BASE` is `backoff.base`; the names after `ENV__` and `SECRETS__` keep their case.
+fn inner_path(key: &str) -> Vec<String> {
+    match key.split_once("__") {
+        Some((first, rest)) if first.eq_ignore_ascii_case("env") => vec!["env".to_owned(), rest.to_owned()],
+        Some((first, rest)) if first.eq_ignore_ascii_case("secrets") => {
+            let (name, key) =
+                rest.rsplit_once("__").map_or((rest, None), |(name, key)| (name, Some(key.to_lowercase())));
+            [Some("secrets".to_owned()), Some(name.to_owned()), key].into_iter().flatten().collect()
+        }
+        _ => key.split("__").map(str::to_lowercase).collect(),
+    }
+}
+
+/// Splits `SEND_EMAIL__TIMEOUT` into the name of the table, as the file writes it, and the key.
+fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) -> Result<(String, &'a str), Problem> {
+    let tables: Vec<&str> = match root.get(kind.section).map(|section| &section.value.shape) {
+        Some(Shape::Table(tables)) => tables.entries.iter().map(|entry| entry.key.as_str()).collect(),
+        _ => Vec::new(),
+    };
+    let key_of = |table: &str| text.get(table.len()..)?.strip_prefix("__");
+    let meant = |table: &&str| key_of(table).is_some() && variable_name(&text[..table.len()]) == variable_name(table);
+    let found: Vec<&str> = tables.iter().copied().filter(meant).collect();
+    let longest = found.iter().map(|table| table.len()).max();
+    match found.iter().filter(|table| Some(table.len()) == longest).collect::<Vec<_>>()[..] {
+        [table] => Ok((table.to_string(), key_of(table).unwrap_or_default())),
+        [] => Err(unknown_table(kind, text, &tables, name)),
+        _ => {
+            let message = format!("the variable could mean several {}s", kind.what);
+            Err(Problem::new(message).at(name, found.join(" or ")))
+        }
+    }
+}
+
+/// How the name of a variable writes the name of a table.
+fn variable_name(table: &str) -> String {
+    table.to_uppercase().replace(['-', '.'], "_")
+}
+
+fn unknown_table(kind: NamedTables, text: &str, tables: &[&str], name: &Span) -> Problem {
+    let NamedTables { section, what } = kind;
+    let typed = text.rsplit_once("__").map_or(text, |(table, _)| table);
+    let start = format!("JOBQ_{}__", section.to_uppercase());
+    let label = match suggest::closest(typed, tables.iter().copied()) {
+        Some(near) => format!("did you mean {start}{}__...?", variable_name(near)),
+        None => format!("expected {start}NAME__KEY"),
+    };
+    Problem::new(format!("the variable does not name a {what} of the file"))
+        .at(name, label)
+        .with_help(format!("a variable can change a {what} only if the file has a [{section}.NAME] for it"))
+}
+
+/// A note about a variable that looks like a typo. It may belong to another program, so it is no error.
+fn note_typo(name: &str, sections: &[&str], section: &str, key: &str) -> Option<String> {
+    let near = suggest::closest(section, sections.iter().copied())?;
+    Some(format!("the variable {name} has no effect: did you mean JOBQ_{}__{key}?", near.to_uppercase()))
+}

@@ -1,0 +1,8 @@
+//! Reads the file and the environment into a tree of values that know where they were written.
+
+pub(crate) mod environment;
+pub(crate) mod location;
+pub(crate) mod regular_file;
+pub(crate) mod span;
+pub(crate) mod tree;
+pub(crate) mod written;

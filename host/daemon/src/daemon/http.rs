@@ -1,0 +1,125 @@
+//! The HTTP interface of `jobq run`. A daemon without it runs jobs all the same, and tries to start it until it can.
+
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{OpenMode, Store};
+use jobq_sandbox::plugins::Registry;
+use jobq_worker::Pool;
+use tokio::net::TcpListener;
+
+use crate::config::Settings;
+use crate::server::{Certificate, Server, Setup};
+
+/// The pause between two tries to start.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// How long its connections to the database may take to open.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The HTTP interface, or why there is none yet.
+pub(crate) struct Http {
+    /// `None`: it is off.
+    address: Option<SocketAddr>,
+    plugins: Arc<Registry>,
+    server: Option<Server>,
+    /// Why the last try failed, as it was logged.
+    obstacle: Option<String>,
+}
+
+impl Http {
+    /// Not started yet.
+    pub(crate) fn at(address: Option<SocketAddr>, plugins: Arc<Registry>) -> Self {
+        Self { address, plugins, server: None, obstacle: None }
+    }
+
+    /// Returns when it is time to [`start`](Self::start) again; never if there is no need to.
+    pub(crate) async fn pause(&self) {
+        match (self.address, &self.server) {
+            (Some(_), None) => tokio::time::sleep(PAUSE).await,
+            _ => std::future::pending().await,
+        }
+    }
+
+    /// Starts it, if it doesn't run and isn't off. Logs a new obstacle, and its end.
+    pub(crate) async fn start(&mut self, settings: &Settings, store: &Arc<dyn Store>, pool: &Pool) {
+        let Some(address) = self.address.filter(|_| self.server.is_none()) else { return };
+        match serve(address, settings, store, pool, self.plugins.clone()).await {
+            Ok(server) => {
+                if self.obstacle.take().is_some() {
+                    tracing::info!("the dashboard and the HTTP API are at {} now", server.url());
+                }
+                self.server = Some(server);
+            }
+            Err(obstacle) => {
+                if self.obstacle.as_ref() != Some(&obstacle) {
+                    tracing::warn!(
+                        "this daemon has no dashboard and no HTTP API until it can serve {address}: {obstacle}"
+                    );
+                }
+                self.obstacle = Some(obstacle);
+            }
+        }
+    }
+
+    /// Where browsers find the dashboard, while it runs.
+    pub(crate) fn url(&self) -> Option<String> {
+        self.server.as_ref().map(Server::url)
+    }
+
+    /// Applies new settings. Returns what it serves now if that has changed without them: a renewed certificate.
+    pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
+        let certificate = self.server.as_ref()?.reconfigure(settings.clone())?;
+        Some(format!("the certificate of the HTTP API (valid until {})", certificate.valid_until))
+    }
+
+    /// The daemon is stopping.
+    pub(crate) fn drain(&self) {
+        self.server.iter().for_each(Server::drain);
+    }
+
+    /// Closes every connection. The store that it has read from is left to be closed.
+    pub(crate) async fn stop(self) -> Option<Arc<dyn Store>> {
+        match self.server {
+            Some(server) => Some(server.stop().await),
+            None => None,
+        }
+    }
+}
+
+/// Serves HTTP, or says why not and what to do about it.
+async fn serve(
+    address: SocketAddr,
+    settings: &Settings,
+    store: &Arc<dyn Store>,
+    pool: &Pool,
+    plugins: Arc<Registry>,
+) -> Result<Server, String> {
+    let certificate = settings.server.tls.as_ref().map(Certificate::load).transpose();
+    let certificate = certificate.map_err(|error| format!("{error}; {}", error.cure()))?;
+    let listener = TcpListener::bind(address).await.map_err(|error| {
+        let reason = match error.kind() {
+            ErrorKind::AddrInUse => {
+                "another program listens there, and gets what clients send to this address".to_owned()
+            }
+            _ => error.to_string(),
+        };
+        format!("{reason}; `listen` in [server] of jobq.toml sets another address, or \"off\"")
+    })?;
+    // Reads with their own threads, so that a long list doesn't delay the daemon.
+    let options = settings.store_options(Some(PATIENCE));
+    let reads = tokio::task::spawn_blocking(|| jobq_queue::open(options, OpenMode::Existing)).await;
+    let reads = reads.ok().and_then(Result::ok).unwrap_or_else(|| store.clone());
+    let setup = Setup {
+        store: store.clone(),
+        reads,
+        settings: settings.clone(),
+        worker: pool.worker().to_owned(),
+        failures: pool.failures(),
+        external: pool.external_workers(),
+        plugins,
+    };
+    Server::start(listener, certificate, setup).map_err(|error| error.to_string())
+}

@@ -1,0 +1,184 @@
+//! Starts, reloads and stops the parts of a daemon.
+
+mod http;
+mod start;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq_queue::{Store, StoreError};
+use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry, State};
+use jobq_worker::{Pool, Setup, WorkerOptions, last_moments};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use self::http::Http;
+pub use self::start::{StartError, open_queue, start_plugins};
+use crate::config::Settings;
+#[cfg(feature = "otlp")]
+use crate::otlp::SpanExporter;
+use crate::{plugin_sync, preflight};
+
+/// The time that closing the database gets even if the grace period is over.
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// The options of a daemon that aren't in its settings file.
+pub struct DaemonOptions {
+    /// Where plugins are compiled.
+    pub compiler: Compiler,
+    /// A second cache to look in for compiled plugins.
+    pub shared_cache_dir: Option<PathBuf>,
+    /// If `false`, `server.listen` is ignored.
+    pub serves_http: bool,
+}
+
+/// A running daemon. It handles no signals: its owner calls [`reload`](Self::reload) and [`stop`](Self::stop).
+pub struct Daemon {
+    started_with: Settings,
+    settings: Settings,
+    store: Arc<dyn Store>,
+    registry: Arc<Registry>,
+    pool: Pool,
+    http: Http,
+    #[cfg(feature = "otlp")]
+    exporter: Option<SpanExporter>,
+    _plugin_sync: Option<AbortOnDropHandle<()>>,
+}
+
+impl Daemon {
+    /// Starts running the jobs of `store`. Plugins may still be compiling when this returns.
+    ///
+    /// # Errors
+    /// If the sandbox or the span exporter cannot be set up. An HTTP address that cannot be bound is only logged, and
+    /// [`supervise`](Self::supervise) retries it.
+    pub async fn start(settings: Settings, store: Arc<dyn Store>, options: DaemonOptions) -> Result<Self, StartError> {
+        let plugins = PluginOptions { shared_cache_dir: options.shared_cache_dir, ..settings.plugins.clone() };
+        let (handlers, registry) = start_plugins(&settings, plugins, options.compiler)?;
+        let sync = settings.plugins.fetches.then(|| plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
+        let sync = sync.map(|sync| AbortOnDropHandle::new(tokio::spawn(sync)));
+        #[cfg(feature = "otlp")]
+        let exporter = SpanExporter::of_environment()?;
+        let pool = Pool::start(Setup {
+            store: store.clone(),
+            handlers,
+            options: settings.worker.clone(),
+            #[cfg(feature = "otlp")]
+            tracer: exporter.as_ref().map(SpanExporter::tracer),
+            #[cfg(not(feature = "otlp"))]
+            tracer: None,
+        });
+        let mut http = Http::at(settings.server.listen.filter(|_| options.serves_http), registry.clone());
+        http.start(&settings, &store, &pool).await;
+        Ok(Self {
+            started_with: settings.clone(),
+            settings,
+            store,
+            registry,
+            pool,
+            http,
+            #[cfg(feature = "otlp")]
+            exporter,
+            _plugin_sync: sync,
+        })
+    }
+
+    /// The settings in effect.
+    pub fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// The plugins and their states.
+    pub fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
+    /// The URL of the dashboard, or `None` while HTTP isn't being served.
+    pub fn url(&self) -> Option<String> {
+        self.http.url()
+    }
+
+    /// Keeps trying to start the HTTP server, and returns when the queue has become unusable, with the error if there is one.
+    ///
+    /// This method is cancel safe.
+    pub async fn supervise(&mut self) -> Option<StoreError> {
+        loop {
+            tokio::select! {
+                () = self.pool.gone() => return self.pool.fatal_error(),
+                () = self.http.pause() => self.http.start(&self.settings, &self.store, &self.pool).await,
+            }
+        }
+    }
+
+    /// Completes when every plugin is compiled and no job that this daemon may run is due.
+    pub fn drained(&self) -> impl Future<Output = ()> + use<> {
+        let (registry, drained) = (self.registry.clone(), self.pool.drained());
+        async move {
+            let mut changes = registry.changes();
+            let compiles =
+                || registry.entries().values().any(|it| it.state == State::Compiling && it.version.is_none());
+            while compiles() && changes.changed().await.is_ok() {}
+            drained.await;
+        }
+    }
+
+    /// Applies new settings and logs what changed. Settings that need a restart get a warning.
+    pub fn reload(&mut self, mut new: Settings) {
+        if let (None, Some(file)) = (&new.file, &self.settings.file) {
+            let file = file.display();
+            return tracing::error!(
+                "nothing was changed: `{file}` is gone; a restart without it would use the defaults"
+            );
+        }
+        if new.server.tls.is_none() && self.settings.server.tls.is_some() {
+            tracing::error!(
+                "[server] of the settings has no `tls` any more, but the HTTP API keeps its certificate: only a restart leads back to plain HTTP"
+            );
+            new.server.tls.clone_from(&self.settings.server.tls);
+        }
+        for key in self.started_with.needs_restart(&new) {
+            tracing::warn!("`{key}` has changed; only a restart applies it");
+        }
+        preflight::log_warnings(&new);
+        self.registry.reconfigure(new.plugins.clone());
+        let concurrency = new.worker.concurrency.min(self.started_with.worker.concurrency);
+        self.pool.reconfigure(WorkerOptions { concurrency, ..new.worker.clone() });
+        let mut changes = self.settings.changes(&new);
+        changes.extend(self.http.reconfigure(&new));
+        match &changes[..] {
+            [] => tracing::info!("settings reloaded; nothing has changed"),
+            changes => tracing::info!("settings reloaded; changed: {}", changes.join(", ")),
+        }
+        self.settings = new;
+    }
+
+    /// Stops the daemon and closes the store. The HTTP API refuses new jobs as soon as this is called.
+    ///
+    /// Running attempts get `worker.shutdown_grace` to finish, and are requeued after that. Cancelling `at_once` ends the
+    /// grace period early.
+    pub fn stop(self, at_once: CancellationToken) -> impl Future<Output = ()> {
+        self.http.drain();
+        let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
+        async move {
+            self.pool.stop(at_once.clone()).await;
+            #[cfg(feature = "otlp")]
+            if let Some(exporter) = self.exporter {
+                exporter.stop().await;
+            }
+            let reads = self.http.stop().await;
+            let close = async {
+                if let Some(reads) = reads {
+                    reads.close().await;
+                }
+                // SQLite removes the write-ahead log with the last connection, which has to be one that may write.
+                self.store.close().await;
+            };
+            tokio::select! {
+                () = close => {}
+                () = last_moments(grace_end, &at_once, CLOSE_TIMEOUT) => {
+                    tracing::warn!("the database could not be closed in time; nothing is lost");
+                }
+            }
+        }
+    }
+}

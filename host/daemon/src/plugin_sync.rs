@@ -1,0 +1,193 @@
+//! Keeps the plugin directory as the queue says: fetches plugins that were pushed, and takes back those that were removed. The registry,
+//! which watches the directory, does the rest.
+//!
+//! Files that were put there by hand are the user's. One that a pushed plugin replaces is kept beside it, and comes back when that is
+//! removed.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Digest, Fleet, JobType, PushedPlugin, StoreError, Timestamp};
+use tokio::task::spawn_blocking;
+
+/// How often the queue is asked what has changed.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// The pause after a plugin couldn't be fetched: each attempt transfers its content.
+const RETRY: Duration = Duration::from_secs(30);
+
+#[derive(Debug, thiserror::Error)]
+enum SyncError {
+    #[error("the content of `{0}` is damaged; push it again")]
+    Damaged(JobType),
+    #[error("cannot {action} `{}`: {error}", file.display())]
+    File { action: &'static str, file: PathBuf, error: io::Error },
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Task(#[from] tokio::task::JoinError),
+}
+
+fn cannot(action: &'static str, file: &Path, error: io::Error) -> SyncError {
+    SyncError::File { action, file: file.to_owned(), error }
+}
+
+/// Follows the queue, for ever. A problem is logged once, and tried again.
+pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
+    let mut last_error = None;
+    loop {
+        let error = match store.pushed_plugins().await {
+            Ok(pushed) => follow(&*store, &dir, pushed).await.err(),
+            // The store logs an outage itself.
+            Err(StoreError::Unreachable(_)) => None,
+            Err(error) => Some(error.into()),
+        };
+        let error = error.map(|error| error.to_string());
+        if let Some(error) = error.as_ref().filter(|error| last_error.as_ref() != Some(*error)) {
+            tracing::warn!("cannot fetch the plugins that were pushed: {error}");
+        }
+        tokio::time::sleep(if error.is_some() { RETRY } else { INTERVAL }).await;
+        last_error = error;
+    }
+}
+
+async fn follow(store: &dyn Fleet, dir: &Path, pushed: Vec<PushedPlugin>) -> Result<(), SyncError> {
+    let dir = dir.to_owned();
+    let compare = move || {
+        let mut fetched = Fetched::read(dir);
+        let removed = fetched.remove_others(&pushed);
+        let new: Vec<PushedPlugin> = pushed.into_iter().filter(|plugin| !fetched.has(plugin)).collect();
+        (fetched, new, removed)
+    };
+    // One that can't be removed or installed keeps none of the others waiting.
+    let (mut fetched, new, mut first_error) = spawn_blocking(compare).await?;
+    for plugin in new {
+        let Some(content) = store.pushed_content(plugin.name.clone()).await? else { continue };
+        let install = move || {
+            let installed = fetched.install(&plugin, &content);
+            (fetched, installed)
+        };
+        let installed;
+        (fetched, installed) = spawn_blocking(install).await?;
+        first_error = first_error.and(installed);
+    }
+    first_error
+}
+
+/// The plugins that were fetched into a directory. The list is a file there.
+struct Fetched {
+    dir: PathBuf,
+    plugins: BTreeMap<JobType, (Digest, Timestamp)>,
+}
+
+impl Fetched {
+    /// Lines of another form are left out: their plugins stay, and count as put there by hand.
+    fn read(dir: PathBuf) -> Self {
+        let entry = |line: &str| {
+            let mut words = line.split_whitespace();
+            let (name, digest, pushed_at) = (words.next()?, words.next()?, words.next()?);
+            let mut bytes = [0; 32];
+            hex::decode_to_slice(digest, &mut bytes).ok()?;
+            let pushed_at = Timestamp::from_millis(pushed_at.parse().ok()?);
+            Some((JobType::parse(name).ok()?, (Digest(bytes), pushed_at)))
+        };
+        let text = fs::read(dir.join(".fetched")).unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        Self { plugins: text.lines().filter_map(entry).collect(), dir }
+    }
+
+    fn write(&self) -> Result<(), SyncError> {
+        let line = |(name, (digest, pushed_at)): (&JobType, &(Digest, Timestamp))| {
+            format!("{name} {digest} {}\n", pushed_at.as_millis())
+        };
+        put(&self.dir.join(".fetched"), self.plugins.iter().map(line).collect::<String>().as_bytes())
+    }
+
+    /// Whether this push was carried out. What was done to the file since is up to the user.
+    fn has(&self, plugin: &PushedPlugin) -> bool {
+        self.plugins.get(&plugin.name) == Some(&(plugin.digest, plugin.pushed_at)) && self.file(&plugin.name).exists()
+    }
+
+    fn install(&mut self, plugin: &PushedPlugin, content: &[u8]) -> Result<(), SyncError> {
+        let (name, file) = (&plugin.name, self.file(&plugin.name));
+        if Digest::of(content) != plugin.digest {
+            return Err(SyncError::Damaged(name.clone()));
+        }
+        if !self.is_ours(name)? {
+            // A link, so that the file is never missing.
+            remove(&self.replaced(name))?;
+            fs::hard_link(&file, self.replaced(name)).map_err(|error| cannot("keep", &file, error))?;
+            tracing::warn!("`{name}.wasm` was put there by hand: it is replaced until the pushed plugin is removed");
+        }
+        put(&file, content)?;
+        tracing::info!("fetched `{name}`, which {} has pushed", plugin.pushed_by);
+        self.plugins.insert(name.clone(), (plugin.digest, plugin.pushed_at));
+        self.write()
+    }
+
+    /// Takes back the plugins that aren't in the queue any more.
+    fn remove_others(&mut self, pushed: &[PushedPlugin]) -> Result<(), SyncError> {
+        let is_removed = |name: &&JobType| pushed.iter().all(|plugin| plugin.name != **name);
+        let removed: Vec<JobType> = self.plugins.keys().filter(is_removed).cloned().collect();
+        removed.iter().map(|name| self.remove(name)).fold(Ok(()), Result::and)
+    }
+
+    fn remove(&mut self, name: &JobType) -> Result<(), SyncError> {
+        if self.is_ours(name)? {
+            match fs::rename(self.replaced(name), self.file(name)) {
+                Ok(()) => tracing::info!("`{name}` was removed from the queue: the file from before is back"),
+                Err(error) if error.kind() == ErrorKind::NotFound => {
+                    remove(&self.file(name))?;
+                    tracing::info!("deleted `{name}.wasm`: the plugin was removed from the queue");
+                }
+                Err(error) => return Err(cannot("restore", &self.file(name), error)),
+            }
+        } else {
+            remove(&self.replaced(name))?;
+        }
+        self.plugins.remove(name);
+        self.write()
+    }
+
+    /// Whether a file is missing, or still as it was fetched.
+    fn is_ours(&self, name: &JobType) -> Result<bool, SyncError> {
+        match fs::read(self.file(name)) {
+            Ok(content) => Ok(self.plugins.get(name).is_some_and(|(fetched, _)| *fetched == Digest::of(&content))),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(true),
+            Err(error) => Err(cannot("read", &self.file(name), error)),
+        }
+    }
+
+    fn file(&self, name: &JobType) -> PathBuf {
+        self.dir.join(format!("{name}.wasm"))
+    }
+
+    /// Where the file is that a pushed plugin has replaced.
+    fn replaced(&self, name: &JobType) -> PathBuf {
+        self.dir.join(format!(".{name}.wasm.replaced"))
+    }
+}
+
+fn remove(file: &Path) -> Result<(), SyncError> {
+    match fs::remove_file(file) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(cannot("delete", file, error)),
+        _ => Ok(()),
+    }
+}
+
+/// Puts a file in its place at once, so that nobody sees half of it.
+fn put(file: &Path, content: &[u8]) -> Result<(), SyncError> {
+    let write = || {
+        let dir = file.parent().ok_or(ErrorKind::InvalidInput)?;
+        fs::create_dir_all(dir)?;
+        let mut temporary = tempfile::Builder::new().permissions(Permissions::from_mode(0o644)).tempfile_in(dir)?;
+        temporary.write_all(content)?;
+        temporary.persist(file).map(drop).map_err(io::Error::from)
+    };
+    write().map_err(|error| cannot("write", file, error))
+}

@@ -1,0 +1,88 @@
+//! Compares valid settings with the files that they refer to. A daemon logs these findings, and `jobq check` reports them.
+
+use jobq_queue::JobType;
+use jobq_sandbox::plugins::{NotServed, PluginTypes};
+use jobq_worker::ServedTypes;
+
+use crate::api::external::is_external;
+use crate::config::{Settings, suggest};
+
+/// The remedy for a type without a working plugin.
+pub const HELP_WITH_PLUGIN: &str =
+    "put a .wasm that loads into the plugin directory, or remove the type from the settings";
+
+/// A type that the settings need and that nothing serves.
+pub struct Unserved<'a> {
+    /// Where it is named.
+    pub path: Vec<&'a str>,
+    /// What is wrong.
+    pub message: String,
+    /// What to do about it.
+    pub help: String,
+}
+
+/// Types that `worker.types` or a schedule names, and that nothing serves.
+pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved<'a>> {
+    let served = match &settings.worker.types {
+        ServedTypes::All => None,
+        ServedTypes::Only(named) => Some(named),
+    };
+    let served = served.into_iter().flatten().map(|name| (name.as_str(), vec!["worker", "types"]));
+    let schedules = settings.worker.schedules.iter().flatten();
+    let scheduled = schedules.map(|spec| (spec.job_type.as_str(), vec!["schedules", spec.name.as_str(), "type"]));
+    let named = served.chain(scheduled).filter(|(name, _)| !is_external(name, settings));
+    let unserved = named.filter_map(|(name, path)| {
+        let why = types.serving(name).err()?;
+        let help = match (&why, suggest::closest(name, types.names())) {
+            // A type of the settings without its file is a problem of its own.
+            (NotServed::FileMissing { .. }, _) => return None,
+            (NotServed::ServesOthers { .. }, _) => {
+                format!("add `[jobs.{name}]`, or take `{name}` out of `{}`", path.join("."))
+            }
+            (_, Some(near)) => format!("did you mean `{near}`?"),
+            (_, None) => HELP_WITH_PLUGIN.to_owned(),
+        };
+        let message = format!("`{}` names `{name}`, but {}", path.join("."), why.message(name));
+        Some(Unserved { path, message, help })
+    });
+    unserved.collect()
+}
+
+/// Plugins of types that leave their jobs to other programs, by type.
+pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
+    let file = |name: &JobType| format!("{name}.wasm");
+    let is_there = |name: &&JobType| settings.plugins.dir.join(file(name)).is_file();
+    let message =
+        |name: &JobType| format!("`{}` serves nothing: [jobs.{name}] has `handler = \"external\"`", file(name));
+    settings.worker.job_types.external().filter(is_there).map(|name| (name.as_str(), message(name))).collect()
+}
+
+/// Granted directories that do not exist, by type. Every attempt of such a type fails.
+pub fn missing_directories(settings: &Settings) -> Vec<(&str, String)> {
+    let mut missing = Vec::new();
+    for (name, rule) in &settings.worker.job_types.by_type {
+        for dir in rule.grants.dirs.iter().filter(|dir| !dir.host.is_dir()) {
+            let what = if dir.host.exists() { "is not a directory" } else { "does not exist" };
+            let host = dir.host.display();
+            missing.push((name.as_str(), format!("type `{name}` is granted the directory `{host}`, which {what}")));
+        }
+    }
+    missing
+}
+
+/// Logs a warning for each finding, and for each note of the settings.
+pub fn log_warnings(settings: &Settings) {
+    settings.notes.iter().for_each(|note| tracing::warn!("{note}"));
+    // A plugin that is missing now may yet be fetched.
+    if !settings.plugins.fetches {
+        for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {
+            tracing::warn!("{message}; {help}");
+        }
+        if !settings.plugins.dir.is_dir() {
+            tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
+        }
+    }
+    for (_, message) in unused_plugins(settings).into_iter().chain(missing_directories(settings)) {
+        tracing::warn!("{message}");
+    }
+}

@@ -1,0 +1,204 @@
+//! Looks what has changed in the queue and adds it to the feed, while somebody reads it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Filter, JobSummary, JobTime, Moment, Order, Outcome, PluginReport, Status, StoreError, Timestamp};
+use jobq_worker::FailedAttempt;
+use serde::Serialize;
+use tokio::sync::broadcast;
+
+use super::app::App;
+use crate::api::cell::first_line;
+use crate::api::daemons::running;
+use crate::api::instant::Instant;
+use crate::api::status::StateCounts;
+use crate::api::words::{AttemptOutcome, JobStatus};
+
+/// The least time between two looks.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// How often to check whether somebody still reads.
+const CHECK: Duration = Duration::from_secs(5);
+
+/// Jobs that are announced after a look. More only are counted.
+const MOST: usize = 5;
+
+/// Jobs that have ended are looked for up to here.
+const COUNTED: usize = 100;
+
+/// A commit may be seen this long after the time that it has written.
+const OVERLAP: Duration = Duration::from_secs(2);
+
+/// The most characters of an error.
+const MAX_ERROR: usize = 300;
+
+/// How many jobs there are in each state.
+#[derive(Serialize)]
+struct Changed {
+    status: StateCounts,
+}
+
+/// A job that has ended, or whose attempt has failed.
+#[derive(Serialize)]
+struct JobEvent {
+    id: String,
+    r#type: String,
+    status: JobStatus,
+    outcome: Option<AttemptOutcome>,
+    error: Option<String>,
+    at: Instant,
+}
+
+/// Jobs that were not announced.
+#[derive(Serialize)]
+struct Skipped {
+    count: usize,
+}
+
+/// A plugin in another state.
+#[derive(Serialize)]
+struct PluginEvent<'p> {
+    r#type: &'p str,
+    state: &'p str,
+    digest: Option<&'p str>,
+    reason: Option<&'p str>,
+    at: Instant,
+}
+
+/// Feeds the readers until the task is aborted.
+pub(super) async fn run(app: Arc<App>) {
+    loop {
+        app.feed.joined().await;
+        let (mut pulse, mut seen) = (app.pulse.listen(), Seen::new(app.failures.subscribe()));
+        while app.feed.has_readers() {
+            // The next look finds what this one has missed.
+            _ = seen.announce(&app).await;
+            tokio::time::sleep(PAUSE).await;
+            tokio::select! {
+                changed = pulse.changed() => if changed.is_err() { return },
+                () = tokio::time::sleep(CHECK) => {}
+            }
+        }
+    }
+}
+
+/// What has been announced.
+struct Seen {
+    status: Option<StateCounts>,
+    /// The last jobs, each with its last attempt.
+    ended: BTreeSet<(String, i64)>,
+    /// Jobs that ended before are old.
+    since: Timestamp,
+    /// The state of each plugin, by daemon and type.
+    plugins: Option<BTreeMap<(String, String), PluginReport>>,
+    failures: broadcast::Receiver<FailedAttempt>,
+}
+
+impl Seen {
+    fn new(failures: broadcast::Receiver<FailedAttempt>) -> Self {
+        Self { status: None, ended: BTreeSet::new(), since: Timestamp::now(), plugins: None, failures }
+    }
+
+    async fn announce(&mut self, app: &App) -> Result<(), StoreError> {
+        let counts = app.overview().await?.counts;
+        let status = StateCounts::from(&counts);
+        if self.status.as_ref() != Some(&status) {
+            app.feed.add("changed", &Changed { status: status.clone() });
+            self.status = Some(status);
+        }
+        self.announce_jobs(app).await?;
+        self.announce_plugins(app).await
+    }
+
+    async fn announce_jobs(&mut self, app: &App) -> Result<(), StoreError> {
+        let now = Timestamp::now();
+        let filter = Filter {
+            states: vec![Status::Completed, Status::Dead, Status::Cancelled],
+            order: Order::Ended,
+            by: JobTime::Ended,
+            since: Some(Moment::At(self.since)),
+            limit: COUNTED,
+            ..Filter::default()
+        };
+        let mut ended = app.reads.summaries(filter).await?.jobs;
+        let key = |job: &JobSummary| (job.id.as_str().to_owned(), job.lease);
+        let keys = ended.iter().map(key).collect();
+        ended.retain(|job| !self.ended.contains(&key(job)));
+        (self.ended, self.since) = (keys, self.since.max(now.before(OVERLAP)));
+        let mut events: Vec<JobEvent> = ended.into_iter().map(JobEvent::from).collect();
+        while let Ok(failed) = self.failures.try_recv() {
+            events.push(failed.into());
+        }
+        events.sort_by_key(|event| std::cmp::Reverse(event.at));
+        let skipped = events.len().saturating_sub(MOST);
+        if skipped > 0 {
+            app.feed.add("skipped", &Skipped { count: skipped });
+        }
+        events.iter().take(MOST).rev().for_each(|event| app.feed.add("job", event));
+        Ok(())
+    }
+
+    async fn announce_plugins(&mut self, app: &App) -> Result<(), StoreError> {
+        let mut plugins = BTreeMap::new();
+        for daemon in running(&*app.reads).await? {
+            let worker = daemon.worker;
+            let key = |plugin: PluginReport| ((worker.clone(), plugin.job_type.clone()), plugin);
+            plugins.extend(daemon.plugins.into_iter().map(key));
+        }
+        let state = |plugin: &PluginReport| (plugin.state.clone(), plugin.digest.clone(), plugin.reason.clone());
+        if let Some(before) = &self.plugins {
+            for (key, plugin) in &plugins {
+                if before.get(key).map(state) != Some(state(plugin)) {
+                    app.feed.add("plugin", &PluginEvent::from(plugin));
+                }
+            }
+        }
+        self.plugins = Some(plugins);
+        Ok(())
+    }
+}
+
+impl From<JobSummary> for JobEvent {
+    fn from(job: JobSummary) -> Self {
+        let outcome = match job.status {
+            Status::Completed => Some(Outcome::Completed),
+            Status::Cancelled => Some(Outcome::Cancelled),
+            _ => None,
+        };
+        Self {
+            id: job.id.as_str().to_owned(),
+            r#type: job.job_type,
+            status: JobStatus(job.status),
+            outcome: outcome.map(AttemptOutcome),
+            error: job.error.filter(|_| job.status != Status::Completed).map(|error| first_line(&error, MAX_ERROR)),
+            at: Instant(job.completed_at.unwrap_or(Timestamp::now())),
+        }
+    }
+}
+
+impl From<FailedAttempt> for JobEvent {
+    fn from(failed: FailedAttempt) -> Self {
+        Self {
+            id: failed.id.as_str().to_owned(),
+            r#type: failed.job_type.to_string(),
+            status: JobStatus(Status::Failed),
+            outcome: Some(AttemptOutcome(failed.outcome)),
+            error: Some(first_line(&failed.error, MAX_ERROR)),
+            at: Instant(failed.at),
+        }
+    }
+}
+
+impl<'p> From<&'p PluginReport> for PluginEvent<'p> {
+    fn from(plugin: &'p PluginReport) -> Self {
+        Self {
+            r#type: &plugin.job_type,
+            state: &plugin.state,
+            digest: plugin.digest.as_deref(),
+            reason: plugin.reason.as_deref(),
+            at: Instant(plugin.since),
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! What the handlers share: the queue, the settings, and whether the daemon is stopping.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use jobq_queue::{Counts, Overview, Status, Store, StoreError};
+use jobq_sandbox::plugins::Registry;
+use jobq_worker::{ExternalWorkers, Failures};
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::cached::Cached;
+use super::feed::Feed;
+use super::pulse::Pulse;
+use crate::api::change::Queue;
+use crate::api::dead_groups::DeadGroups;
+use crate::api::status::count;
+use crate::config::Settings;
+
+/// Bodies with many jobs that are held in memory at once.
+const LARGE_BODIES: usize = 4;
+
+/// Clients that stay connected to follow events: a quarter of all connections.
+const STREAMS: usize = 128;
+
+/// What [`Server::start`](super::Server::start) needs.
+pub(crate) struct Setup {
+    /// The store of the daemon. Jobs that are enqueued through it start at once.
+    pub(crate) store: Arc<dyn Store>,
+    /// The same queue with its own threads, so that long lists don't delay the daemon.
+    pub(crate) reads: Arc<dyn Store>,
+    /// The settings in effect.
+    pub(crate) settings: Settings,
+    /// The name of the daemon in the column `worker`.
+    pub(crate) worker: String,
+    /// The attempts of the daemon that fail.
+    pub(crate) failures: Failures,
+    /// The workers outside the daemon.
+    pub(crate) external: ExternalWorkers,
+    /// The plugins of the daemon.
+    pub(crate) plugins: Arc<Registry>,
+}
+
+/// The state of the HTTP interface.
+pub(super) struct App {
+    /// For writes.
+    pub(super) store: Arc<dyn Store>,
+    /// For reads.
+    pub(super) reads: Arc<dyn Store>,
+    settings: ArcSwap<Settings>,
+    /// The name of the daemon in the column `worker`.
+    pub(super) worker: String,
+    /// Cancelled when the daemon begins to stop.
+    pub(super) draining: CancellationToken,
+    /// Changes of the queue.
+    pub(super) pulse: Pulse,
+    /// The number of jobs in each state. Counting millions of completed jobs takes a while.
+    counts: Cached<Counts>,
+    /// Dead jobs in groups.
+    pub(super) dead: Cached<DeadGroups>,
+    /// Bodies with many jobs that are held in memory at once.
+    pub(super) large_bodies: Semaphore,
+    /// What clients of `/v1/events` read.
+    pub(super) feed: Arc<Feed>,
+    pub(super) failures: Failures,
+    /// The workers outside the daemon.
+    pub(super) external: ExternalWorkers,
+    /// The plugins of the daemon.
+    pub(super) plugins: Arc<Registry>,
+    /// Places for clients that stay connected.
+    pub(super) streams: Arc<Semaphore>,
+}
+
+impl App {
+    pub(super) fn new(setup: Setup) -> Self {
+        let Setup { store, reads, settings, worker, failures, external, plugins } = setup;
+        Self {
+            pulse: Pulse::start(reads.clone()),
+            store,
+            reads,
+            settings: ArcSwap::from_pointee(settings),
+            worker,
+            draining: CancellationToken::new(),
+            counts: Cached::default(),
+            dead: Cached::default(),
+            large_bodies: Semaphore::new(LARGE_BODIES),
+            feed: Arc::default(),
+            failures,
+            external,
+            plugins,
+            streams: Arc::new(Semaphore::new(STREAMS)),
+        }
+    }
+
+    /// What [`Monitor::overview`] returns, without counting all completed jobs each time.
+    pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
+        let (types, ended) = (self.reads.backlog().await?, self.counts().await?);
+        let ended = [Status::Completed, Status::Cancelled].map(|status| (status, count(&ended, status)));
+        let mut counts = Counts::from(ended);
+        for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {
+            counts.insert(status, types.iter().map(|found| count(&found.counts, status)).sum());
+        }
+        Ok(Overview { counts, types })
+    }
+
+    /// The number of jobs in each state, perhaps a few seconds old.
+    pub(super) async fn counts(&self) -> Result<Counts, StoreError> {
+        let reads = self.reads.clone();
+        self.counts.get(async move { reads.counts().await }).await
+    }
+
+    /// What jobs are changed with.
+    pub(super) fn queue(&self) -> Queue {
+        Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
+    }
+
+    /// The settings in effect.
+    pub(super) fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    pub(super) fn set_settings(&self, settings: Settings) {
+        self.settings.store(Arc::new(settings));
+    }
+}

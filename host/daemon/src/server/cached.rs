@@ -1,0 +1,124 @@
+//! Answers that are expensive to read. However many clients ask, reading them takes at most a twentieth of the time.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq_queue::StoreError;
+use parking_lot::Mutex;
+
+/// A value stays valid for this many times as long as it took to read.
+const REST: u32 = 20;
+
+/// A value that takes longer to read is read behind the back of whoever asks.
+const PATIENCE: Duration = Duration::from_millis(20);
+
+/// A value that is older helps nobody.
+const MAX_AGE: Duration = Duration::from_secs(60);
+
+/// A value that is read again when it is old.
+pub(super) struct Cached<T> {
+    latest: Arc<Mutex<Option<Latest<T>>>>,
+    /// Held while the value is read.
+    reading: Arc<tokio::sync::Mutex<()>>,
+}
+
+struct Latest<T> {
+    value: T,
+    read_at: Instant,
+    took: Duration,
+}
+
+impl<T> Default for Cached<T> {
+    fn default() -> Self {
+        Self { latest: Arc::default(), reading: Arc::default() }
+    }
+}
+
+impl<T: Clone + Send + 'static> Cached<T> {
+    /// The value. If it takes long to read, only the first caller waits; later ones get the last value while a new one is read.
+    pub(super) async fn get(
+        &self,
+        read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        if let Some(value) = self.latest(Latest::is_valid) {
+            return Ok(value);
+        }
+        let Some(old) = self.latest(|latest| latest.took > PATIENCE && latest.read_at.elapsed() < MAX_AGE) else {
+            let _reading = self.reading.lock().await;
+            return match self.latest(Latest::is_valid) {
+                Some(value) => Ok(value),
+                None => store(&self.latest, read).await,
+            };
+        };
+        if let Ok(reading) = self.reading.clone().try_lock_owned() {
+            let latest = self.latest.clone();
+            tokio::spawn(async move {
+                _ = store(&latest, read).await;
+                drop(reading);
+            });
+        }
+        Ok(old)
+    }
+
+    /// Forgets the value, because the caller has changed it.
+    pub(super) fn forget(&self) {
+        *self.latest.lock() = None;
+    }
+
+    /// The last value, if it `fits`.
+    fn latest(&self, fits: impl Fn(&Latest<T>) -> bool) -> Option<T> {
+        self.latest.lock().as_ref().filter(|latest| fits(latest)).map(|latest| latest.value.clone())
+    }
+}
+
+impl<T> Latest<T> {
+    fn is_valid(&self) -> bool {
+        self.read_at.elapsed() < self.took * REST
+    }
+}
+
+async fn store<T: Clone>(
+    latest: &Mutex<Option<Latest<T>>>,
+    read: impl Future<Output = Result<T, StoreError>>,
+) -> Result<T, StoreError> {
+    let started = Instant::now();
+    let value = read.await?;
+    let read_at = Instant::now();
+    *latest.lock() = Some(Latest { value: value.clone(), read_at, took: read_at - started });
+    Ok(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_first_caller_waits_for_a_slow_value() {
+        let (cached, reads) = (Cached::default(), Arc::new(AtomicU32::new(0)));
+        let read = || {
+            let reads = reads.clone();
+            async move { Ok(reads.fetch_add(1, Ordering::SeqCst)) }
+        };
+        // No clock decides: a value took as long to read as the test says.
+        let took = |took: Duration, age: Duration| {
+            let mut latest = cached.latest.lock();
+            let latest = latest.as_mut().unwrap();
+            (latest.took, latest.read_at) = (took, Instant::now().checked_sub(age).unwrap());
+        };
+        assert_eq!(cached.get(read()).await.unwrap(), 0);
+        took(MAX_AGE, Duration::ZERO);
+        assert_eq!(cached.get(read()).await.unwrap(), 0, "it is still valid");
+        took(PATIENCE * 2, PATIENCE * 2 * REST);
+        assert_eq!(cached.get(read()).await.unwrap(), 0, "the old one, while a new one is read");
+        while reads.load(Ordering::SeqCst) < 2 {
+            tokio::task::yield_now().await;
+        }
+        took(Duration::ZERO, PATIENCE);
+        assert_eq!(cached.get(read()).await.unwrap(), 2, "a fast value is never old");
+        took(MAX_AGE, Duration::ZERO);
+        cached.forget();
+        assert_eq!(cached.get(read()).await.unwrap(), 3);
+    }
+}

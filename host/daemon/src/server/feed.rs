@@ -1,0 +1,138 @@
+//! The latest events, written once for any number of readers. A reader that is slow misses events; it costs nothing.
+
+use std::collections::VecDeque;
+use std::fmt::Write as _;
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use jobq_queue::Timestamp;
+use parking_lot::Mutex;
+use serde::Serialize;
+use tokio::sync::{Notify, watch};
+
+/// The events that are kept for readers that are slow or come back.
+const KEPT: usize = 1_000;
+
+/// Events as they are sent.
+pub(super) struct Feed {
+    latest: Mutex<Latest>,
+    /// The number of the next event.
+    end: watch::Sender<u64>,
+    /// Somebody has begun to read.
+    joined: Notify,
+    /// Tells the events of this daemon from those of an earlier one with the same numbers.
+    epoch: i64,
+}
+
+#[derive(Default)]
+struct Latest {
+    events: VecDeque<String>,
+    /// The number of the event after the last.
+    end: u64,
+}
+
+/// A position in the feed.
+pub(super) struct FeedReader {
+    feed: Arc<Feed>,
+    end: watch::Receiver<u64>,
+    position: u64,
+}
+
+/// How many events a reader has missed.
+#[derive(Serialize)]
+struct Skipped {
+    count: u64,
+}
+
+impl Default for Feed {
+    fn default() -> Self {
+        let epoch = Timestamp::now().as_millis();
+        Self { latest: Mutex::default(), end: watch::channel(0).0, joined: Notify::new(), epoch }
+    }
+}
+
+impl Feed {
+    /// Adds an event.
+    pub(super) fn add(&self, name: &str, data: &impl Serialize) {
+        let mut latest = self.latest.lock();
+        let id = format!("{}-{}", self.epoch, latest.end);
+        latest.events.push_back(event(name, data, Some(&id)));
+        latest.end += 1;
+        if latest.events.len() > KEPT {
+            latest.events.pop_front();
+        }
+        self.end.send_replace(latest.end);
+    }
+
+    /// A reader of the events after the one with the id `last`, or of those to come.
+    pub(super) fn read(self: &Arc<Self>, last: Option<&str>) -> FeedReader {
+        let end = self.latest.lock().end;
+        let known = last.and_then(|last| last.split_once('-')).filter(|(epoch, _)| *epoch == self.epoch.to_string());
+        let after = known.and_then(|(_, number)| number.parse::<u64>().ok()).map(|number| number.saturating_add(1));
+        let reader =
+            FeedReader { feed: self.clone(), end: self.end.subscribe(), position: after.unwrap_or(end).min(end) };
+        self.joined.notify_one();
+        reader
+    }
+
+    pub(super) fn has_readers(&self) -> bool {
+        self.end.receiver_count() > 0
+    }
+
+    /// Returns when somebody reads.
+    pub(super) async fn joined(&self) {
+        while !self.has_readers() {
+            self.joined.notified().await;
+        }
+    }
+}
+
+impl FeedReader {
+    /// Waits for events and returns all of them.
+    pub(super) async fn next(&mut self) -> Bytes {
+        // The feed lives as long as this reader, so the channel is open.
+        _ = self.end.wait_for(|end| *end > self.position).await;
+        let latest = self.feed.latest.lock();
+        let start = latest.end - latest.events.len() as u64;
+        let missed = start.saturating_sub(self.position);
+        let mut text = if missed > 0 { event("skipped", &Skipped { count: missed }, None) } else { String::new() };
+        let known = usize::try_from(self.position.saturating_sub(start)).unwrap_or(usize::MAX);
+        text.extend(latest.events.iter().skip(known).map(String::as_str));
+        self.position = latest.end;
+        text.into()
+    }
+}
+
+/// An event in the format of server-sent events. JSON has no line breaks.
+pub(super) fn event(name: &str, data: &impl Serialize, id: Option<&str>) -> String {
+    let mut text = format!("event: {name}\ndata: {}\n", serde_json::to_string(data).unwrap_or_default());
+    if let Some(id) = id {
+        _ = writeln!(text, "id: {id}");
+    }
+    text.push('\n');
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn readers_resume_and_slow_ones_miss_events() {
+        let feed = Arc::new(Feed::default());
+        assert!(!feed.has_readers());
+        let mut reader = feed.read(None);
+        feed.joined().await;
+        feed.add("a", &1);
+        feed.add("b", &2);
+        let text = String::from_utf8(reader.next().await.to_vec()).unwrap();
+        let epoch = feed.epoch;
+        assert_eq!(text, format!("event: a\ndata: 1\nid: {epoch}-0\n\nevent: b\ndata: 2\nid: {epoch}-1\n\n"));
+        let again = feed.read(Some(&format!("{epoch}-0"))).next().await;
+        assert!(again.starts_with(b"event: b\n"));
+        assert_eq!(feed.read(Some("1-0")).position, 2, "another daemon's event");
+        (0..=KEPT).for_each(|number| feed.add("c", &number));
+        let text = reader.next().await;
+        assert!(text.starts_with(b"event: skipped\ndata: {\"count\":1}\n\nevent: c\ndata: 1\n"));
+    }
+}

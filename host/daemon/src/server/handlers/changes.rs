@@ -1,0 +1,191 @@
+//! What changes jobs by hand: `PATCH` and `DELETE` of a job, retries and cancellations, of one job or of all that match a
+//! filter.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use jobq_queue::{DropSteps, Filter, JobTime, Payload};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::jobs::resolve;
+use crate::api::change;
+use crate::api::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, words};
+use crate::api::edit::EditFields;
+use crate::api::job::Job;
+use crate::api::lookup::no_such_job;
+use crate::api::new_job::even_null;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::author::Author;
+use crate::server::request::body::JsonBody;
+use crate::server::request::job_filter::JobFilter;
+
+/// How a job is retried. Finished steps are not repeated, unless the request says so.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct RetryOptions {
+    /// Delete the results of all steps, so that the job starts over.
+    fresh: bool,
+    /// Delete the results of this step and of those begun after it.
+    from_step: Option<String>,
+    /// Another input for its handler: any JSON value.
+    #[serde(deserialize_with = "even_null")]
+    #[schemars(with = "serde_json::Value")]
+    payload: Option<Box<RawValue>>,
+}
+
+impl RetryOptions {
+    fn steps(&self) -> Result<DropSteps, Problem> {
+        match (self.fresh, &self.from_step) {
+            (true, Some(_)) => Err(Problem::bad_request("`fresh` and `from_step` exclude each other")),
+            (true, None) => Ok(DropSteps::All),
+            (false, Some(step)) => Ok(DropSteps::From(step.clone())),
+            (false, None) => Ok(DropSteps::None),
+        }
+    }
+}
+
+/// Which jobs to change.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Selection {
+    filter: JobFilter,
+    /// All jobs in the states that the request takes by default; needed if there is no filter.
+    all: bool,
+    /// Change nothing, and answer which jobs match.
+    dry_run: bool,
+    /// At most this many: those that ended first, or are due first.
+    limit: Option<usize>,
+    /// For a retry: delete the results of all steps.
+    fresh: bool,
+}
+
+/// What became of the jobs, or would.
+#[derive(Debug, Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum Changed {
+    /// With `dry_run`.
+    Would(DryRun),
+    Done(ChangedJobs),
+}
+
+/// Change a job that has not started, or waits for its next attempt
+pub(crate) async fn edit(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    author: Author,
+    JsonBody(fields): JsonBody<EditFields>,
+) -> Result<Json<Job>, Problem> {
+    let id = resolve(&app, &id).await?;
+    let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
+    author.does(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
+    let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+    Ok(Json(Job::from(&job)))
+}
+
+/// Delete a job that doesn't run, with its attempts and logs
+pub(crate) async fn delete(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    author: Author,
+) -> Result<StatusCode, Problem> {
+    one(&app, &id, author, Change::Delete).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Run a failed, dead or cancelled job again, now
+pub(crate) async fn retry(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    author: Author,
+    JsonBody(options): JsonBody<RetryOptions>,
+) -> Result<Json<ChangedJob>, Problem> {
+    let (id, steps) = (resolve(&app, &id).await?, options.steps()?);
+    let max_payload = app.settings().queue.max_payload;
+    let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
+    let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
+    let was = author.does(change::retry(&app.queue(), &id, steps, payload)).await?;
+    app.dead.forget();
+    Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
+}
+
+/// Stop an unfinished job
+pub(crate) async fn cancel(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    author: Author,
+) -> Result<Json<ChangedJob>, Problem> {
+    one(&app, &id, author, Change::Cancel).await.map(Json)
+}
+
+async fn one(app: &App, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
+    let id = resolve(app, typed).await?;
+    let now = change.verb().now;
+    let is_delete = matches!(change, Change::Delete);
+    let was = author.does(change.one(app.queue(), id.clone())).await?;
+    if is_delete {
+        app.store.erase_deleted().await;
+    }
+    app.dead.forget();
+    Ok(ChangedJob::new(&id, was, now))
+}
+
+/// Run the jobs that match a filter again; without states, the dead ones
+pub(crate) async fn retry_many(
+    State(app): State<Arc<App>>,
+    author: Author,
+    JsonBody(selection): JsonBody<Selection>,
+) -> Result<Json<Changed>, Problem> {
+    let steps = if selection.fresh { DropSteps::All } else { DropSteps::None };
+    many(&app, author, selection, Change::Retry(steps)).await
+}
+
+/// Stop the jobs that match a filter; without states, all unfinished ones
+pub(crate) async fn cancel_many(
+    State(app): State<Arc<App>>,
+    author: Author,
+    JsonBody(selection): JsonBody<Selection>,
+) -> Result<Json<Changed>, Problem> {
+    many(&app, author, selection, Change::Cancel).await
+}
+
+/// Delete the jobs that match a filter; without states, the finished ones
+pub(crate) async fn delete_many(
+    State(app): State<Arc<App>>,
+    author: Author,
+    JsonBody(selection): JsonBody<Selection>,
+) -> Result<Json<Changed>, Problem> {
+    many(&app, author, selection, Change::Delete).await
+}
+
+async fn many(app: &App, author: Author, selection: Selection, change: Change) -> Result<Json<Changed>, Problem> {
+    let verb = change.verb();
+    if selection.fresh && !matches!(change, Change::Retry(_)) {
+        return Err(Problem::bad_request("`fresh` is only for retries"));
+    }
+    if selection.filter == JobFilter::default() && !selection.all {
+        let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(verb.default));
+        return Err(Problem::bad_request(format!("nothing says which jobs to {}", verb.name)).hint(hint));
+    }
+    let mut filter = selection.filter.filter(JobTime::Latest)?;
+    if let Some(wrong) = filter.states.iter().find(|status| !verb.from.contains(status)) {
+        let detail = format!("{wrong} jobs cannot be {}", verb.done);
+        return Err(Problem::bad_request(detail).hint(format!("only {} jobs can be", words(verb.from))));
+    }
+    if filter.states.is_empty() {
+        filter.states = verb.default.to_vec();
+    }
+    let filter = Filter { limit: selection.limit.unwrap_or(usize::MAX), ..filter };
+    let from = filter.states.clone();
+    let selected = app.reads.select(filter).await?;
+    if selection.dry_run {
+        return Ok(Json(Changed::Would(DryRun::from(&selected))));
+    }
+    let sum = author.does(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;
+    app.dead.forget();
+    Ok(Json(Changed::Done(change.object(&sum))))
+}

@@ -1,0 +1,58 @@
+//! `/v1/daemons`: the daemons of the queue, and which of them are drained.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use jobq_queue::WorkerName;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::daemons::{DaemonObject, running};
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::author::Author;
+
+/// The daemons of the queue.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Daemons {
+    daemons: Vec<DaemonObject>,
+}
+
+/// The daemons that run on the queue
+pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>, Problem> {
+    let daemons = running(&*app.reads).await?;
+    Ok(Json(Daemons { daemons: daemons.iter().map(DaemonObject::from).collect() }))
+}
+
+/// Let a daemon claim no more jobs
+///
+/// Its running attempts end as usual. Any daemon of the queue takes the request. It holds until the daemon is resumed or restarted.
+pub(crate) async fn drain(
+    State(app): State<Arc<App>>,
+    Path(worker): Path<String>,
+    author: Author,
+) -> Result<Json<DaemonObject>, Problem> {
+    set_drained(&app, &worker, true, author).await
+}
+
+/// Let a drained daemon claim jobs again
+pub(crate) async fn resume(
+    State(app): State<Arc<App>>,
+    Path(worker): Path<String>,
+    author: Author,
+) -> Result<Json<DaemonObject>, Problem> {
+    set_drained(&app, &worker, false, author).await
+}
+
+async fn set_drained(app: &App, worker: &str, drained: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
+    author.does(app.store.set_drained(&WorkerName::new(worker), drained)).await?;
+    let daemons = app.store.daemons().await?;
+    match daemons.iter().find(|daemon| daemon.worker == worker) {
+        Some(daemon) => Ok(Json(DaemonObject::from(daemon))),
+        None => {
+            let problem = Problem::not_found(format!("no daemon `{worker}` runs on this queue"));
+            Err(problem.hint("`GET /v1/daemons` has their names"))
+        }
+    }
+}

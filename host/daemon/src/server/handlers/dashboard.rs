@@ -1,0 +1,106 @@
+//! The dashboard: a page whose files are part of the binary.
+
+use std::io::{self, Read};
+
+use axum::body::Body;
+use axum::http::StatusCode;
+use axum::http::header::{
+    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue, VARY,
+};
+use axum::response::{IntoResponse, Response};
+use flate2::read::GzDecoder;
+
+use crate::server::problem::Problem;
+
+/// The files that are built from `dashboard/`: their paths in the site, and their content, compressed by gzip. `build.rs`
+/// generates the list.
+static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/dashboard.rs"));
+
+/// For a binary that was built without the dashboard.
+const NO_DASHBOARD: &str = "<!doctype html><html lang=\"en\"><title>jobq</title><h1>jobq</h1>\
+     <p>This binary was built without the dashboard. The API is at <a href=\"/v1/status\">/v1</a>, \
+     and <a href=\"/openapi.json\">/openapi.json</a> describes it.</p></html>";
+
+/// Paths in this directory contain a hash of their content.
+const ASSETS: &str = "/assets/";
+
+/// The file at `path`, for a client with these headers. Paths without an extension are places in the dashboard.
+pub(crate) fn file(path: &str, client: &HeaderMap) -> Response {
+    let find = |wanted: &str| FILES.iter().find(|(name, _)| *name == wanted.trim_start_matches('/'));
+    let name = path.rsplit('/').next().unwrap_or_default();
+    let found = find(path).or_else(|| find("index.html").filter(|_| !name.contains('.')));
+    let Some((name, content)) = found else {
+        if !name.contains('.') {
+            return ([(CONTENT_TYPE, "text/html; charset=utf-8")], NO_DASHBOARD).into_response();
+        }
+        return Problem::not_found(format!("there is no file `{path}`")).into_response();
+    };
+    let is_compressed = takes_gzip(client);
+    let body = if is_compressed { Ok(Body::from(*content)) } else { unpacked(content).map(Body::from) };
+    let Ok(body) = body else { return StatusCode::INTERNAL_SERVER_ERROR.into_response() };
+    let mut response = (StatusCode::OK, body).into_response();
+    let headers = response.headers_mut();
+    headers.insert(VARY, HeaderValue::from_name(ACCEPT_ENCODING));
+    if is_compressed {
+        headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type(name)));
+    let lifetime = if path.starts_with(ASSETS) { "public, max-age=31536000, immutable" } else { "no-cache" };
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static(lifetime));
+    response
+}
+
+/// Whether `Accept-Encoding` names gzip, and not with the weight 0.
+fn takes_gzip(client: &HeaderMap) -> bool {
+    let codings = client.get_all(ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
+    codings.flat_map(|value| value.split(',')).any(|coding| {
+        let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
+        let weight = weight.trim().strip_prefix("q=").and_then(|weight| weight.trim().parse::<f32>().ok());
+        name.trim().eq_ignore_ascii_case("gzip") && weight != Some(0.0)
+    })
+}
+
+fn unpacked(content: &[u8]) -> io::Result<Vec<u8>> {
+    let mut unpacked = Vec::new();
+    GzDecoder::new(content).read_to_end(&mut unpacked).map(|_| unpacked)
+}
+
+fn content_type(name: &str) -> &'static str {
+    match name.rsplit('.').next().unwrap_or_default() {
+        "html" => "text/html; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "svg" => "image/svg+xml",
+        "png" => "image/png",
+        "ico" => "image/x-icon",
+        "woff2" => "font/woff2",
+        "json" | "webmanifest" => "application/json",
+        _ => "application/octet-stream",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_compressed_for_clients_that_say_so() {
+        for (value, takes) in [
+            ("gzip, deflate, br, zstd", true),
+            ("br;q=1.0, GZIP;q=0.5", true),
+            ("gzip;q=0", false),
+            ("gzip; q=0.000", false),
+            ("identity", false),
+        ] {
+            let client = HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static(value))]);
+            assert_eq!(takes_gzip(&client), takes, "{value}");
+        }
+        assert!(!takes_gzip(&HeaderMap::new()));
+    }
+
+    #[test]
+    fn a_browser_loads_less_than_150_kb() {
+        let sum: usize = FILES.iter().map(|(_, content)| content.len()).sum();
+        assert!(sum < 150_000, "{sum} bytes, compressed");
+    }
+}

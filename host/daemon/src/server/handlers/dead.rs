@@ -1,0 +1,34 @@
+//! `/v1/dead`: dead jobs in groups, to be looked at and retried together.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use jobq_queue::{DropSteps, Status};
+
+use crate::api::change::{Change, ChangedJobs};
+use crate::api::dead_groups::DeadGroups;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::author::Author;
+
+/// The dead jobs in groups of the same error
+pub(crate) async fn dead(State(app): State<Arc<App>>) -> Result<Json<DeadGroups>, Problem> {
+    let reads = app.reads.clone();
+    Ok(Json(app.dead.get(async move { DeadGroups::read(&*reads).await }).await?))
+}
+
+/// Run the dead jobs of a group again
+pub(crate) async fn retry(
+    State(app): State<Arc<App>>,
+    Path(fingerprint): Path<String>,
+    author: Author,
+) -> Result<Json<ChangedJobs>, Problem> {
+    let Some(jobs) = DeadGroups::read(&*app.reads).await?.jobs_of(&fingerprint) else {
+        return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
+    };
+    let change = Change::Retry(DropSteps::None);
+    let sum = author.does(change.many(&app.queue(), &jobs, &[Status::Dead], |_| ())).await?;
+    app.dead.forget();
+    Ok(Json(change.object(&sum)))
+}

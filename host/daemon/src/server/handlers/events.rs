@@ -1,0 +1,140 @@
+//! Server-sent events: `GET /v1/events`, and the log of a job while it runs.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::State;
+use axum::http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName};
+use axum::response::{IntoResponse, Response};
+use futures_util::stream::unfold;
+use jobq_queue::{Id, StoreError};
+use serde::Serialize;
+use tokio::sync::OwnedSemaphorePermit;
+
+use crate::api::job::LogLine;
+use crate::api::log_reader::LogReader;
+use crate::api::words::JobStatus;
+use crate::server::app::App;
+use crate::server::feed::{FeedReader, event};
+use crate::server::problem::Problem;
+use crate::server::request::parameters::Parameters;
+
+const EVENT_STREAM: &str = "text/event-stream";
+
+const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
+
+/// A stream without an event sends a comment this often, so that both sides notice when the other is gone.
+const ALIVE: Duration = Duration::from_secs(15);
+
+const COMMENT: Bytes = Bytes::from_static(b":\n\n");
+
+/// What changes in the queue, as server-sent events
+///
+/// `changed` has the number of jobs in each state, `job` a job that has ended or whose attempt has failed, `plugin` a plugin in
+/// another state, and `skipped` how many events were left out. A client that reconnects with `Last-Event-ID` gets what it missed.
+pub(crate) async fn events(
+    State(app): State<Arc<App>>,
+    parameters: Parameters,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    parameters.end()?;
+    let place = place(&app)?;
+    let last = headers.get(LAST_EVENT_ID).and_then(|last| last.to_str().ok());
+    let reader = app.feed.read(last);
+    Ok(respond(EventStream { app, _place: place, source: Source::Feed(reader) }))
+}
+
+/// Whether a client wants events instead of JSON.
+pub(crate) fn wants_events(headers: &HeaderMap) -> bool {
+    headers.get(ACCEPT).and_then(|accept| accept.to_str().ok()).is_some_and(|accept| accept.contains(EVENT_STREAM))
+}
+
+/// The log of a job: `line` for each line, as it is written, and `end` with the state of the job when it has ended.
+pub(crate) fn log(app: Arc<App>, id: Id) -> Result<Response, Problem> {
+    let place = place(&app)?;
+    Ok(respond(EventStream { app, _place: place, source: Source::Log(id, LogReader::default()) }))
+}
+
+fn place(app: &App) -> Result<OwnedSemaphorePermit, Problem> {
+    let place = app.streams.clone().try_acquire_owned();
+    place.map_err(|_| Problem::unavailable("too many clients follow the events of this daemon", 10))
+}
+
+fn respond(stream: EventStream) -> Response {
+    let next = |stream: Option<EventStream>| async {
+        stream?.next().await.map(|(text, rest)| (Ok::<_, Infallible>(text), rest))
+    };
+    // The first bytes tell the client that the stream is open.
+    let start = unfold(Some(()), |start| async move { start.map(|()| (Ok(COMMENT), None)) });
+    let body = futures_util::StreamExt::chain(start, unfold(Some(stream), next));
+    ([(CONTENT_TYPE, EVENT_STREAM)], Body::from_stream(body)).into_response()
+}
+
+struct EventStream {
+    app: Arc<App>,
+    /// One of the places for streams, free again when the client is gone.
+    _place: OwnedSemaphorePermit,
+    source: Source,
+}
+
+enum Source {
+    Feed(FeedReader),
+    Log(Id, LogReader),
+}
+
+/// The end of the log of a job.
+#[derive(Serialize)]
+struct End {
+    /// `null` if the job was deleted.
+    status: Option<JobStatus>,
+}
+
+impl EventStream {
+    /// The next piece of the stream, and the stream if it goes on. `None` when the daemon stops.
+    async fn next(mut self) -> Option<(Bytes, Option<Self>)> {
+        let draining = self.app.draining.clone();
+        let piece = async {
+            match &mut self.source {
+                Source::Feed(reader) => (reader.next().await, true),
+                Source::Log(id, reader) => log_piece(&self.app, id, reader).await,
+            }
+        };
+        let (text, goes_on) = tokio::select! {
+            piece = piece => piece,
+            () = tokio::time::sleep(ALIVE) => (COMMENT, true),
+            () = draining.cancelled() => return None,
+        };
+        Some((text, goes_on.then_some(self)))
+    }
+}
+
+/// Waits for new lines of a job, or for its end.
+async fn log_piece(app: &App, id: &Id, reader: &mut LogReader) -> (Bytes, bool) {
+    let mut pulse = app.pulse.listen();
+    loop {
+        let (text, goes_on) = match new_lines(app, id, reader).await {
+            Ok(piece) => piece,
+            Err(_) => return (Bytes::new(), false),
+        };
+        if !text.is_empty() || !goes_on {
+            return (text.into(), goes_on);
+        }
+        if pulse.changed().await.is_err() {
+            return (Bytes::new(), false);
+        }
+    }
+}
+
+async fn new_lines(app: &App, id: &Id, reader: &mut LogReader) -> Result<(String, bool), StoreError> {
+    // The job first: what it logged before it ended is there once it has.
+    let status = app.reads.find(id).await?.map(|job| job.status);
+    let lines = reader.next(&*app.reads, id).await?;
+    let mut text: String = lines.iter().map(|line| event("line", &LogLine::from(line), None)).collect();
+    let has_ended = status.is_none_or(|status| status.is_terminal());
+    if has_ended {
+        text += &event("end", &End { status: status.map(JobStatus) }, None);
+    }
+    Ok((text, !has_ended))
+}

@@ -1,0 +1,189 @@
+//! `GET /v1/history`: what happened on the queue, as the points of charts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use jobq_queue::{Activities, Activity, Histogram, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::instant::{Instant, millis};
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::parameters::Parameters;
+
+/// How far back charts go.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Range {
+    QuarterHour,
+    Hour,
+    Day,
+    Week,
+}
+
+impl Range {
+    const WORDS: [(&str, Self); 4] =
+        [("15m", Self::QuarterHour), ("1h", Self::Hour), ("24h", Self::Day), ("7d", Self::Week)];
+
+    const fn length(self) -> Duration {
+        Duration::from_secs(match self {
+            Self::QuarterHour => 900,
+            Self::Hour => 3600,
+            Self::Day => 86_400,
+            Self::Week => 7 * 86_400,
+        })
+    }
+
+    /// The time from one point to the next: the shortest period that the queue keeps for so long.
+    const fn step(self) -> Duration {
+        match self {
+            Self::QuarterHour => Activities::PERIOD,
+            Self::Hour => Duration::from_secs(60),
+            Self::Day => Duration::from_secs(600),
+            Self::Week => Duration::from_secs(3600),
+        }
+    }
+}
+
+/// The points of the charts.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct History {
+    from: Instant,
+    to: Instant,
+    step_ms: u64,
+    /// One for each step, oldest first. The last one is not over.
+    buckets: Vec<Bucket>,
+}
+
+/// What happened in one step.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+struct Bucket {
+    /// When it began.
+    time: Instant,
+    /// Jobs added.
+    enqueued: u64,
+    /// Attempts that completed.
+    completed: u64,
+    /// Attempts that failed.
+    failed: u64,
+    /// How long half of the jobs waited that were started; `null` if none was.
+    wait_p50_ms: Option<u64>,
+    wait_p95_ms: Option<u64>,
+    /// How long half of the attempts ran that completed or failed; `null` if none did.
+    run_p50_ms: Option<u64>,
+    run_p95_ms: Option<u64>,
+    /// How long a job had been due that nobody had started, at most; `null` if none was due when a daemon looked.
+    oldest_due_ms: Option<u64>,
+}
+
+/// What happened, for charts
+///
+/// It includes what other programs enqueued and other daemons ran, and survives restarts.
+pub(crate) async fn history(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<History>, Problem> {
+    let range = parameters.word("range", &Range::WORDS)?.unwrap_or(Range::Hour);
+    let job_type = parameters.one("type")?;
+    parameters.end()?;
+    let activities = app.reads.activity(range.length()).await?;
+    Ok(Json(History::new(&activities, range, job_type.as_deref())))
+}
+
+impl History {
+    /// The points for one type, or for all.
+    fn new(activities: &Activities, range: Range, job_type: Option<&str>) -> Self {
+        let step = range.step();
+        let to = activities.now.floor(step).after(step);
+        let from = to.before(range.length());
+        let mut steps: BTreeMap<Timestamp, Activity> = BTreeMap::new();
+        let mut time = from;
+        while time < to {
+            steps.insert(time, Activity::default());
+            time = time.after(step);
+        }
+        for period in &activities.periods {
+            if job_type.is_none_or(|wanted| wanted == period.job_type)
+                && let Some(sum) = steps.get_mut(&period.start.floor(step))
+            {
+                sum.merge(&period.activity);
+            }
+        }
+        let buckets = steps.iter().map(|(time, activity)| Bucket::new(*time, activity)).collect();
+        Self { from: Instant(from), to: Instant(to), step_ms: millis(step), buckets }
+    }
+}
+
+impl Bucket {
+    fn new(time: Timestamp, activity: &Activity) -> Self {
+        Self {
+            time: Instant(time),
+            enqueued: activity.enqueued,
+            completed: activity.completed(),
+            failed: activity.failed(),
+            wait_p50_ms: percentile(&activity.waits, 50),
+            wait_p95_ms: percentile(&activity.waits, 95),
+            run_p50_ms: percentile(&activity.runs, 50),
+            run_p95_ms: percentile(&activity.runs, 95),
+            oldest_due_ms: Some(millis(activity.oldest_due)).filter(|age| *age > 0),
+        }
+    }
+}
+
+fn percentile(durations: &Histogram, percent: u64) -> Option<u64> {
+    durations.percentile(percent).map(millis)
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{ActivityPeriod, Outcome};
+
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000 + 7_000);
+
+    fn ended(seconds_ago: u64, job_type: &str, outcome: Outcome, ran: Duration) -> ActivityPeriod {
+        let mut activity = Activity { enqueued: 1, ended: [(outcome, 1)].into(), ..Activity::default() };
+        activity.runs.add(ran);
+        let start = NOW.before(Duration::from_secs(seconds_ago)).floor(Activities::PERIOD);
+        ActivityPeriod { start, job_type: job_type.to_owned(), activity }
+    }
+
+    #[test]
+    fn every_range_has_60_to_200_points_up_to_now() {
+        for range in [Range::QuarterHour, Range::Hour, Range::Day, Range::Week] {
+            let periods = vec![ended(0, "work", Outcome::Completed, Duration::ZERO)];
+            let history = History::new(&Activities { now: NOW, periods }, range, None);
+            assert!((60..=200).contains(&history.buckets.len()), "{range:?}");
+            assert_eq!(history.buckets.iter().map(|bucket| bucket.completed).sum::<u64>(), 1);
+            assert_eq!(history.buckets.last().map(|bucket| bucket.completed), Some(1), "{range:?}");
+            assert!(history.from.0 < NOW && history.to.0 > NOW);
+        }
+    }
+
+    #[test]
+    fn the_oldest_due_job_of_a_point_is_that_of_all_types_and_periods() {
+        let due = |seconds_ago, job_type, age| {
+            let period = ended(seconds_ago, job_type, Outcome::Completed, Duration::ZERO);
+            let activity = Activity { oldest_due: Duration::from_secs(age), ..period.activity };
+            ActivityPeriod { activity, ..period }
+        };
+        let periods = vec![due(0, "work", 3), due(0, "other", 90), due(0, "work", 7)];
+        let history = History::new(&Activities { now: NOW, periods }, Range::Hour, None);
+        assert_eq!(history.buckets.last().map(|bucket| bucket.oldest_due_ms), Some(Some(90_000)));
+    }
+
+    #[test]
+    fn points_can_be_of_one_type() {
+        let periods = vec![
+            ended(70, "work", Outcome::Completed, Duration::from_secs(4)),
+            ended(70, "other", Outcome::Trapped, Duration::from_secs(1)),
+        ];
+        let history = History::new(&Activities { now: NOW, periods }, Range::Hour, Some("other"));
+        let found: Vec<&Bucket> = history.buckets.iter().filter(|bucket| bucket.enqueued > 0).collect();
+        let [bucket] = found.as_slice() else { panic!("{found:?}") };
+        assert_eq!((bucket.completed, bucket.failed, bucket.wait_p50_ms), (0, 1, None));
+        assert_eq!(bucket.oldest_due_ms, None);
+        assert!(bucket.run_p95_ms.is_some_and(|millis| millis.abs_diff(1_000) < 70));
+    }
+}

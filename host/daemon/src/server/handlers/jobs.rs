@@ -1,0 +1,187 @@
+//! `GET` below `/v1/jobs`: lists, counts and single jobs.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse, Response};
+use jobq_queue::{Filter, Id, JobTime, Order, Position};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::events;
+use super::events::wants_events;
+use crate::api::job::{JobDetails, JobSummary, LogLine};
+use crate::api::lookup::job_id;
+use crate::api::parse;
+use crate::api::why::Why;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::job_filter::JobFilter;
+use crate::server::request::parameters::Parameters;
+
+/// The most jobs of a page.
+const MOST: usize = 200;
+
+/// Jobs of a page if the request doesn't say.
+const USUAL: usize = 50;
+
+/// How long jobs are compared with a filter before a page is returned as it is.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Matching jobs are counted up to here.
+const COUNTED: usize = 10_000;
+
+/// The longest wait for the end of a job.
+const LONGEST_WAIT: Duration = Duration::from_secs(60);
+
+/// The most log lines of an answer.
+const LINES: usize = 10_000;
+
+/// A page of jobs.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Jobs {
+    /// There may be fewer than the limit although there is a next page, if many were compared with the filter.
+    jobs: Vec<JobSummary>,
+    /// `cursor` of the next page; `null` after the last one.
+    next: Option<String>,
+}
+
+/// How many jobs match.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Count {
+    count: usize,
+    /// Whether there may be more: at most 10,000 are counted.
+    more: bool,
+}
+
+/// Log lines of a job.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Logs {
+    lines: Vec<LogLine>,
+    /// `after` of the next request.
+    next: usize,
+}
+
+/// List jobs
+///
+/// If all selected states are final, the jobs that ended last come first; otherwise the newest.
+pub(crate) async fn list(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<Jobs>, Problem> {
+    let which = JobFilter::take(&mut parameters)?;
+    let sorts = [("created", Order::Created), ("ended", Order::Ended), ("scheduled", Order::Scheduled)];
+    let sort = parameters.word("sort", &sorts)?;
+    let after = parameters.parsed("cursor", |text| Position::parse(text).ok_or("it is not `next` of another page"))?;
+    let limit = parameters.parsed("limit", |text| match text.parse() {
+        Ok(limit @ 1..=MOST) => Ok(limit),
+        _ => Err(format!("`{text}` is not a number from 1 to {MOST}")),
+    })?;
+    parameters.end()?;
+    let filter = in_order(&which, sort)?;
+    let page = page(&app, Filter { after, limit: limit.unwrap_or(USUAL), ..filter }).await?;
+    Ok(Json(page))
+}
+
+/// The filter with its order. Without one, finished jobs are listed by their end.
+fn in_order(which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
+    let filter = which.filter(JobTime::Created)?;
+    let are_ended = !filter.states.is_empty() && filter.states.iter().all(|status| status.is_terminal());
+    let order = sort.unwrap_or(if are_ended { Order::Ended } else { Order::Created });
+    let by = if order == Order::Ended { JobTime::Ended } else { JobTime::Created };
+    Ok(Filter { order, ..which.filter(by)? })
+}
+
+async fn page(app: &App, filter: Filter) -> Result<Jobs, Problem> {
+    let (started, mut rest, mut jobs) = (Instant::now(), filter.clone(), Vec::new());
+    loop {
+        let page = app.reads.summaries(rest.clone()).await?;
+        jobs.extend(page.jobs.into_iter().map(JobSummary::from));
+        if page.next.is_none() || jobs.len() >= filter.limit || started.elapsed() > PATIENCE {
+            return Ok(Jobs { jobs, next: page.next.map(|next| next.to_string()) });
+        }
+        rest = Filter { after: page.next, limit: filter.limit - jobs.len(), ..rest };
+    }
+}
+
+/// Count jobs
+pub(crate) async fn count(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<Count>, Problem> {
+    let which = JobFilter::take(&mut parameters)?;
+    parameters.end()?;
+    let filter = in_order(&which, None)?;
+    if !filter.compares_each() {
+        let count = app.reads.matching(filter, COUNTED + 1).await?;
+        return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
+    }
+    let (started, mut rest, mut count) = (Instant::now(), Filter { limit: COUNTED, ..filter }, 0);
+    loop {
+        let page = app.reads.summaries(rest.clone()).await?;
+        count += page.jobs.len();
+        if page.next.is_none() || count >= COUNTED || started.elapsed() > PATIENCE {
+            return Ok(Json(Count { count, more: page.next.is_some() }));
+        }
+        rest = Filter { after: page.next, limit: COUNTED - count, ..rest };
+    }
+}
+
+/// A job with its attempts, steps, changes, parents and children
+pub async fn one(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    mut parameters: Parameters,
+) -> Result<Json<JobDetails>, Problem> {
+    let wait = parameters.parsed("wait", parse::duration)?;
+    parameters.end()?;
+    let id = resolve(&app, &id).await?;
+    if let Some(wait) = wait {
+        _ = tokio::time::timeout(wait.min(LONGEST_WAIT), ended(&app, &id)).await;
+    }
+    let (_, details) = JobDetails::read(&*app.reads, &id).await?;
+    Ok(Json(details))
+}
+
+/// Returns when a job has ended or is gone, or the daemon stops.
+async fn ended(app: &App, id: &Id) {
+    let mut pulse = app.pulse.listen();
+    loop {
+        match app.reads.find(id).await {
+            Ok(Some(job)) if !job.status.is_terminal() => {}
+            _ => return,
+        }
+        tokio::select! {
+            changed = pulse.changed() => if changed.is_err() { return },
+            () = app.draining.cancelled() => return,
+        }
+    }
+}
+
+/// The log of a job
+///
+/// With `Accept: text/event-stream`, lines are sent as they are written, until the job has ended.
+pub(crate) async fn logs(
+    State(app): State<Arc<App>>,
+    Path(id): Path<String>,
+    mut parameters: Parameters,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let after = parameters.parsed("after", str::parse::<usize>)?.unwrap_or(0);
+    parameters.end()?;
+    let id = resolve(&app, &id).await?;
+    if wants_events(&headers) {
+        return events::log(app, id);
+    }
+    let lines: Vec<LogLine> = app.reads.logs(&id, after).await?.iter().take(LINES).map(LogLine::from).collect();
+    Ok(Json(Logs { next: after + lines.len(), lines }).into_response())
+}
+
+/// Why a job doesn't run, and what to do about it
+pub(crate) async fn why(State(app): State<Arc<App>>, Path(id): Path<String>) -> Result<Json<Why>, Problem> {
+    let id = resolve(&app, &id).await?;
+    Ok(Json(Why::find(&*app.reads, &id, &app.settings()).await?))
+}
+
+/// The job that the path names.
+pub(crate) async fn resolve(app: &App, typed: &str) -> Result<Id, Problem> {
+    let id = Id::parse(typed).map_err(|error| Problem::bad_request(error.to_string()))?;
+    Ok(job_id(&*app.reads, &id).await?)
+}

@@ -1,0 +1,366 @@
+//! `/metrics`: the queue in the text format of Prometheus.
+//!
+//! The numbers are those of the queue, read when they are asked for. So they survive restarts and include the jobs of other
+//! programs, and every daemon of a queue reports the same, except for the times of its own writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use jobq_queue::{
+    Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypeStates,
+    VersionRecord, VersionState, WriteTimes,
+};
+use jobq_sandbox::plugins::LoadResult;
+use prometheus::proto::{Bucket, Counter, Gauge, Histogram as Buckets, LabelPair, Metric, MetricFamily, MetricType};
+use prometheus::{TEXT_FORMAT, TextEncoder};
+
+use crate::api::daemons;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// The queue in numbers, for Prometheus
+///
+/// `docs/monitoring.md` explains them.
+pub(crate) async fn metrics(State(app): State<Arc<App>>) -> Result<impl IntoResponse, Problem> {
+    let text = Facts::read(&app).await?.render();
+    let text = text.map_err(|error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", error.to_string()))?;
+    Ok(([(CONTENT_TYPE, TEXT_FORMAT)], text))
+}
+
+/// What the metrics are made of.
+struct Facts {
+    activities: Activities,
+    overview: Overview,
+    states: TypeStates,
+    daemons: Vec<Daemon>,
+    versions: Vec<VersionRecord>,
+    loads: BTreeMap<(String, LoadResult), u64>,
+    storage: Storage,
+}
+
+impl Facts {
+    async fn read(app: &App) -> Result<Self, StoreError> {
+        let reads = &app.reads;
+        Ok(Self {
+            activities: reads.activity(Duration::MAX).await?,
+            overview: app.overview().await?,
+            states: reads.types().await?,
+            daemons: daemons::running(&**reads).await?,
+            versions: reads.versions().await?,
+            loads: app.plugins.loads(),
+            // The other connection of the daemon writes nothing.
+            storage: app.store.storage().await?,
+        })
+    }
+
+    /// The metrics as text.
+    fn render(&self) -> prometheus::Result<String> {
+        let mut families = Vec::from(of_activity(&self.activities));
+        families.extend(self.of_jobs());
+        families.extend(of_gates(&self.states));
+        families.extend(self.of_daemons());
+        families.push(self.of_loads());
+        families.extend(of_storage(&self.storage));
+        // A family without a metric has no text form.
+        families.retain(|family| !family.get_metric().is_empty());
+        TextEncoder::new().encode_to_string(&families)
+    }
+
+    fn types_with_plugins(&self) -> impl Iterator<Item = &str> {
+        let served = self.daemons.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.as_str());
+        served.chain(self.versions.iter().map(|version| version.job_type.as_str()))
+    }
+
+    fn of_jobs(&self) -> [MetricFamily; 3] {
+        // A series that begins with 0 shows the first dead job as an increase, so types without jobs have one too.
+        let with_jobs: BTreeSet<&str> = self.overview.types.iter().map(|found| found.job_type.as_str()).collect();
+        let active = self.activities.periods.iter().map(|period| period.job_type.as_str());
+        let known: BTreeSet<&str> = active.chain(self.types_with_plugins()).collect();
+        let idle = known.difference(&with_jobs);
+        let idle = idle.map(|name| TypeOverview { job_type: (*name).to_owned(), ..TypeOverview::default() });
+        let types = bounded(self.overview.types.iter().cloned().chain(idle), &self.activities);
+        let (mut jobs, mut ages) = (Vec::new(), Vec::new());
+        for (job_type, found) in &types {
+            for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {
+                let count = found.counts.get(&status).copied().unwrap_or_default();
+                jobs.push(gauge(&[("type", job_type), ("status", status.as_str())], count as f64));
+            }
+            let age = found.oldest_due.map_or(Duration::ZERO, |due| self.activities.now.since(due));
+            ages.push(gauge(&[("type", job_type)], age.as_secs_f64()));
+        }
+        let ended = [Status::Completed, Status::Cancelled].map(|status| {
+            let count = self.overview.counts.get(&status).copied().unwrap_or_default();
+            gauge(&[("status", status.as_str())], count as f64)
+        });
+        [
+            family(MetricType::GAUGE, "jobq_jobs", "Unfinished and dead jobs.", jobs),
+            family(MetricType::GAUGE, "jobq_ended_jobs", "Completed and cancelled jobs in the table.", ended),
+            family(
+                MetricType::GAUGE,
+                "jobq_oldest_due_age_seconds",
+                "How long the job that waits longest has been due.",
+                ages,
+            ),
+        ]
+    }
+
+    fn of_loads(&self) -> MetricFamily {
+        let each = |((job_type, result), count): (&(String, LoadResult), &u64)| {
+            counter(&[("type", job_type), ("result", result.as_str())], *count)
+        };
+        let help = "New files of plugins in this daemon: loaded, reloaded, failed, rolled_back or refused.";
+        family(MetricType::COUNTER, "jobq_plugin_loads_total", help, self.loads.iter().map(each))
+    }
+
+    fn of_daemons(&self) -> [MetricFamily; 6] {
+        let sum = |number: fn(&Daemon) -> u32| self.daemons.iter().map(|daemon| f64::from(number(daemon))).sum();
+        let mut plugins: BTreeMap<(&str, &str), f64> = BTreeMap::new();
+        for plugin in self.daemons.iter().flat_map(|daemon| &daemon.plugins) {
+            *plugins.entry((&plugin.job_type, &plugin.state)).or_default() += 1.0;
+        }
+        let all_states = |job_type| VersionState::ALL.map(|state| ((job_type, state.as_str()), 0.0));
+        let mut versions: BTreeMap<(&str, &str), f64> = self.types_with_plugins().flat_map(all_states).collect();
+        for version in &self.versions {
+            *versions.entry((&version.job_type, version.state.as_str())).or_default() += 1.0;
+        }
+        let by_state = |counts: BTreeMap<(&str, &str), f64>| {
+            let each = |((job_type, state), count): (&(&str, &str), &f64)| {
+                gauge(&[("type", job_type), ("state", state)], *count)
+            };
+            counts.iter().map(each).collect::<Vec<_>>()
+        };
+        let version = [("version", env!("CARGO_PKG_VERSION"))];
+        [
+            family(MetricType::GAUGE, "jobq_daemons", "Daemons that run.", [gauge(&[], self.daemons.len() as f64)]),
+            family(
+                MetricType::GAUGE,
+                "jobq_slots",
+                "Attempts that they can run at once.",
+                [gauge(&[], sum(|daemon| daemon.slots))],
+            ),
+            family(
+                MetricType::GAUGE,
+                "jobq_busy_slots",
+                "Attempts that they were running at their last report.",
+                [gauge(&[], sum(|daemon| daemon.busy))],
+            ),
+            family(
+                MetricType::GAUGE,
+                "jobq_plugins",
+                "Daemons that have the plugin of a type in a state: compiling, serving, refused, broken or missing.",
+                by_state(plugins),
+            ),
+            family(
+                MetricType::GAUGE,
+                "jobq_plugin_versions",
+                "Versions of the plugin of a type: trial, good or quarantined.",
+                by_state(versions),
+            ),
+            family(MetricType::GAUGE, "jobq_build_info", "The version of this daemon.", [gauge(&version, 1.0)]),
+        ]
+    }
+}
+
+/// How far back the peak of the memory goes.
+const PEAK: Duration = Duration::from_secs(300);
+
+fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
+    let (mut enqueued, mut attempts, mut waits, mut runs, mut fuel) = (vec![], vec![], vec![], vec![], vec![]);
+    for (job_type, activity) in &activities.by_type() {
+        let labels = [("type", *job_type)];
+        enqueued.push(counter(&labels, activity.enqueued));
+        waits.push(histogram(&labels, &activity.waits));
+        runs.push(histogram(&labels, &activity.runs));
+        fuel.push(counter(&labels, activity.fuel));
+        // A series that begins with 0 shows the first failure as an increase.
+        attempts.extend(Outcome::ALL.map(|outcome| {
+            let count = activity.ended.get(&outcome).copied().unwrap_or_default();
+            counter(&[("type", job_type), ("outcome", outcome.as_str())], count)
+        }));
+    }
+    let recent =
+        activities.periods.iter().filter(|period| period.start > activities.now.before(PEAK)).cloned().collect();
+    let recent = Activities { now: activities.now, periods: recent };
+    let peaks = recent.by_type();
+    let peaks = peaks.iter().map(|(job_type, activity)| gauge(&[("type", job_type)], activity.peak_memory as f64));
+    [
+        family(MetricType::COUNTER, "jobq_enqueued_jobs_total", "Jobs added, by whatever program.", enqueued),
+        family(MetricType::COUNTER, "jobq_attempts_total", "Attempts that ended, by outcome.", attempts),
+        family(
+            MetricType::HISTOGRAM,
+            "jobq_wait_seconds",
+            "From the due time of a job to the start of an attempt.",
+            waits,
+        ),
+        family(MetricType::HISTOGRAM, "jobq_run_seconds", "How long attempts ran that completed or failed.", runs),
+        family(
+            MetricType::COUNTER,
+            "jobq_fuel_total",
+            "Fuel that attempts used, about one for each instruction.",
+            fuel,
+        ),
+        family(
+            MetricType::GAUGE,
+            "jobq_peak_memory_bytes",
+            "The most memory that an attempt used in the last five minutes.",
+            peaks,
+        ),
+    ]
+}
+
+fn of_gates(states: &TypeStates) -> [MetricFamily; 4] {
+    let (mut paused, mut limits, mut starts, mut used) = (vec![], vec![], vec![], vec![]);
+    paused.extend(states.all.iter().map(|_| gauge(&[("type", "*")], 1.0)));
+    for (job_type, state) in &states.by_type {
+        let labels = [("type", job_type.as_str())];
+        paused.extend(state.pause.iter().map(|_| gauge(&labels, 1.0)));
+        limits.extend(state.limits.total.max_running.map(|limit| gauge(&labels, f64::from(limit.get()))));
+        starts.extend(state.starts_left.map(|left| gauge(&labels, left as f64)));
+        let used_of = |limit, used: f64, most: NonZeroU32| {
+            gauge(&[("type", job_type), ("limit", limit)], (used / f64::from(most.get())).min(1.0))
+        };
+        let total = state.limits.total;
+        used.extend(total.max_running.map(|most| used_of("max_running", state.running as f64, most)));
+        let burst = total.rate.map(|rate| rate.burst).zip(state.starts_left);
+        used.extend(burst.map(|(most, left)| used_of("rate", f64::from(most.get()) - left as f64, most)));
+    }
+    [
+        family(MetricType::GAUGE, "jobq_paused", "1 for each type that is paused; * stands for all.", paused),
+        family(
+            MetricType::GAUGE,
+            "jobq_running_limit",
+            "The most jobs of a type that all daemons run at once.",
+            limits,
+        ),
+        family(MetricType::GAUGE, "jobq_starts_left", "How many jobs of a type its rate lets start now.", starts),
+        family(
+            MetricType::GAUGE,
+            "jobq_limit_used_ratio",
+            "How much of max_running or of the burst of a rate is in use, from 0 to 1.",
+            used,
+        ),
+    ]
+}
+
+fn of_storage(storage: &Storage) -> [MetricFamily; 5] {
+    [
+        family(
+            MetricType::GAUGE,
+            "jobq_disk_free_bytes",
+            "Free space on the disk of the database.",
+            storage.free.map(|free| gauge(&[], free as f64)),
+        ),
+        family(
+            MetricType::COUNTER,
+            "jobq_failed_writes_total",
+            "Write transactions of this daemon that failed because of the disk or the file.",
+            [counter(&[], storage.failed_writes)],
+        ),
+        family(
+            MetricType::GAUGE,
+            "jobq_database_bytes",
+            "Size of the database.",
+            [gauge(&[], storage.database as f64)],
+        ),
+        family(
+            MetricType::GAUGE,
+            "jobq_database_log_bytes",
+            "Size of its write-ahead log.",
+            [gauge(&[], storage.log as f64)],
+        ),
+        family(
+            MetricType::HISTOGRAM,
+            "jobq_write_seconds",
+            "How long write transactions of this daemon took.",
+            [write_times(&storage.writes)],
+        ),
+    ]
+}
+
+/// The types that get a label of their own: those with activity, and others while there is room. The rest is added up.
+fn bounded(types: impl Iterator<Item = TypeOverview>, activities: &Activities) -> BTreeMap<String, TypeOverview> {
+    let mut named: BTreeSet<String> = activities.periods.iter().map(|period| period.job_type.clone()).collect();
+    let mut bounded = BTreeMap::<String, TypeOverview>::new();
+    for found in types {
+        let has_room = (named.len() as u64) < Activity::MAX_TYPES;
+        let is_named = named.contains(&found.job_type) || (has_room && named.insert(found.job_type.clone()));
+        let name = if is_named { found.job_type } else { Activity::OTHER_TYPES.to_owned() };
+        let sum = bounded.entry(name).or_default();
+        found.counts.iter().for_each(|(status, count)| *sum.counts.entry(*status).or_default() += count);
+        sum.oldest_due = sum.oldest_due.into_iter().chain(found.oldest_due).min();
+    }
+    bounded
+}
+
+fn family(kind: MetricType, name: &str, help: &str, metrics: impl IntoIterator<Item = Metric>) -> MetricFamily {
+    let mut family = MetricFamily::default();
+    family.set_name(name.to_owned());
+    family.set_help(help.to_owned());
+    family.set_field_type(kind);
+    family.set_metric(metrics.into_iter().collect());
+    family
+}
+
+fn labelled(labels: &[(&str, &str)]) -> Metric {
+    let pair = |(name, value): &(&str, &str)| {
+        let mut pair = LabelPair::default();
+        pair.set_name((*name).to_owned());
+        pair.set_value((*value).to_owned());
+        pair
+    };
+    Metric::from_label(labels.iter().map(pair).collect())
+}
+
+fn gauge(labels: &[(&str, &str)], value: f64) -> Metric {
+    let (mut metric, mut gauge) = (labelled(labels), Gauge::default());
+    gauge.set_value(value);
+    metric.set_gauge(gauge);
+    metric
+}
+
+fn counter(labels: &[(&str, &str)], value: u64) -> Metric {
+    let (mut metric, mut counter) = (labelled(labels), Counter::default());
+    counter.set_value(value as f64);
+    metric.set_counter(counter);
+    metric
+}
+
+/// With a bucket for each power of two from 1 ms to about 70 minutes.
+fn histogram(labels: &[(&str, &str)], durations: &Histogram) -> Metric {
+    let limits = (0..=22).map(|power| Duration::from_millis(1 << power));
+    let buckets = limits.map(|limit| (limit, durations.count_below(limit)));
+    with_buckets(labelled(labels), buckets, durations.count(), durations.sum())
+}
+
+fn write_times(times: &WriteTimes) -> Metric {
+    let up_to = |(index, limit): (usize, Duration)| (limit, times.counts.iter().take(index + 1).sum());
+    let buckets = WriteTimes::LIMITS.into_iter().enumerate().map(up_to);
+    with_buckets(labelled(&[]), buckets, times.counts.iter().sum(), times.sum)
+}
+
+/// `buckets`: upper limits, and how many durations don't exceed them.
+fn with_buckets(
+    mut metric: Metric,
+    buckets: impl Iterator<Item = (Duration, u64)>,
+    count: u64,
+    sum: Duration,
+) -> Metric {
+    let bucket = |(limit, count): (Duration, u64)| {
+        let mut bucket = Bucket::default();
+        bucket.set_upper_bound(limit.as_secs_f64());
+        bucket.set_cumulative_count(count);
+        bucket
+    };
+    let mut histogram = Buckets::default();
+    histogram.set_bucket(buckets.map(bucket).collect());
+    histogram.set_sample_count(count);
+    histogram.set_sample_sum(sum.as_secs_f64());
+    metric.set_histogram(histogram);
+    metric
+}

@@ -1,0 +1,120 @@
+//! `GET /v1/plugins`: also what the plugins may do, without the values of variables and secrets.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use jobq_queue::VersionRecord;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::instant::{Instant, millis};
+use crate::api::plugins::{PluginFacts, PluginObject};
+use crate::api::words::PluginVersionState;
+use crate::config::Settings;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// The plugins.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Plugins {
+    plugins: Vec<Plugin>,
+}
+
+/// The plugin of one type in one daemon, with the settings of the daemon that answers.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Plugin {
+    #[serde(flatten)]
+    object: PluginObject,
+    grants: Grants,
+    limits: Limits,
+    /// The latest versions, the newest first.
+    versions: Vec<Version>,
+}
+
+/// What a plugin may use besides its job.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Grants {
+    /// The origins that it may send requests to.
+    http: Vec<String>,
+    /// What it may connect to.
+    tcp: Vec<String>,
+    /// The directories as it sees them, with `(read-only)` behind those that it can't write.
+    dirs: Vec<String>,
+    /// The names of its variables.
+    env: Vec<String>,
+    /// The names of its secrets.
+    secrets: Vec<String>,
+    /// The types that it may enqueue.
+    enqueue: Vec<String>,
+}
+
+/// What one attempt may use, and how often a job is tried.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Limits {
+    timeout_ms: u64,
+    /// `null`: unlimited.
+    fuel: Option<u64>,
+    memory_bytes: usize,
+    max_attempts: u32,
+    /// Attempts at once in a daemon; `null`: its default share of the slots.
+    concurrency: Option<u32>,
+}
+
+/// A version of a plugin.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Version {
+    /// SHA-256 of the `.wasm`.
+    digest: String,
+    state: PluginVersionState,
+    /// When it entered that state.
+    since: Instant,
+}
+
+/// What serves each type, in each daemon
+pub(crate) async fn plugins(State(app): State<Arc<App>>) -> Result<Json<Plugins>, Problem> {
+    let (facts, settings) = (PluginFacts::read(&*app.reads).await?, app.settings());
+    let plugin = |object: PluginObject| Plugin {
+        grants: grants(&object.r#type, &settings),
+        limits: limits(&object.r#type, &settings),
+        versions: versions(&object.r#type, &facts.versions),
+        object,
+    };
+    Ok(Json(Plugins { plugins: PluginObject::all(&facts).into_iter().map(plugin).collect() }))
+}
+
+fn grants(job_type: &str, settings: &Settings) -> Grants {
+    let grants = &settings.worker.job_types.of(job_type).grants;
+    let access = |write| if write { "" } else { " (read-only)" };
+    Grants {
+        http: grants.http.iter().map(ToString::to_string).collect(),
+        tcp: grants.tcp.iter().map(ToString::to_string).collect(),
+        dirs: grants.dirs.iter().map(|dir| format!("{}{}", dir.guest, access(dir.write))).collect(),
+        env: grants.env.keys().cloned().collect(),
+        secrets: settings.secret_names(job_type).map(str::to_owned).collect(),
+        enqueue: grants.enqueue.iter().cloned().collect(),
+    }
+}
+
+fn limits(job_type: &str, settings: &Settings) -> Limits {
+    let options = settings.worker.job_types.of(job_type);
+    Limits {
+        timeout_ms: millis(options.limits.timeout),
+        fuel: options.limits.fuel,
+        memory_bytes: options.limits.memory,
+        max_attempts: options.policy.max_attempts,
+        concurrency: options.concurrency.map(NonZeroU32::get),
+    }
+}
+
+fn versions(job_type: &str, records: &[VersionRecord]) -> Vec<Version> {
+    let mut versions: Vec<&VersionRecord> = records.iter().filter(|record| record.job_type == job_type).collect();
+    versions.sort_by_key(|record| std::cmp::Reverse(record.activated_at));
+    let version = |record: &VersionRecord| Version {
+        digest: record.digest.to_string(),
+        state: PluginVersionState(record.state),
+        since: Instant(record.since),
+    };
+    versions.into_iter().map(version).collect()
+}

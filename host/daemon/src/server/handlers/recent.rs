@@ -1,0 +1,110 @@
+//! How things went lately: rates of the whole queue, durations and errors of each type.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{Activities, Activity};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::instant::millis;
+
+/// How many attempts ended in a minute, on average over the last five full minutes.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Rates {
+    completed_per_minute: f64,
+    failed_per_minute: f64,
+}
+
+impl Rates {
+    const MINUTE: Duration = Duration::from_secs(60);
+    const MINUTES: u32 = 5;
+
+    /// How far back the activities have to go.
+    pub(crate) const READ: Duration = Duration::from_secs(60 * 6);
+
+    pub(crate) fn new(activities: &Activities) -> Self {
+        let to = activities.now.floor(Self::MINUTE);
+        let from = to.before(Self::MINUTE * Self::MINUTES);
+        let periods = activities.periods.iter().filter(|period| (from..to).contains(&period.start));
+        let (completed, failed) = periods.fold((0, 0), |(completed, failed), period| {
+            (completed + period.activity.completed(), failed + period.activity.failed())
+        });
+        let per_minute = |count: u64| count as f64 / f64::from(Self::MINUTES);
+        Self { completed_per_minute: per_minute(completed), failed_per_minute: per_minute(failed) }
+    }
+}
+
+/// How the attempts of a type went in the last hour.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Recent {
+    /// How long attempts ran that completed or failed; `null` if none did.
+    durations: Option<Durations>,
+    /// The share of attempts that failed, from 0 to 1; `null` if none completed or failed.
+    error_rate: Option<f64>,
+}
+
+/// Percentiles of run times.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Durations {
+    p50_ms: u64,
+    p95_ms: u64,
+    p99_ms: u64,
+}
+
+impl Recent {
+    /// How far back the activities have to go.
+    pub(crate) const READ: Duration = Duration::from_secs(3600);
+
+    /// By type.
+    pub(crate) fn by_type(activities: &Activities) -> BTreeMap<String, Self> {
+        activities
+            .by_type()
+            .into_iter()
+            .map(|(job_type, activity)| (job_type.to_owned(), Self::new(&activity)))
+            .collect()
+    }
+
+    fn new(activity: &Activity) -> Self {
+        let percentile = |percent| activity.runs.percentile(percent).map(millis);
+        let durations =
+            || Some(Durations { p50_ms: percentile(50)?, p95_ms: percentile(95)?, p99_ms: percentile(99)? });
+        let (completed, failed) = (activity.completed(), activity.failed());
+        let ended = completed + failed;
+        Self { durations: durations(), error_rate: (ended > 0).then(|| failed as f64 / ended as f64) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{ActivityPeriod, Outcome, Timestamp};
+
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000 + 7_000);
+
+    fn ended(seconds_ago: u64, job_type: &str, outcome: Outcome, ran: Duration) -> ActivityPeriod {
+        let mut activity = Activity { enqueued: 1, ended: [(outcome, 1)].into(), ..Activity::default() };
+        activity.runs.add(ran);
+        let start = NOW.before(Duration::from_secs(seconds_ago)).floor(Activities::PERIOD);
+        ActivityPeriod { start, job_type: job_type.to_owned(), activity }
+    }
+
+    #[test]
+    fn rates_are_of_full_minutes() {
+        let at = |seconds_ago| ended(seconds_ago, "work", Outcome::Completed, Duration::ZERO);
+        let periods = vec![at(0), at(10), at(100), at(299), at(310), ended(60, "other", Outcome::Lost, Duration::ZERO)];
+        let rates = Rates::new(&Activities { now: NOW, periods });
+        assert_eq!((rates.completed_per_minute, rates.failed_per_minute), (0.6, 0.2));
+    }
+
+    #[test]
+    fn the_error_rate_of_a_type_counts_attempts_that_completed_or_failed() {
+        let outcomes =
+            [Outcome::Completed, Outcome::TimedOut, Outcome::Snoozed, Outcome::Completed, Outcome::Completed];
+        let periods = outcomes.map(|outcome| ended(60, "work", outcome, Duration::from_millis(5))).to_vec();
+        let recent = Recent::by_type(&Activities { now: NOW, periods });
+        assert_eq!(recent["work"].error_rate, Some(0.25));
+        assert_eq!(recent["work"].durations, Some(Durations { p50_ms: 5, p95_ms: 5, p99_ms: 5 }));
+    }
+}

@@ -1,0 +1,43 @@
+//! `GET /v1/status`.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::recent::Rates;
+use crate::api::daemons;
+use crate::api::instant::Instant;
+use crate::api::status::StatusObject;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// The state of the queue.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Status")]
+pub(crate) struct QueueStatus {
+    #[serde(flatten)]
+    status: StatusObject,
+    /// Since when the job that waits longest has been due, of all types; `null` if none is due.
+    oldest_due: Option<Instant>,
+    /// The version of jobq.
+    version: &'static str,
+    rates: Rates,
+}
+
+/// How many jobs there are in each state, what is paused, and which daemons run
+///
+/// `completed` and `cancelled` may be a few seconds old if there are millions.
+pub(crate) async fn status(State(app): State<Arc<App>>) -> Result<Json<QueueStatus>, Problem> {
+    let overview = app.overview().await?;
+    let (running, states) = (daemons::running(&*app.reads).await?, app.reads.types().await?);
+    let oldest_due = overview.types.iter().filter_map(|found| found.oldest_due).min();
+    Ok(Json(QueueStatus {
+        status: StatusObject::new(&overview, &running, &states, &app.settings()),
+        oldest_due: oldest_due.map(Instant),
+        version: env!("CARGO_PKG_VERSION"),
+        rates: Rates::new(&app.reads.activity(Rates::READ).await?),
+    }))
+}

@@ -1,0 +1,101 @@
+//! `/v1/types`: the job types, and their pauses.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use jobq_queue::{JobType, PauseScope};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::recent::Recent;
+use crate::api::parse::FARTHEST;
+use crate::api::pauses::{PauseObject, check_reason, require_known_to_pause};
+use crate::api::types::{TypeFacts, TypeObject};
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::author::Author;
+use crate::server::request::body::JsonBody;
+
+/// The job types.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Types {
+    types: Vec<TypeRow>,
+}
+
+/// A job type: what waits, what it waits for, and how its attempts go.
+#[derive(Debug, Serialize, JsonSchema)]
+struct TypeRow {
+    #[serde(flatten)]
+    object: TypeObject,
+    #[serde(flatten)]
+    recent: Recent,
+    /// The pause that keeps its jobs waiting: its own or that of all types.
+    pause: Option<PauseObject>,
+}
+
+/// The types that have jobs or are served, by name
+pub(crate) async fn types(State(app): State<Arc<App>>) -> Result<Json<Types>, Problem> {
+    let facts = TypeFacts::read(&*app.reads).await?;
+    let mut recent = Recent::by_type(&app.reads.activity(Recent::READ).await?);
+    let row = |object: TypeObject| TypeRow {
+        pause: facts.states.pause_of(&object.r#type).map(|pause| PauseObject::new(Some(&object.r#type), pause)),
+        recent: recent.remove(&object.r#type).unwrap_or_default(),
+        object,
+    };
+    let types = TypeObject::all(&facts, &app.settings()).into_iter().map(row).collect();
+    Ok(Json(Types { types }))
+}
+
+/// How a type is paused.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct PauseOptions {
+    /// Why, for everybody who looks at the queue.
+    reason: Option<String>,
+    /// Resume by itself after this time.
+    for_ms: Option<u64>,
+}
+
+/// Stop claiming the jobs of a type
+///
+/// Running attempts end as usual, and jobs can be enqueued. The pause holds for every daemon and survives restarts.
+pub(crate) async fn pause(
+    State(app): State<Arc<App>>,
+    Path(job_type): Path<String>,
+    author: Author,
+    JsonBody(options): JsonBody<PauseOptions>,
+) -> Result<Json<PauseObject>, Problem> {
+    let scope = scope(&job_type)?;
+    if let PauseScope::Type(job_type) = &scope {
+        require_known_to_pause(job_type, &app.settings(), &*app.reads).await?;
+    }
+    if options.for_ms == Some(0) {
+        return Err(Problem::bad_request("`for_ms` is 0: leave it out to pause until somebody resumes"));
+    }
+    let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
+    let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(FARTHEST));
+    let pause = author.does(app.store.pause(scope.clone(), length, reason)).await?;
+    Ok(Json(PauseObject::of(&scope, &pause)))
+}
+
+/// End a pause
+pub(crate) async fn resume(
+    State(app): State<Arc<App>>,
+    Path(job_type): Path<String>,
+    author: Author,
+) -> Result<Json<PauseObject>, Problem> {
+    let scope = scope(&job_type)?;
+    match author.does(app.store.resume(scope.clone())).await? {
+        Some(pause) => Ok(Json(PauseObject::of(&scope, &pause))),
+        None => Err(Problem::not_found(format!("there is no pause of {scope}"))),
+    }
+}
+
+fn scope(job_type: &str) -> Result<PauseScope, Problem> {
+    if job_type == "*" {
+        return Ok(PauseScope::AllTypes);
+    }
+    JobType::parse(job_type).map(PauseScope::Type).map_err(|error| Problem::bad_request(error.to_string()))
+}

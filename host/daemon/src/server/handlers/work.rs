@@ -1,0 +1,429 @@
+//! `/v1/work`: workers outside the daemon claim jobs, renew their leases, and report what happens.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use jobq_queue::{JobType, NewJob};
+use jobq_worker::{ExternalJob, Over, Report, Reported, Wanted};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::work_lease::WorkLease;
+use crate::api::external::is_external;
+use crate::api::instant::{Instant, millis};
+use crate::api::known_types::{KnownTypes, known_types};
+use crate::api::new_job::{JobFields, ManyJobs, even_null};
+use crate::api::parse;
+use crate::config::{Role, Settings, suggest};
+use crate::server::app::App;
+use crate::server::problem::{ItemProblem, Problem};
+use crate::server::request::access::Client;
+use crate::server::request::body;
+use crate::server::request::body::JsonBody;
+use crate::server::request::parameters::Parameters;
+
+/// The longest wait for a job.
+const LONGEST_WAIT: Duration = Duration::from_secs(60);
+
+/// The most jobs of a claim.
+const MOST_JOBS: usize = 100;
+
+/// The most types of a claim.
+const MOST_TYPES: usize = 100;
+
+/// The most leases that are renewed together.
+const MOST_LEASES: usize = 1_000;
+
+/// The most characters of the name of a worker.
+const MAX_NAME: usize = 100;
+
+/// Bytes of a progress message that are kept, as for plugins.
+const MAX_MESSAGE: usize = 1 << 10;
+
+/// What a worker takes.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Claim")]
+pub(crate) struct ClaimBody {
+    /// The types that it can run, at most 100.
+    types: Vec<String>,
+    /// The most jobs, 1 to 100. Default 1.
+    max: Option<usize>,
+    /// What people call the worker, such as `web-1`.
+    worker: Option<String>,
+}
+
+/// The jobs to run now.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct WorkJobs {
+    jobs: Vec<WorkJob>,
+}
+
+/// A job that is leased to a worker.
+#[derive(Debug, Serialize, JsonSchema)]
+struct WorkJob {
+    id: String,
+    r#type: String,
+    /// The JSON text as it was enqueued.
+    payload: String,
+    /// The number of this attempt, from 1.
+    attempt: u32,
+    max_attempts: u32,
+    /// Names this attempt in every report.
+    lease: WorkLease,
+    /// Without a renewal, the job is lost after this time and runs again.
+    lease_ms: u64,
+    /// The attempt ends after this time, renewed or not.
+    timeout_ms: u64,
+    created_at: Instant,
+    scheduled_at: Instant,
+    group_key: Option<String>,
+    tags: BTreeMap<String, String>,
+    /// The trace that the job continues, as W3C Trace Context writes it.
+    traceparent: Option<String>,
+}
+
+impl WorkJob {
+    fn new(job: ExternalJob, lease: Duration) -> Self {
+        let ExternalJob { claimed, payload, held, max_attempts, timeout } = job;
+        Self {
+            id: claimed.id.as_str().to_owned(),
+            r#type: claimed.job_type.to_string(),
+            payload,
+            attempt: claimed.attempt,
+            max_attempts,
+            lease: WorkLease(claimed.lease),
+            lease_ms: millis(lease),
+            timeout_ms: millis(timeout),
+            created_at: Instant(claimed.created_at),
+            scheduled_at: Instant(claimed.scheduled_at),
+            traceparent: claimed.trace_parent.map(|trace| trace.to_string()),
+            group_key: held.group,
+            tags: held.tags.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        }
+    }
+}
+
+/// Take jobs to run
+pub(crate) async fn claim(
+    State(app): State<Arc<App>>,
+    mut parameters: Parameters,
+    JsonBody(body): JsonBody<ClaimBody>,
+) -> Result<Json<WorkJobs>, Problem> {
+    let wait = parameters.parsed("wait", parse::duration)?.unwrap_or_default().min(LONGEST_WAIT);
+    parameters.end()?;
+    let wanted = wanted(body, wait, &app.settings())?;
+    if app.draining.is_cancelled() {
+        return Err(Problem::unavailable("this daemon is stopping, and gives out no jobs", 1));
+    }
+    if app.external.is_drained() {
+        return Err(Problem::unavailable("this daemon is drained, and gives out no jobs", 5));
+    }
+    let jobs = tokio::select! {
+        claimed = app.external.claim(&wanted, app.pulse.listen()) => claimed?,
+        () = app.draining.cancelled() => Vec::new(),
+        () = app.external.drained() => Vec::new(),
+    };
+    let lease = app.external.lease();
+    Ok(Json(WorkJobs { jobs: jobs.into_iter().map(|job| WorkJob::new(job, lease)).collect() }))
+}
+
+fn wanted(body: ClaimBody, wait: Duration, settings: &Settings) -> Result<Wanted, Problem> {
+    let most = body.max.unwrap_or(1);
+    if !(1..=MOST_JOBS).contains(&most) {
+        return Err(Problem::bad_request(format!("`max` is {most}: expected 1 to {MOST_JOBS}")));
+    }
+    if !(1..=MOST_TYPES).contains(&body.types.len()) {
+        let count = body.types.len();
+        return Err(Problem::bad_request(format!("`types` has {count} names: expected 1 to {MOST_TYPES}")));
+    }
+    let worker = body.worker.filter(|name| !name.is_empty()).unwrap_or_else(|| "external".to_owned());
+    if worker.chars().count() > MAX_NAME || worker.chars().any(char::is_control) {
+        let detail =
+            format!("`worker` is not a name: expected at most {MAX_NAME} characters, none of them a control character");
+        return Err(Problem::bad_request(detail));
+    }
+    let types: BTreeSet<JobType> = body.types.iter().map(|name| external(name, settings)).collect::<Result<_, _>>()?;
+    Ok(Wanted { types: types.into_iter().collect(), most, worker, wait })
+}
+
+/// Checks that the jobs of a type are left to workers outside the daemon.
+fn external(name: &str, settings: &Settings) -> Result<JobType, Problem> {
+    let job_type = JobType::parse(name).map_err(|error| Problem::bad_request(error.to_string()))?;
+    if is_external(name, settings) {
+        return Ok(job_type);
+    }
+    let known = known_types(settings);
+    if known.iter().any(|known| known == name) {
+        let problem = Problem::bad_request(format!("the jobs of `{name}` are run by the daemon, with a plugin"));
+        return Err(
+            problem.hint(format!("`handler = \"external\"` in [jobs.{name}] of jobq.toml leaves them to workers"))
+        );
+    }
+    let problem = Problem::bad_request(format!("unknown job type `{name}`"));
+    let external = settings.worker.job_types.external().map(JobType::as_str);
+    Err(match suggest::closest(name, external) {
+        Some(near) => problem.hint(format!("did you mean `{near}`?")),
+        None => problem.hint(format!("add [jobs.{name}] with `handler = \"external\"` to jobq.toml")),
+    })
+}
+
+/// The leases of jobs that go on.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Renewal")]
+pub(crate) struct RenewBody {
+    /// At most 1,000.
+    leases: Vec<WorkLease>,
+}
+
+/// What became of each lease.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Renewed {
+    /// They hold for another `lease_ms`.
+    held: Vec<WorkLease>,
+    /// They are over: the worker stops these jobs.
+    ended: Vec<EndedLease>,
+}
+
+/// A lease that is over.
+#[derive(Debug, Serialize, JsonSchema)]
+struct EndedLease {
+    lease: WorkLease,
+    reason: EndReason,
+}
+
+/// Why a lease is over.
+#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum EndReason {
+    Cancelled,
+    TimedOut,
+    Lost,
+}
+
+impl From<Over> for EndReason {
+    fn from(over: Over) -> Self {
+        match over {
+            Over::Cancelled => Self::Cancelled,
+            Over::TimedOut => Self::TimedOut,
+            Over::Lost => Self::Lost,
+        }
+    }
+}
+
+/// Keep jobs that take long, and hear which to stop
+pub(crate) async fn renew(
+    State(app): State<Arc<App>>,
+    JsonBody(RenewBody { leases }): JsonBody<RenewBody>,
+) -> Result<Json<Renewed>, Problem> {
+    if leases.len() > MOST_LEASES {
+        let detail = format!("`leases` has {} entries: expected at most {MOST_LEASES}", leases.len());
+        return Err(Problem::bad_request(detail));
+    }
+    let over = app.external.renew(leases.iter().map(|lease| lease.0.clone()).collect()).await?;
+    let is_held = |lease: &WorkLease| !over.iter().any(|(ended, _)| *ended == lease.0);
+    let held = leases.into_iter().filter(is_held).collect();
+    let ended = |(lease, over)| EndedLease { lease: WorkLease(lease), reason: EndReason::from(over) };
+    Ok(Json(Renewed { held, ended: over.iter().cloned().map(ended).collect() }))
+}
+
+/// New lines for the log of an attempt.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkLog")]
+pub(crate) struct LogBody {
+    lease: WorkLease,
+    /// Kept up to `max_log` of the type.
+    lines: Vec<WorkLine>,
+}
+
+/// A line.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct WorkLine {
+    level: Level,
+    message: String,
+}
+
+/// How important a line is.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Level {
+    Debug,
+    Info,
+    Warn,
+    Error,
+}
+
+impl Level {
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Debug => "debug",
+            Self::Info => "info",
+            Self::Warn => "warn",
+            Self::Error => "error",
+        }
+    }
+}
+
+/// Add to the log of an attempt
+pub(crate) async fn log(
+    State(app): State<Arc<App>>,
+    JsonBody(LogBody { lease, lines }): JsonBody<LogBody>,
+) -> Result<StatusCode, Problem> {
+    let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
+    answer(app.external.progress(lease.0, lines, None).await?)
+}
+
+/// How far an attempt is.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkProgress")]
+pub(crate) struct ProgressBody {
+    lease: WorkLease,
+    /// From 0 to 100.
+    percent: f64,
+    message: Option<String>,
+}
+
+/// Say how far an attempt is
+pub(crate) async fn progress(
+    State(app): State<Arc<App>>,
+    JsonBody(ProgressBody { lease, percent, message }): JsonBody<ProgressBody>,
+) -> Result<StatusCode, Problem> {
+    let whole = (0..=100_u8).rev().find(|whole| f64::from(*whole) <= percent).filter(|_| percent <= 100.0);
+    let Some(percent) = whole else {
+        return Err(Problem::bad_request(format!("`percent` is {percent}: expected 0 to 100")));
+    };
+    let mut message = message.unwrap_or_default();
+    message.truncate(message.floor_char_boundary(MAX_MESSAGE));
+    answer(app.external.progress(lease.0, Vec::new(), Some((percent, message))).await?)
+}
+
+/// The result of an attempt.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkResult")]
+pub(crate) struct CompleteBody {
+    lease: WorkLease,
+    /// Any JSON value, kept byte for byte, up to `max_result` of the type. Default `null`.
+    #[serde(default, deserialize_with = "even_null")]
+    #[schemars(with = "serde_json::Value")]
+    result: Option<Box<RawValue>>,
+    /// Jobs to add in the same transaction. Needs the role `enqueue` too.
+    #[serde(default)]
+    enqueue: Vec<JobFields>,
+}
+
+/// End an attempt with a result
+pub(crate) async fn complete(State(app): State<Arc<App>>, request: Request) -> Result<StatusCode, Problem> {
+    let settings = app.settings();
+    let job_types = &settings.worker.job_types;
+    let most = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
+    let most = most.unwrap_or(job_types.default.limits.max_result).saturating_add(settings.queue.max_payload);
+    let client = request.extensions().get().cloned().unwrap_or(Client::Stranger);
+    let body = body::read_json_up_to(most, request).await?;
+    let CompleteBody { lease, result, enqueue } = body::parse(&body)?;
+    let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
+    let follow_ups = if enqueue.is_empty() {
+        Vec::new()
+    } else {
+        client.check(Role::Enqueue)?;
+        follow_ups(&enqueue, &app, &settings).await?
+    };
+    answer(app.external.report(&lease.0, Report::Completed(result, follow_ups)).await?)
+}
+
+/// Checks the jobs that are added with the end of an attempt. Otherwise the table would refuse the end too.
+async fn follow_ups(enqueue: &[JobFields], app: &App, settings: &Settings) -> Result<Vec<NewJob>, Problem> {
+    let known = KnownTypes::of(settings, "add it to jobq.toml");
+    let (mut many, mut jobs) = (ManyJobs::new(settings, &known), Vec::<NewJob>::new());
+    for (index, fields) in enqueue.iter().enumerate() {
+        let wrong = |detail: String| {
+            let problem = Problem::bad_request("nothing was recorded: a job of `enqueue` is wrong");
+            problem.with_errors(vec![ItemProblem { index, detail }])
+        };
+        let job = many.job(fields).map_err(|failure| wrong(failure.in_one_line()))?;
+        for parent in job.after.iter().map(|dependency| &dependency.parent) {
+            if !jobs.iter().any(|earlier| earlier.id == *parent) && app.store.find(parent).await?.is_none() {
+                return Err(wrong(format!("there is no job `{parent}` to wait for")));
+            }
+        }
+        jobs.push(job);
+    }
+    Ok(jobs)
+}
+
+/// Why an attempt has failed.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkFailure")]
+pub(crate) struct FailBody {
+    lease: WorkLease,
+    /// For people, such as a message with a stack trace.
+    error: String,
+    /// Whether the job may run again. Default `true`; `false`: it is dead at once.
+    retry: Option<bool>,
+    /// When it does, from now. Default: the backoff of its type.
+    retry_in_ms: Option<u64>,
+}
+
+/// End an attempt with an error
+pub(crate) async fn fail(
+    State(app): State<Arc<App>>,
+    JsonBody(body): JsonBody<FailBody>,
+) -> Result<StatusCode, Problem> {
+    let report = match (body.retry, body.retry_in_ms.map(Duration::from_millis)) {
+        (Some(false), None) => Report::Fatal(body.error),
+        (Some(false), Some(_)) => return Err(Problem::bad_request("`retry_in_ms` has no effect with `retry`: false")),
+        (_, after) => Report::Failed(body.error, after),
+    };
+    answer(app.external.report(&body.lease.0, report).await?)
+}
+
+/// When a job runs again.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkSnooze")]
+pub(crate) struct SnoozeBody {
+    lease: WorkLease,
+    /// From now.
+    for_ms: u64,
+}
+
+/// Run a job again later, without counting the attempt
+pub(crate) async fn snooze(
+    State(app): State<Arc<App>>,
+    JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
+) -> Result<StatusCode, Problem> {
+    answer(app.external.report(&lease.0, Report::Snoozed(Duration::from_millis(for_ms))).await?)
+}
+
+fn answer(reported: Reported) -> Result<StatusCode, Problem> {
+    match reported {
+        Reported::Recorded => Ok(StatusCode::NO_CONTENT),
+        Reported::TooLarge { most } => {
+            let detail = format!("the result has more than the {most} bytes that `max_result` of its type allows");
+            let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
+            Err(problem.hint("the attempt goes on: complete it with another result, or let it fail"))
+        }
+        Reported::Over(over) => Err(lease_lost(over)),
+    }
+}
+
+/// The answer to every request about a lease that is over.
+pub(crate) fn lease_lost(over: Over) -> Problem {
+    let why = match over {
+        Over::Cancelled => "the job was cancelled",
+        Over::TimedOut => "the attempt has reached its time limit",
+        Over::Lost => "it was not renewed in time, the attempt was ended by another report, or the job was deleted",
+    };
+    let detail = format!("nothing was recorded, because the lease is over: {why}");
+    Problem::new(StatusCode::CONFLICT, "lease_lost", detail).hint("stop working on this job")
+}

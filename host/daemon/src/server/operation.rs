@@ -1,0 +1,192 @@
+//! Describes the routes for `/openapi.json`: what each does, takes and answers. The schemas are those of the types themselves.
+
+use axum::http::Method;
+use schemars::generate::{SchemaGenerator, SchemaSettings};
+use schemars::{JsonSchema, Schema};
+use serde_json::{Map, Value, json};
+
+use super::problem::Problem;
+use super::request::job_filter::JobFilter;
+use crate::config::Role;
+
+/// Where the schemas are in the document.
+const SCHEMAS: &str = "/components/schemas";
+
+/// Makes the schema of a type.
+type MakeSchema = fn(&mut SchemaGenerator) -> Schema;
+
+/// A route in words.
+pub(super) struct Operation {
+    pub(super) method: Method,
+    pub(super) path: &'static str,
+    summary: &'static str,
+    parameters: Vec<Value>,
+    has_filter: bool,
+    body: Option<MakeSchema>,
+    answer: Option<MakeSchema>,
+    /// The type of an answer that is no JSON.
+    text: Option<&'static str>,
+    status: u16,
+    /// What a client needs, if anything.
+    pub(super) role: Option<Role>,
+}
+
+impl Operation {
+    /// What `method` does at `path`.
+    pub(super) fn new(method: Method, path: &'static str, summary: &'static str) -> Self {
+        let named = path.split(['{', '}']).skip(1).step_by(2);
+        let parameter = |name| json!({ "name": name, "in": "path", "required": true, "schema": { "type": "string" } });
+        let role = if method.is_safe() { Role::Read } else { Role::Operate };
+        Self {
+            method,
+            path,
+            summary,
+            parameters: named.map(parameter).collect(),
+            has_filter: false,
+            body: None,
+            answer: None,
+            text: None,
+            status: 200,
+            role: Some(role),
+        }
+    }
+
+    /// Clients need this role instead of that for reading, or for changing the queue.
+    pub(super) fn for_role(self, role: Role) -> Self {
+        Self { role: Some(role), ..self }
+    }
+
+    /// Clients need no token.
+    pub(super) fn for_everybody(self) -> Self {
+        Self { role: None, ..self }
+    }
+
+    /// Adds a parameter behind the `?`.
+    pub(super) fn query(self, name: &str, about: &str) -> Self {
+        self.parameter(name, "query", about)
+    }
+
+    /// Adds a header that changes what happens.
+    pub(super) fn header(self, name: &str, about: &str) -> Self {
+        self.parameter(name, "header", about)
+    }
+
+    fn parameter(mut self, name: &str, place: &str, about: &str) -> Self {
+        self.parameters
+            .push(json!({ "name": name, "in": place, "description": about, "schema": { "type": "string" } }));
+        self
+    }
+
+    /// Adds the parameters that select jobs.
+    pub(super) fn filter(self) -> Self {
+        Self { has_filter: true, ..self }
+    }
+
+    /// The body is a JSON value of this type.
+    pub(super) fn takes<T: JsonSchema>(self) -> Self {
+        Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    }
+
+    /// The answer is a JSON value of this type.
+    pub(super) fn answers<T: JsonSchema>(self) -> Self {
+        Self { answer: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    }
+
+    /// The answer is text of this type.
+    pub(super) fn answers_text(self, text: &'static str) -> Self {
+        Self { text: Some(text), ..self }
+    }
+
+    /// Whether the URL can have parameters.
+    pub(super) fn takes_parameters(&self) -> bool {
+        self.has_filter || self.parameters.iter().any(|parameter| parameter["in"] == "query")
+    }
+
+    /// The status of a success, if it isn't 200.
+    pub(super) fn with_status(self, status: u16) -> Self {
+        Self { status, ..self }
+    }
+}
+
+/// The description of all routes.
+pub(super) struct Description {
+    paths: Map<String, Value>,
+    /// For what clients send: a key with a default may be left out.
+    requests: SchemaGenerator,
+    /// For what they get: every key is there.
+    answers: SchemaGenerator,
+}
+
+impl Default for Description {
+    fn default() -> Self {
+        let settings = || SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = SCHEMAS.into());
+        let (requests, answers) = (settings().for_deserialize(), settings().for_serialize());
+        Self { paths: Map::new(), requests: requests.into_generator(), answers: answers.into_generator() }
+    }
+}
+
+impl Description {
+    /// Adds a route.
+    pub(super) fn add(&mut self, operation: &Operation) {
+        let mut parameters = operation.parameters.clone();
+        if operation.has_filter {
+            parameters.extend(self.filter_parameters());
+        }
+        let problem = self.answers.subschema_for::<Problem>();
+        let mut success = json!({ "description": operation.summary });
+        let mut failure = json!({
+            "description": "Why not",
+            "content": { "application/problem+json": { "schema": problem } },
+        });
+        if let Some(answer) = operation.answer {
+            success["content"] = json!({ "application/json": { "schema": answer(&mut self.answers) } });
+        } else if let Some(text) = operation.text {
+            success["content"] = json!({ text: { "schema": { "type": "string" } } });
+            failure["content"][text] = json!({ "schema": { "type": "string" } });
+        }
+        let mut described = json!({
+            "summary": operation.summary,
+            "parameters": parameters,
+            "responses": {
+                operation.status.to_string(): success,
+                "default": failure,
+            },
+        });
+        if let Some(role) = operation.role {
+            described["security"] = json!([{ "token": [role.as_str()] }]);
+        }
+        if let Some(body) = operation.body {
+            described["requestBody"] =
+                json!({ "content": { "application/json": { "schema": body(&mut self.requests) } } });
+        }
+        let path = self.paths.entry(operation.path).or_insert_with(|| json!({}));
+        path[operation.method.as_str().to_lowercase()] = described;
+    }
+
+    /// The fields of a filter as parameters. What is a list or an object there is text here.
+    fn filter_parameters(&mut self) -> Vec<Value> {
+        let schema = JobFilter::json_schema(&mut self.requests);
+        let fields = schema.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
+        let parameter = |(name, field): (String, Value)| json!({ "name": name, "in": "query", "description": field["description"], "schema": { "type": "string" } });
+        fields.into_iter().map(parameter).collect()
+    }
+
+    /// The whole document.
+    pub(super) fn document(mut self) -> Value {
+        let mut schemas = self.requests.take_definitions(true);
+        schemas.extend(self.answers.take_definitions(true));
+        json!({
+            "openapi": "3.1.0",
+            "info": {
+                "title": "jobq",
+                "description": "Background jobs in SQLite, handled by WebAssembly components.",
+                "version": env!("CARGO_PKG_VERSION"),
+            },
+            "paths": self.paths,
+            "components": {
+                "schemas": schemas,
+                "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
+            },
+        })
+    }
+}

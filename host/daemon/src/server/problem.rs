@@ -1,0 +1,147 @@
+//! Errors as `application/problem+json` (RFC 9457), with a code that stays the same when the words change.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::response::{IntoResponse, Response};
+use jobq_queue::StoreError;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::change::Interrupted;
+use crate::api::{Code, Failure, RequestError};
+
+/// Why a request was not carried out.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub(crate) struct Problem {
+    /// Always `about:blank`: `code` tells problems apart.
+    r#type: &'static str,
+    /// The status in words.
+    title: &'static str,
+    status: u16,
+    /// For programs: `bad_request`, `not_found`, `wrong_state` and others.
+    code: &'static str,
+    /// For people: what is wrong.
+    pub(super) detail: String,
+    /// What to do about it.
+    hint: Option<Box<str>>,
+    /// Of many jobs, those that are wrong.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    errors: Box<[ItemProblem]>,
+    /// Seconds until it is worth trying again.
+    #[serde(skip)]
+    retry_after: Option<u32>,
+}
+
+/// What is wrong with one of many jobs.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub(super) struct ItemProblem {
+    /// Its number, from 0.
+    pub(super) index: usize,
+    pub(super) detail: String,
+}
+
+impl Problem {
+    pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
+        Self {
+            r#type: "about:blank",
+            title: status.canonical_reason().unwrap_or_default(),
+            status: status.as_u16(),
+            code,
+            detail: detail.into(),
+            hint: None,
+            errors: Box::default(),
+            retry_after: None,
+        }
+    }
+
+    pub(super) fn bad_request(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "bad_request", detail)
+    }
+
+    pub(super) fn not_found(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::NOT_FOUND, "not_found", detail)
+    }
+
+    /// Not now, but perhaps in `seconds`.
+    pub(super) fn unavailable(detail: impl Into<String>, seconds: u32) -> Self {
+        let problem = Self::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", detail);
+        Self { retry_after: Some(seconds), ..problem }
+    }
+
+    /// The queue is full.
+    pub(super) fn too_many_requests(detail: impl Into<String>, seconds: u32) -> Self {
+        let problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
+        Self { retry_after: Some(seconds), ..problem }
+    }
+
+    pub(super) fn with_errors(self, errors: Vec<ItemProblem>) -> Self {
+        Self { errors: errors.into(), ..self }
+    }
+
+    pub(super) fn hint(self, hint: impl Into<String>) -> Self {
+        Self { hint: Some(hint.into().into()), ..self }
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        let retry_after = self.retry_after;
+        let mut response = (status, Json(self)).into_response();
+        let headers = response.headers_mut();
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
+        if status == StatusCode::UNAUTHORIZED {
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        if let Some(seconds) = retry_after {
+            headers.insert(RETRY_AFTER, seconds.into());
+        }
+        response
+    }
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        let (status, code) = match failure.code() {
+            Code::Usage => (StatusCode::BAD_REQUEST, "bad_request"),
+            Code::NotFound => (StatusCode::NOT_FOUND, "not_found"),
+            Code::Conflict => (StatusCode::CONFLICT, "wrong_state"),
+            _ => (StatusCode::INTERNAL_SERVER_ERROR, "internal"),
+        };
+        Self { hint: failure.advice().map(Into::into), ..Self::new(status, code, failure.to_string()) }
+    }
+}
+
+impl From<StoreError> for Problem {
+    fn from(error: StoreError) -> Self {
+        let detail = error.to_string();
+        match error {
+            StoreError::Refused(_) => Self::bad_request(detail),
+            StoreError::Busy => Self::unavailable(detail, 1),
+            StoreError::Unreachable(_) => Self::unavailable(detail, 5),
+            StoreError::Full(_) | StoreError::ReadOnly(_) => Self::unavailable(detail, 30),
+            StoreError::Gone(_) | StoreError::Corrupt(_) | StoreError::NoTable(_) | StoreError::Closed => {
+                Self::unavailable(detail, 10)
+            }
+            StoreError::Failed(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", detail),
+        }
+    }
+}
+
+impl From<RequestError> for Problem {
+    fn from(error: RequestError) -> Self {
+        match error {
+            RequestError::Refused(failure) => failure.into(),
+            RequestError::Store(error) => error.into(),
+        }
+    }
+}
+
+impl From<Interrupted> for Problem {
+    fn from(error: Interrupted) -> Self {
+        let so_far = error.to_string();
+        let problem = Self::from(error.source);
+        Self { detail: format!("{}; {so_far}", problem.detail), ..problem }
+    }
+}

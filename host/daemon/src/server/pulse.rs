@@ -1,0 +1,55 @@
+//! Tells the requests that wait for a change of the queue that there is one. One task follows the store for all of them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{ChangeCursor, Store};
+use tokio::sync::watch;
+use tokio_util::task::AbortOnDropHandle;
+
+/// The least time between two pulses: a busy queue changes thousands of times a second.
+const PAUSE: Duration = Duration::from_millis(25);
+
+/// How often to check for writes where the system doesn't report them.
+const POLL: Duration = Duration::from_millis(100);
+
+/// How often to check for writes that the system should have reported.
+const MAX_POLL: Duration = Duration::from_secs(1);
+
+/// The pause after an error.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// Beats when the queue has changed, at most every 25 ms.
+pub(super) struct Pulse {
+    beats: watch::Receiver<u64>,
+    _task: AbortOnDropHandle<()>,
+}
+
+impl Pulse {
+    pub(super) fn start(store: Arc<dyn Store>) -> Self {
+        let (beat, beats) = watch::channel(0);
+        Self { beats, _task: AbortOnDropHandle::new(tokio::spawn(follow(store, beat))) }
+    }
+
+    /// The beats from now on.
+    pub(super) fn listen(&self) -> watch::Receiver<u64> {
+        let mut beats = self.beats.clone();
+        beats.mark_unchanged();
+        beats
+    }
+}
+
+async fn follow(store: Arc<dyn Store>, beat: watch::Sender<u64>) {
+    let mut seen = ChangeCursor::default();
+    loop {
+        match store.change(seen, POLL, MAX_POLL).await {
+            Ok(cursor) => {
+                seen = cursor;
+                beat.send_modify(|count| *count += 1);
+                tokio::time::sleep(PAUSE).await;
+            }
+            Err(error) if error.is_fatal() => return,
+            Err(_) => tokio::time::sleep(RETRY).await,
+        }
+    }
+}

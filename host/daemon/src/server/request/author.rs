@@ -1,0 +1,37 @@
+//! Who changes something over HTTP, for the record of changes by hand.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use jobq_queue::acting_for;
+
+use super::access::Client;
+use super::guard::FETCH_SITE;
+use crate::server::problem::Problem;
+use crate::server::transport::peer::Peer;
+
+/// The name of the client's token, or else `dashboard` or `http`, and its address: `dashboard@127.0.0.1`.
+pub(crate) struct Author(Arc<str>);
+
+impl<S: Sync> FromRequestParts<S> for Author {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.0.to_string());
+        let name = match parts.extensions.get() {
+            Some(Client::Known { name, .. }) => name,
+            // Only browsers send it.
+            _ if parts.headers.contains_key(FETCH_SITE) => "dashboard",
+            _ => "http",
+        };
+        Ok(Self(format!("{name}@{address}").into()))
+    }
+}
+
+impl Author {
+    /// Runs `change` in the name of the client.
+    pub(crate) async fn does<T>(self, change: impl Future<Output = T>) -> T {
+        acting_for(self.0, change).await
+    }
+}

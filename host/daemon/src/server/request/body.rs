@@ -1,0 +1,81 @@
+//! Bodies of requests: of the right type, not too long, and not too slow.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{FromRequest, Request};
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_TYPE, HeaderMap};
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use serde::de::DeserializeOwned;
+
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// How long a client may take to send a body.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Bytes of a body beside the payload of a job.
+const OTHER_FIELDS: usize = 64 << 10;
+
+/// A body that is one JSON object. An empty one has the defaults.
+pub(crate) struct JsonBody<T>(pub(crate) T);
+
+impl<T: DeserializeOwned> FromRequest<Arc<App>> for JsonBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, app: &Arc<App>) -> Result<Self, Problem> {
+        parse(&read_json(request, app).await?).map(Self)
+    }
+}
+
+/// Parses a JSON object. An empty text has the defaults.
+pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+    let text = if bytes.is_empty() { b"{}" } else { bytes };
+    serde_json::from_slice(text).map_err(|error| Problem::bad_request(format!("the body is not as expected: {error}")))
+}
+
+/// Reads a JSON body that may have the payload of one job.
+pub(crate) async fn read_json(request: Request, app: &App) -> Result<Bytes, Problem> {
+    read_json_up_to(app.settings().queue.max_payload, request).await
+}
+
+/// Reads a JSON body that may have one value of `most` bytes.
+pub(crate) async fn read_json_up_to(most: usize, request: Request) -> Result<Bytes, Problem> {
+    let (head, body) = request.into_parts();
+    let bytes = read(body, most.saturating_add(OTHER_FIELDS)).await?;
+    if !bytes.is_empty() {
+        require_type(&head.headers, &["application/json"])?;
+    }
+    Ok(bytes)
+}
+
+/// Reads a body of at most `most` bytes.
+pub(crate) async fn read(body: Body, most: usize) -> Result<Bytes, Problem> {
+    match tokio::time::timeout(TIMEOUT, Limited::new(body, most).collect()).await {
+        Ok(Ok(body)) => Ok(body.to_bytes()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => {
+            let detail = format!("the body has more than {most} bytes");
+            let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
+            Err(problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job"))
+        }
+        Ok(Err(error)) => Err(Problem::bad_request(format!("the body cannot be read: {error}"))),
+        Err(_) => {
+            let detail = format!("the body did not arrive within {} s", TIMEOUT.as_secs());
+            Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
+        }
+    }
+}
+
+/// The type of a body, which must be one of `types`. Forms of other sites cannot send these.
+pub(crate) fn require_type<'t>(headers: &HeaderMap, types: &[&'t str]) -> Result<&'t str, Problem> {
+    let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("none");
+    let plain = given.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    let found = types.iter().find(|known| **known == plain);
+    found.copied().ok_or_else(|| {
+        let detail =
+            format!("the type of the body is {given}: expected the header Content-Type: {}", types.join(" or "));
+        Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type", detail)
+    })
+}

@@ -1,0 +1,139 @@
+//! Which requests are answered at all, and what browsers may do with the answers.
+//!
+//! The interface needs no password on the machine itself, so pages of other sites must not reach it through a browser: neither
+//! by a name of theirs that points to this machine (DNS rebinding), nor by a form or a script that posts here.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::http::header::{
+    CACHE_CONTROL, CONTENT_SECURITY_POLICY, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, REFERRER_POLICY,
+    X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
+};
+use axum::http::uri::Authority;
+use axum::http::{Method, StatusCode, Uri};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+
+use super::access::Client;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// Scripts, styles and requests only from and to the daemon itself.
+const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
+     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+/// Seconds after which a daemon that is stopping may have been replaced.
+const STOPPED: u32 = 5;
+
+/// Where a request of a browser comes from, seen from the page's own site. Scripts cannot set it.
+pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
+const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
+
+/// Refuses requests that pages of other sites cause, finds out who sends the others, and adds the headers that protect a
+/// browser.
+pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+    let settings = app.settings();
+    let client = Client::of(request.headers(), request.extensions().get(), &settings.server.tokens);
+    request.extensions_mut().insert(client);
+    let mut response = match check(request.method(), request.uri(), request.headers(), &settings.server.hosts) {
+        Ok(()) if app.draining.is_cancelled() && !request.method().is_safe() => {
+            Problem::unavailable("the daemon is stopping", STOPPED).into_response()
+        }
+        Ok(()) => next.run(request).await,
+        Err(problem) => problem.into_response(),
+    };
+    let headers = response.headers_mut();
+    for (name, value) in [
+        (CONTENT_SECURITY_POLICY, CONTENT_POLICY),
+        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (X_FRAME_OPTIONS, "DENY"),
+        (REFERRER_POLICY, "no-referrer"),
+        (RESOURCE_POLICY, "same-origin"),
+    ] {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+    headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    response
+}
+
+fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> Result<(), Problem> {
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok()?.parse::<Authority>().ok());
+    let host = uri.authority().cloned().or(host);
+    let Some(host) = host else { return Err(Problem::bad_request("the header `Host` is missing or not valid")) };
+    if !is_own_name(host.host(), hosts) {
+        let problem =
+            Problem::new(StatusCode::FORBIDDEN, "forbidden", format!("`{}` is not a name of this daemon", host.host()));
+        return Err(problem.hint("if it is, add it to `hosts` in [server] of jobq.toml"));
+    }
+    if method.is_safe() || is_from_own_page(headers, &host) {
+        return Ok(());
+    }
+    let detail = "a page of another site cannot change the queue";
+    Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail)
+        .hint("use the dashboard, or a program that is no browser"))
+}
+
+/// Nobody else can make an address, or `localhost`, point to this machine.
+fn is_own_name(host: &str, hosts: &[String]) -> bool {
+    let address = host.trim_start_matches('[').trim_end_matches(']');
+    let name = host.trim_end_matches('.').to_ascii_lowercase();
+    address.parse::<IpAddr>().is_ok() || name == "localhost" || name.ends_with(".localhost") || hosts.contains(&name)
+}
+
+/// A program that is no browser sends neither header.
+fn is_from_own_page(headers: &HeaderMap, host: &Authority) -> bool {
+    match (headers.get(FETCH_SITE), headers.get(ORIGIN)) {
+        (Some(site), _) => site == "same-origin",
+        (None, Some(origin)) => {
+            let origin = origin.to_str().ok().and_then(|origin| origin.parse::<Uri>().ok());
+            origin.is_some_and(|origin| origin.authority() == Some(host))
+        }
+        (None, None) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(method: &Method, given: &[(HeaderName, &str)]) -> u16 {
+        let headers = given.iter().map(|(name, value)| (name.clone(), value.parse().unwrap())).collect();
+        let checked = check(method, &Uri::from_static("/v1/jobs"), &headers, &["jobs.example.com".to_owned()]);
+        checked.map_or_else(|problem| problem.into_response().status().as_u16(), |()| 200)
+    }
+
+    #[test]
+    fn only_names_that_nobody_else_controls_are_answered() {
+        for host in ["127.0.0.1:7440", "[::1]:7440", "localhost", "a.localhost:1", "LOCALHOST.", "Jobs.example.com:443"]
+        {
+            assert_eq!(status(&Method::GET, &[(HOST, host)]), 200, "{host}");
+        }
+        for host in ["evil.example:7440", "127.0.0.1.evil.example", "localhost.evil.example", "example.com"] {
+            assert_eq!(status(&Method::GET, &[(HOST, host)]), 403, "{host}");
+        }
+        assert_eq!(status(&Method::GET, &[]), 400);
+        assert_eq!(status(&Method::GET, &[(HOST, "a b")]), 400);
+    }
+
+    #[test]
+    fn other_sites_cannot_post() {
+        let post = |more: &[(HeaderName, &str)]| status(&Method::POST, &[&[(HOST, "localhost:7440")], more].concat());
+        assert_eq!(post(&[]), 200, "no browser");
+        assert_eq!(post(&[(FETCH_SITE, "same-origin"), (ORIGIN, "http://localhost:7440")]), 200);
+        assert_eq!(post(&[(ORIGIN, "http://localhost:7440")]), 200);
+        for site in ["cross-site", "same-site", "none"] {
+            assert_eq!(post(&[(FETCH_SITE, site)]), 403, "{site}");
+        }
+        for origin in ["http://evil.example", "http://localhost:3000", "null"] {
+            assert_eq!(post(&[(ORIGIN, origin)]), 403, "{origin}");
+            assert_eq!(
+                status(&Method::GET, &[(HOST, "localhost:7440"), (ORIGIN, origin)]),
+                200,
+                "reading changes nothing"
+            );
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Which jobs a request is about: the same filter as parameters of a URL and in the body of a request.
+
+use std::collections::BTreeMap;
+
+use jobq_queue::{DigestPrefix, Filter, JobTime, Status, Tags};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::parameters::Parameters;
+use crate::api::parse;
+use crate::server::problem::Problem;
+
+/// Which jobs. Each part that is set must fit.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct JobFilter {
+    /// In one of these states.
+    pub(crate) status: Vec<String>,
+    /// Of this type.
+    pub(crate) r#type: Option<String>,
+    /// With this unique key, held or not.
+    key: Option<String>,
+    /// Of this group.
+    group: Option<String>,
+    /// With all of these tags. As a parameter `name=value`, which can be repeated.
+    tag: BTreeMap<String, String>,
+    /// Whose latest error contains this text, ignoring case.
+    pub(crate) error: Option<String>,
+    /// That ran on this version of a handler: the SHA-256 of its file, or the beginning of it.
+    digest: Option<String>,
+    /// Whose id begins with this text.
+    id: Option<String>,
+    /// From this moment on: RFC 3339, or a duration ago such as `2h`.
+    since: Option<String>,
+    /// Before this moment.
+    until: Option<String>,
+    /// What `since` and `until` compare: `created`, `started` or `ended`.
+    by: Option<String>,
+}
+
+impl JobFilter {
+    /// Takes the filter out of the parameters of a URL.
+    pub(crate) fn take(parameters: &mut Parameters) -> Result<Self, Problem> {
+        let status = parameters.one("status")?.unwrap_or_default();
+        let tag = parameters.all("tag").iter().map(|tag| parse::tag(tag)).collect::<Result<Vec<_>, _>>()?;
+        Ok(Self {
+            status: status.split(',').filter(|word| !word.is_empty()).map(str::to_owned).collect(),
+            r#type: parameters.one("type")?,
+            key: parameters.one("key")?,
+            group: parameters.one("group")?,
+            tag: parse::tags(&tag)?.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            error: parameters.one("error")?,
+            digest: parameters.one("digest")?,
+            id: parameters.one("id")?,
+            since: parameters.one("since")?,
+            until: parameters.one("until")?,
+            by: parameters.one("by")?,
+        })
+    }
+
+    /// The filter of the store. `by` is what `since` and `until` compare if the request doesn't say.
+    pub(crate) fn filter(&self, by: JobTime) -> Result<Filter, Problem> {
+        let mut tags = Tags::default();
+        for (name, value) in &self.tag {
+            tags.set(name, value).map_err(|error| Problem::bad_request(error.to_string()))?;
+        }
+        let digest = self.digest.as_deref().map(DigestPrefix::parse).transpose();
+        Ok(Filter {
+            states: self.status.iter().map(|word| status(word)).collect::<Result<_, _>>()?,
+            job_type: self.r#type.clone(),
+            id: self.id.as_ref().map(|id| id.to_ascii_lowercase()),
+            key: self.key.clone(),
+            group: self.group.clone(),
+            tags,
+            error: self.error.clone(),
+            digest: digest.map_err(|error| Problem::bad_request(error.to_string()))?,
+            by: match self.by.as_deref() {
+                None => by,
+                Some("created") => JobTime::Created,
+                Some("started") => JobTime::Started,
+                Some("ended") => JobTime::Ended,
+                Some(other) => {
+                    let detail = format!("`by` cannot be `{other}`: expected created, started or ended");
+                    return Err(Problem::bad_request(detail));
+                }
+            },
+            since: self.since.as_deref().map(parse::moment).transpose()?,
+            until: self.until.as_deref().map(parse::moment).transpose()?,
+            ..Filter::default()
+        })
+    }
+}
+
+fn status(word: &str) -> Result<Status, Problem> {
+    let expected = || Status::ALL.map(Status::as_str).join(", ");
+    Status::parse(word).ok_or_else(|| {
+        Problem::bad_request(format!("`{word}` is not a state")).hint(format!("expected {}", expected()))
+    })
+}

@@ -1,0 +1,9 @@
+//! Authorises and parses requests.
+
+pub(crate) mod access;
+pub(crate) mod author;
+pub(crate) mod body;
+pub(crate) mod guard;
+pub(crate) mod idempotency;
+pub(crate) mod job_filter;
+pub(crate) mod parameters;

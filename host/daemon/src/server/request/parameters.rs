@@ -1,0 +1,99 @@
+//! The parameters of a URL. One that is unknown or given twice is an error, because it would change nothing.
+
+use std::fmt::Display;
+
+use axum::extract::{FromRequestParts, Query};
+use axum::http::request::Parts;
+
+use crate::config::suggest;
+use crate::server::problem::Problem;
+
+/// The parameters of a request, each to be taken by its name.
+#[derive(Debug)]
+pub(crate) struct Parameters {
+    given: Vec<(String, String)>,
+    /// The names that were asked for.
+    known: Vec<&'static str>,
+}
+
+impl<S: Sync> FromRequestParts<S> for Parameters {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let Query(given) = Query::try_from_uri(&parts.uri)
+            .map_err(|error| Problem::bad_request(format!("the parameters cannot be read: {error}")))?;
+        Ok(Self { given, known: Vec::new() })
+    }
+}
+
+impl Parameters {
+    /// All values of a parameter that can be repeated.
+    pub(crate) fn all(&mut self, name: &'static str) -> Vec<String> {
+        self.known.push(name);
+        self.given.extract_if(.., |(given, _)| given == name).map(|(_, value)| value).collect()
+    }
+
+    /// The value of a parameter; an empty one counts as absent.
+    pub(crate) fn one(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
+        let mut values = self.all(name);
+        match values.len() {
+            0 | 1 => Ok(values.pop().filter(|value| !value.is_empty())),
+            _ => Err(Problem::bad_request(format!("the parameter `{name}` is given more than once"))),
+        }
+    }
+
+    /// The same, parsed.
+    pub(crate) fn parsed<T, E: Display>(
+        &mut self,
+        name: &'static str,
+        parse: impl FnOnce(&str) -> Result<T, E>,
+    ) -> Result<Option<T>, Problem> {
+        let Some(text) = self.one(name)? else { return Ok(None) };
+        parse(&text).map(Some).map_err(|error| Problem::bad_request(format!("the parameter `{name}`: {error}")))
+    }
+
+    /// One of a few words.
+    pub(crate) fn word<T: Copy>(&mut self, name: &'static str, words: &[(&str, T)]) -> Result<Option<T>, Problem> {
+        let names: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+        self.parsed(name, |text| {
+            let found = words.iter().find(|(word, _)| *word == text).map(|(_, meaning)| *meaning);
+            found.ok_or_else(|| format!("`{text}` is not one of {}", names.join(", ")))
+        })
+    }
+
+    /// Refuses what was not asked for.
+    pub(crate) fn end(self) -> Result<(), Problem> {
+        let Some((name, _)) = self.given.first() else { return Ok(()) };
+        let problem = Problem::bad_request(format!("there is no parameter `{name}`"));
+        Err(match (suggest::closest(name, self.known.iter().copied()), &self.known[..]) {
+            (Some(near), _) => problem.hint(format!("did you mean `{near}`?")),
+            (None, []) => problem.hint("this request takes none"),
+            (None, known) => problem.hint(format!("expected {}", known.join(", "))),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn given(pairs: &[(&str, &str)]) -> Parameters {
+        let given = pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        Parameters { given, known: Vec::new() }
+    }
+
+    #[test]
+    fn what_would_change_nothing_is_refused() {
+        let mut parameters = given(&[("limit", "5"), ("sort", ""), ("tag", "a=1"), ("tag", "b=2")]);
+        assert_eq!(parameters.parsed("limit", str::parse::<u32>).unwrap(), Some(5));
+        assert_eq!(parameters.one("sort").unwrap(), None);
+        assert_eq!(parameters.all("tag"), ["a=1", "b=2"]);
+        parameters.end().unwrap();
+        let mut parameters = given(&[("limi", "5"), ("type", "a"), ("type", "b")]);
+        assert!(parameters.one("type").unwrap_err().detail.contains("more than once"));
+        parameters.one("limit").unwrap();
+        assert!(parameters.end().unwrap_err().detail.contains("`limi`"));
+        let refused = given(&[("by", "end")]).word("by", &[("created", 1), ("ended", 2)]).unwrap_err();
+        assert_eq!(refused.detail, "the parameter `by`: `end` is not one of created, ended");
+    }
+}

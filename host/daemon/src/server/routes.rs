@@ -1,0 +1,366 @@
+//! The table of routes: what each does, takes and answers, and its handler.
+
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::handler::Handler;
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodFilter, get, on};
+use axum::{Json, Router};
+
+use super::app::App;
+use super::handlers::changes::{Changed, RetryOptions, Selection};
+use super::handlers::{
+    changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, metrics, plugins, schedules, status,
+    types, work, work_steps,
+};
+use super::operation::{Description, Operation};
+use super::problem::Problem;
+use super::request::access::require;
+use super::request::guard::guard;
+use super::request::parameters::Parameters;
+use crate::api::change::{ChangedJob, ChangedJobs};
+use crate::api::daemons::DaemonObject;
+use crate::api::dead_groups::DeadGroups;
+use crate::api::edit::EditFields;
+use crate::api::job::{Job, JobDetails};
+use crate::api::new_job::{EnqueuedObject, JobFields};
+use crate::api::pauses::PauseObject;
+use crate::api::schedules::ScheduleObject;
+use crate::api::why::Why;
+use crate::config::Role;
+
+const FORCE: &str = "`true` enqueues types that nothing serves yet";
+const REQUEST_KEY: &str =
+    "a request that is repeated with the same key adds no second job, as long as the first is kept";
+
+const TRACE: &str = "the trace that jobs without a `traceparent` of their own continue";
+
+/// The routes so far, and their description.
+#[derive(Default)]
+struct Routes {
+    router: Router<Arc<App>>,
+    description: Description,
+}
+
+impl Routes {
+    fn add<T: 'static>(mut self, operation: Operation, handler: impl Handler<T, Arc<App>>) -> Self {
+        self.description.add(&operation);
+        let takes_parameters = operation.takes_parameters();
+        let method = MethodFilter::try_from(operation.method).unwrap_or(MethodFilter::GET);
+        let handler = on(method, handler);
+        let handler = if takes_parameters { handler } else { handler.layer(from_fn(without_parameters)) };
+        let handler = match operation.role {
+            Some(role) => handler.layer(from_fn(move |request, next| require(role, request, next))),
+            None => handler,
+        };
+        self.router = self.router.route(operation.path, handler);
+        self
+    }
+
+    fn get<T: 'static>(
+        self,
+        path: &'static str,
+        about: &'static str,
+        describe: Describe,
+        handler: impl Handler<T, Arc<App>>,
+    ) -> Self {
+        self.add(describe(Operation::new(Method::GET, path, about)), handler)
+    }
+
+    fn post<T: 'static>(
+        self,
+        path: &'static str,
+        about: &'static str,
+        describe: Describe,
+        handler: impl Handler<T, Arc<App>>,
+    ) -> Self {
+        self.add(describe(Operation::new(Method::POST, path, about)), handler)
+    }
+}
+
+/// Adds to an operation what it takes and answers.
+type Describe = fn(Operation) -> Operation;
+
+/// Every route.
+pub(super) fn router(app: Arc<App>) -> Router {
+    let Routes { router, description } = working(changing(reading(Routes::default())));
+    let document = Json(description.document());
+    router
+        .route("/openapi.json", get(move || std::future::ready(document.clone())))
+        .fallback(elsewhere)
+        .method_not_allowed_fallback(wrong_method)
+        .layer(from_fn_with_state(app.clone(), guard))
+        .with_state(app)
+}
+
+fn reading(routes: Routes) -> Routes {
+    routes
+        .get("/livez", "Whether the daemon answers", |it| it.for_everybody().answers_text("text/plain"), health::livez)
+        .get(
+            "/readyz",
+            "Whether the daemon runs jobs",
+            |it| it.for_everybody().answers_text("text/plain"),
+            health::readyz,
+        )
+        .get(
+            "/v1/status",
+            "The number of jobs in each state, pauses and daemons",
+            |it| it.answers::<status::QueueStatus>(),
+            status::status,
+        )
+        .get("/v1/types", "The job types", |it| it.answers::<types::Types>(), types::types)
+        .get(
+            "/v1/plugins",
+            "What serves each type, in each daemon",
+            |it| it.answers::<plugins::Plugins>(),
+            plugins::plugins,
+        )
+        .get(
+            "/v1/daemons",
+            "The daemons that run on the queue",
+            |it| it.answers::<daemons::Daemons>(),
+            daemons::daemons,
+        )
+        .get(
+            "/v1/schedules",
+            "The schedules with their next times",
+            |it| it.answers::<schedules::Schedules>(),
+            schedules::schedules,
+        )
+        .get("/metrics", "The queue in numbers, for Prometheus", |it| it.answers_text("text/plain"), metrics::metrics)
+        .get(
+            "/v1/history",
+            "What happened, with the jobs of all daemons and programs, as points of charts",
+            |it| {
+                it.query("range", "how far back: `15m`, `1h` (the default), `24h` or `7d`")
+                    .query("type", "only jobs of this type")
+                    .answers::<history::History>()
+            },
+            history::history,
+        )
+        .get("/v1/dead", "Dead jobs in groups of the same error", |it| it.answers::<DeadGroups>(), dead::dead)
+        .get(
+            "/v1/jobs",
+            "List jobs: finished ones by their end, others by their creation, the latest first",
+            |it| {
+                it.filter()
+                    .query("sort", "`created`, `ended` (latest first) or `scheduled` (earliest first)")
+                    .query("cursor", "`next` of the page before")
+                    .query("limit", "the most jobs, 1 to 200; default 50")
+                    .answers::<jobs::Jobs>()
+            },
+            jobs::list,
+        )
+        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.filter().answers::<jobs::Count>(), jobs::count)
+        .get(
+            "/v1/jobs/{id}",
+            "A job with its attempts, steps, changes, parents and children",
+            |it| {
+                it.query("wait", "answer when the job has ended, or after this time, at most `60s`")
+                    .answers::<JobDetails>()
+            },
+            jobs::one,
+        )
+        .get(
+            "/v1/jobs/{id}/logs",
+            "The log of a job; with `Accept: text/event-stream` as it is written",
+            |it| it.query("after", "`next` of the request before").answers::<jobs::Logs>(),
+            jobs::logs,
+        )
+        .get("/v1/jobs/{id}/why", "Why a job doesn't run, and what to do about it", |it| it.answers::<Why>(), jobs::why)
+        .get(
+            "/v1/events",
+            "What changes in the queue, as server-sent events",
+            |it| {
+                it.header("Last-Event-ID", "the id of the last event that was received")
+                    .answers_text("text/event-stream")
+            },
+            events::events,
+        )
+}
+
+fn changing(routes: Routes) -> Routes {
+    let edit = Operation::new(Method::PATCH, "/v1/jobs/{id}", "Change a waiting job").takes::<EditFields>();
+    let delete = Operation::new(Method::DELETE, "/v1/jobs/{id}", "Delete a job that doesn't run").with_status(204);
+    routes
+        .post(
+            "/v1/jobs",
+            "Enqueue a job; 200 if another job holds its key",
+            |it| {
+                it.for_role(Role::Enqueue)
+                    .takes::<JobFields>()
+                    .query("force", FORCE)
+                    .header("Idempotency-Key", REQUEST_KEY)
+                    .header("traceparent", TRACE)
+                    .answers::<EnqueuedObject>()
+                    .with_status(201)
+            },
+            enqueue::add,
+        )
+        .post(
+            "/v1/jobs/bulk",
+            "Enqueue many jobs, all or none: an array, or an object a line as `application/x-ndjson`",
+            |it| {
+                it.for_role(Role::Enqueue)
+                    .takes::<Vec<JobFields>>()
+                    .query("force", FORCE)
+                    .header("Idempotency-Key", REQUEST_KEY)
+                    .header("traceparent", TRACE)
+                    .answers::<enqueue::EnqueuedJobs>()
+            },
+            enqueue::add_many,
+        )
+        .add(edit.answers::<Job>(), changes::edit)
+        .add(delete, changes::delete)
+        .post(
+            "/v1/jobs/{id}/retry",
+            "Run a failed, dead or cancelled job again, now",
+            |it| it.takes::<RetryOptions>().answers::<ChangedJob>(),
+            changes::retry,
+        )
+        .post("/v1/jobs/{id}/cancel", "Stop an unfinished job", |it| it.answers::<ChangedJob>(), changes::cancel)
+        .post(
+            "/v1/jobs/retry",
+            "Run the jobs of a filter again; without states, the dead ones",
+            |it| it.takes::<Selection>().answers::<Changed>(),
+            changes::retry_many,
+        )
+        .post(
+            "/v1/jobs/cancel",
+            "Stop the jobs of a filter; without states, all unfinished ones",
+            |it| it.takes::<Selection>().answers::<Changed>(),
+            changes::cancel_many,
+        )
+        .post(
+            "/v1/jobs/delete",
+            "Delete the jobs of a filter; without states, the finished ones",
+            |it| it.takes::<Selection>().answers::<Changed>(),
+            changes::delete_many,
+        )
+        .post(
+            "/v1/dead/{fingerprint}/retry",
+            "Run the dead jobs of a group again",
+            |it| it.answers::<ChangedJobs>(),
+            dead::retry,
+        )
+        .post(
+            "/v1/types/{type}/pause",
+            "Stop claiming the jobs of a type, or of all with `*`",
+            |it| it.takes::<types::PauseOptions>().answers::<PauseObject>(),
+            types::pause,
+        )
+        .post("/v1/types/{type}/resume", "End a pause", |it| it.answers::<PauseObject>(), types::resume)
+        .post(
+            "/v1/daemons/{worker}/drain",
+            "Let a daemon claim no more jobs, until it is resumed or restarted",
+            |it| it.answers::<DaemonObject>(),
+            daemons::drain,
+        )
+        .post(
+            "/v1/daemons/{worker}/resume",
+            "Let a drained daemon claim jobs again",
+            |it| it.answers::<DaemonObject>(),
+            daemons::resume,
+        )
+        .post(
+            "/v1/schedules/{name}/run",
+            "Enqueue a job of a schedule now",
+            |it| it.answers::<EnqueuedObject>(),
+            schedules::run,
+        )
+        .post("/v1/schedules/{name}/pause", "Stop a schedule", |it| it.answers::<ScheduleObject>(), schedules::pause)
+        .post(
+            "/v1/schedules/{name}/resume",
+            "Let a schedule go on",
+            |it| it.answers::<ScheduleObject>(),
+            schedules::resume,
+        )
+}
+
+/// The routes of workers outside the daemon.
+fn working(routes: Routes) -> Routes {
+    routes
+        .post(
+            "/v1/work/claim",
+            "Take jobs to run, of types with `handler = \"external\"`",
+            |it| {
+                it.for_role(Role::Work)
+                    .takes::<work::ClaimBody>()
+                    .query("wait", "answer when a job is due, or after this time, at most `60s`; default 0")
+                    .answers::<work::WorkJobs>()
+            },
+            work::claim,
+        )
+        .post(
+            "/v1/work/renew",
+            "Keep jobs that take long, and hear which to stop",
+            |it| it.for_role(Role::Work).takes::<work::RenewBody>().answers::<work::Renewed>(),
+            work::renew,
+        )
+        .post(
+            "/v1/work/log",
+            "Add to the log of an attempt",
+            |it| it.for_role(Role::Work).takes::<work::LogBody>().with_status(204),
+            work::log,
+        )
+        .post(
+            "/v1/work/progress",
+            "Say how far an attempt is",
+            |it| it.for_role(Role::Work).takes::<work::ProgressBody>().with_status(204),
+            work::progress,
+        )
+        .post(
+            "/v1/work/step/begin",
+            "Begin a step, or get the result that an earlier attempt has stored",
+            |it| it.for_role(Role::Work).takes::<work_steps::BeginBody>().answers::<work_steps::Begun>(),
+            work_steps::begin,
+        )
+        .post(
+            "/v1/work/step/finish",
+            "Store the result of a step",
+            |it| it.for_role(Role::Work).takes::<work_steps::FinishBody>().with_status(204),
+            work_steps::finish,
+        )
+        .post(
+            "/v1/work/complete",
+            "End an attempt with a result, and perhaps with new jobs",
+            |it| it.for_role(Role::Work).takes::<work::CompleteBody>().with_status(204),
+            work::complete,
+        )
+        .post(
+            "/v1/work/fail",
+            "End an attempt with an error",
+            |it| it.for_role(Role::Work).takes::<work::FailBody>().with_status(204),
+            work::fail,
+        )
+        .post(
+            "/v1/work/snooze",
+            "Run a job again later, without counting the attempt",
+            |it| it.for_role(Role::Work).takes::<work::SnoozeBody>().with_status(204),
+            work::snooze,
+        )
+}
+
+/// Refuses parameters, which would change nothing.
+async fn without_parameters(parameters: Parameters, request: Request, next: Next) -> Result<Response, Problem> {
+    parameters.end()?;
+    Ok(next.run(request).await)
+}
+
+/// The dashboard, whose own routes are in the browser. Everything below `/v1` is for programs.
+async fn elsewhere(uri: Uri, headers: HeaderMap) -> Response {
+    if uri.path().starts_with("/v1") {
+        let problem = Problem::not_found(format!("there is nothing at `{}`", uri.path()));
+        return problem.hint("`/openapi.json` lists what there is").into_response();
+    }
+    dashboard::file(uri.path(), &headers)
+}
+
+async fn wrong_method(uri: Uri) -> Problem {
+    let detail = format!("`{}` does not take this method", uri.path());
+    Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed", detail)
+        .hint("`/openapi.json` lists what there is")
+}

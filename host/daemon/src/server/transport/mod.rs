@@ -1,0 +1,5 @@
+//! Accepts TCP and TLS connections.
+
+pub(crate) mod connections;
+pub(crate) mod peer;
+pub(crate) mod tls;

@@ -1,0 +1,112 @@
+//! TLS by the certificate and key that the settings name.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use jobq_queue::Timestamp;
+use thiserror::Error;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::{self, InconsistentKeys, ServerConfig};
+use x509_cert::der::Decode;
+
+use crate::config::TlsFiles;
+
+/// Why the files can't be used.
+#[derive(Debug, Error)]
+pub enum TlsError {
+    #[error("`{}` {}", path.display(), trouble(source))]
+    Unreadable { path: PathBuf, source: io::Error },
+    #[error("`{}` holds no {what} in PEM format", path.display())]
+    Lacks { path: PathBuf, what: &'static str },
+    #[error("`{}` is not the key of the certificate in `{}`", _0.key.display(), _0.cert.display())]
+    OtherKey(TlsFiles),
+    #[error("the certificate in `{}` cannot be used: {why}", path.display())]
+    Unusable { path: PathBuf, why: String },
+}
+
+fn trouble(error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::NotFound => "does not exist".to_owned(),
+        io::ErrorKind::PermissionDenied => "cannot be read by this user".to_owned(),
+        _ => format!("cannot be read: {error}"),
+    }
+}
+
+impl TlsError {
+    /// What to do about it.
+    pub fn cure(&self) -> &'static str {
+        match self {
+            Self::Unreadable { source, .. } if source.kind() == io::ErrorKind::PermissionDenied => {
+                "give the file to the group of the daemon's user, with mode 0640"
+            }
+            _ => "`tls` in [server] of jobq.toml names a certificate and its key, both in PEM format",
+        }
+    }
+}
+
+/// A certificate with its key, ready to serve.
+#[derive(Debug)]
+pub struct Certificate {
+    pub(crate) config: Arc<ServerConfig>,
+    /// With the certificates between it and the authority.
+    chain: Vec<CertificateDer<'static>>,
+    file: PathBuf,
+    valid_from: Timestamp,
+    pub valid_until: Timestamp,
+}
+
+impl Certificate {
+    /// Reads the files.
+    pub fn load(files: &TlsFiles) -> Result<Self, TlsError> {
+        let chain = CertificateDer::pem_file_iter(&files.cert).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let chain = chain.map_err(|error| unreadable(error, &files.cert, "certificate"))?;
+        let lacks = || TlsError::Lacks { path: files.cert.clone(), what: "certificate" };
+        let first = chain.first().ok_or_else(lacks)?;
+        let unusable = |why: String| TlsError::Unusable { path: files.cert.clone(), why };
+        let parsed = x509_cert::Certificate::from_der(first).map_err(|error| unusable(error.to_string()))?;
+        let at = |time: x509_cert::time::Time| {
+            Timestamp::from_millis(i64::try_from(time.to_unix_duration().as_millis()).unwrap_or(i64::MAX))
+        };
+        let validity = parsed.tbs_certificate().validity();
+        let (valid_from, valid_until) = (at(validity.not_before), at(validity.not_after));
+        let key = PrivateKeyDer::from_pem_file(&files.key);
+        let key = key.map_err(|error| unreadable(error, &files.key, "private key"))?;
+        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), key));
+        let mut config = config.map_err(|error| match error {
+            rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => TlsError::OtherKey(files.clone()),
+            error => unusable(error.to_string()),
+        })?;
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(Self { config: Arc::new(config), chain, file: files.cert.clone(), valid_from, valid_until })
+    }
+
+    /// Whether both are the same certificate.
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        self.chain == other.chain
+    }
+
+    /// Why clients refuse it at this time.
+    pub fn problem(&self, now: Timestamp) -> Option<String> {
+        let file = self.file.display();
+        if now > self.valid_until {
+            Some(format!("the certificate in `{file}` has expired on {}: clients refuse it", self.valid_until))
+        } else if now < self.valid_from {
+            Some(format!("the certificate in `{file}` is not valid before {}: clients refuse it", self.valid_from))
+        } else {
+            None
+        }
+    }
+}
+
+fn unreadable(error: pem::Error, path: &Path, what: &'static str) -> TlsError {
+    let path = path.to_owned();
+    match error {
+        pem::Error::Io(source) => TlsError::Unreadable { path, source },
+        _ => TlsError::Lacks { path, what },
+    }
+}

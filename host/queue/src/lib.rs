@@ -1,0 +1,75 @@
+//! The queue: what a job is, its state machine, and the backends that store it.
+//!
+//! Start with [`Store`], the interface of every backend, and [`NewJob`], what is enqueued.
+//! This module knows nothing about WebAssembly, settings files or the command line.
+
+mod liveness;
+pub mod model;
+mod open;
+pub mod policy;
+#[cfg(feature = "postgres")]
+pub mod postgres;
+pub mod sqlite;
+mod store;
+
+pub use self::model::attempt::{AttemptFailure, AttemptRecord, AttemptWrite, Progress, Receipt};
+pub use self::model::author::acting_for;
+pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
+pub use self::model::daemon::{Daemon, PluginReport};
+pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
+pub use self::model::incident::{HookNews, HookState, Incident, IncidentKind, Telling};
+pub use self::model::job::{Job, JobSummary};
+pub use self::model::lease::{Lease, StaleLease, WorkerName};
+pub use self::model::lease_state::{HeldJob, LeaseState};
+pub use self::model::log_line::{LogLine, LogSource};
+pub use self::model::manual_change::{Edit, Edited, ManualChange};
+pub use self::model::new_job::{Dependency, Due, NewJob, OnHeldKey, Priority};
+pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
+pub use self::model::pushed_plugin::PushedPlugin;
+pub use self::model::retention::{Pruned, Retention};
+pub use self::model::schedule::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
+pub use self::model::stats::activity::{Activities, Activity, ActivityPeriod};
+pub use self::model::stats::counts::{Counts, Overview, TypeOverview, summary};
+pub use self::model::stats::histogram::Histogram;
+pub use self::model::stats::storage::{Storage, WriteTimes};
+pub use self::model::step::{DropSteps, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};
+pub use self::model::value::digest::Digest;
+pub use self::model::value::id::{Id, JobRef, ParseIdError};
+pub use self::model::value::job_type::{JobType, TypeError};
+pub use self::model::value::key::{Group, GroupError, Key, KeyError};
+pub use self::model::value::payload::{Payload, PayloadError};
+pub use self::model::value::table_name::{TableName, TableNameError};
+pub use self::model::value::tags::{TagError, Tags};
+pub use self::model::value::timestamp::Timestamp;
+pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
+pub use self::open::{Backend, OpenError, open};
+pub use self::policy::dependency::{DependencyState, Relative, Relatives};
+pub use self::policy::limits::{Quota, Rate, TypeLimits};
+pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
+pub use self::policy::state::{Event, Outcome, Status};
+pub use self::policy::trial::{
+    AfterTrip, BadAttempt, GivenBack, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
+};
+#[cfg(feature = "postgres")]
+pub use self::postgres::PostgresOptions;
+pub use self::sqlite::files::owner::ForeignFile;
+pub use self::sqlite::{BackupError, Durability, OpenMode, QueueOptions, backup};
+pub use self::store::Store;
+pub use self::store::admin::Admin;
+pub use self::store::error::StoreError;
+pub use self::store::executor::Executor;
+pub use self::store::fleet::Fleet;
+pub use self::store::inspector::Inspector;
+pub use self::store::maintenance::Maintenance;
+pub use self::store::monitor::Monitor;
+pub use self::store::parked_claim::{ParkedAnswer, ParkedClaim};
+pub use self::store::producer::Producer;
+pub use self::store::results::{
+    BulkResult, Cancelled, ChangeCursor, Deleted, Enqueued, Expired, Rescued, Resolved, Retried, Selected,
+};
+pub use self::store::scheduler::Scheduler;
+
+/// The store traits, for calling their methods on a concrete backend: `use jobq_queue::prelude::*`.
+pub mod prelude {
+    pub use crate::{Admin, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Store};
+}

@@ -1,0 +1,38 @@
+//! Who changes jobs by hand: the user of this process, unless it acts for somebody else.
+
+use std::sync::{Arc, LazyLock};
+
+tokio::task_local! {
+    static AUTHOR: Arc<str>;
+}
+
+/// Runs `change`. What it changes by hand is recorded under the name `who`, such as `ana@10.0.0.7`. Tasks that it spawns act for
+/// the user of this process.
+pub async fn acting_for<T>(who: Arc<str>, change: impl Future<Output = T>) -> T {
+    AUTHOR.scope(who, change).await
+}
+
+/// Who acts in this task.
+pub fn author() -> Arc<str> {
+    AUTHOR.try_with(Arc::clone).unwrap_or_else(|_| USER.clone())
+}
+
+/// The user of this process; behind `sudo`, the one who called it.
+static USER: LazyLock<Arc<str>> = LazyLock::new(|| {
+    let named = ["SUDO_USER", "USER", "LOGNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
+    let user = named.into_iter().find(|name| !name.is_empty());
+    let user = user.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()));
+    format!("{user}@{}", rustix::system::uname().nodename().to_string_lossy()).into()
+});
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_change_is_by_the_user_unless_somebody_else_acts() {
+        let (user, host) = author().split_once('@').map(|(user, host)| (user.len(), host.len())).unwrap();
+        assert!(user > 0 && host > 0, "{}", author());
+        assert_eq!(&*acting_for("ana@10.0.0.7".into(), async { author() }).await, "ana@10.0.0.7");
+    }
+}

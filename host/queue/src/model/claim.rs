@@ -1,0 +1,117 @@
+//! A request for due jobs, and the jobs that it leased.
+
+use std::time::Duration;
+
+use crate::{Id, JobType, Lease, Timestamp, TraceParent, WorkerName};
+
+/// What a worker wants to claim.
+///
+/// Jobs are taken in the order of claims. Each takes one of the free `slots` if there is one and its type may have another.
+/// Otherwise it is claimed ahead of a free slot, if its type allows that. The claim ends when no type with a due job can take
+/// another one.
+#[derive(Clone, Debug)]
+pub struct Claim {
+    /// The types that the worker can serve now.
+    pub wants: Vec<Want>,
+    /// Free slots, shared by all wanted types.
+    pub slots: usize,
+    /// How long the leases hold.
+    pub lease: Duration,
+    /// The worker, for the `worker` column.
+    pub worker: WorkerName,
+}
+
+/// A type that a worker can serve, and how many of its jobs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Want {
+    /// The type.
+    pub job_type: JobType,
+    /// The most jobs of it that may take a free slot.
+    pub slots: usize,
+    /// How many more of it may be claimed ahead of a free slot.
+    pub ahead: usize,
+}
+
+impl Want {
+    /// Whether a job of this type can be taken with `free` slots.
+    pub fn is_open(&self, free: usize) -> bool {
+        self.ahead > 0 || (self.slots > 0 && free > 0)
+    }
+
+    /// The most jobs of this type that can be taken with `free` slots.
+    pub(crate) fn most(&self, free: usize) -> usize {
+        self.slots.min(free).saturating_add(self.ahead)
+    }
+
+    /// Counts a job that is taken: in one of the `free` slots if possible, ahead of them otherwise.
+    pub fn take_one(&mut self, free: &mut usize) {
+        if self.slots > 0 && *free > 0 {
+            self.slots -= 1;
+            *free -= 1;
+        } else {
+            self.ahead = self.ahead.saturating_sub(1);
+        }
+    }
+}
+
+/// The result of a claim.
+#[derive(Clone, Debug)]
+pub struct Claims {
+    /// The leased jobs, in the order to start them.
+    pub jobs: Vec<Claimed>,
+    /// The wanted types that have no other job to claim now. Any other wanted type may have more.
+    pub exhausted: Vec<Exhausted>,
+    /// The wanted types that have limits. None of their jobs is claimed ahead of a free slot.
+    pub limited: Vec<JobType>,
+}
+
+/// A wanted type that has no other job to claim now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exhausted {
+    /// The type.
+    pub job_type: JobType,
+    /// The delay until it has one without a write to the queue: its next job is due then. `None`: only a write adds one.
+    pub next_in: Option<Duration>,
+    /// Whether jobs are due already, and only wait for that delay because of a rate.
+    pub is_held: bool,
+}
+
+/// A leased job.
+#[derive(Clone, Debug)]
+pub struct Claimed {
+    /// The lease.
+    pub lease: Lease,
+    /// Its id.
+    pub id: Id,
+    /// Its type.
+    pub job_type: JobType,
+    /// The input of the handler; `Err` if a foreign program stored bytes that are not UTF-8.
+    pub payload: Result<String, std::str::Utf8Error>,
+    /// Number of the attempt that this lease is for; the first is 1.
+    pub attempt: u32,
+    /// Its own limit of attempts.
+    pub max_attempts: Option<u32>,
+    /// Its own timeout.
+    pub timeout: Option<Duration>,
+    /// When it was enqueued.
+    pub created_at: Timestamp,
+    /// When it was due.
+    pub scheduled_at: Timestamp,
+    /// Whether earlier attempts have stored steps.
+    pub has_steps: bool,
+    /// By when its first attempt had to start; `None`: the rule of its type.
+    pub start_by: Option<Timestamp>,
+    /// Whether an earlier attempt has started.
+    pub has_started: bool,
+    /// The trace that it continues.
+    pub trace_parent: Option<TraceParent>,
+}
+
+impl Claimed {
+    /// Whether it is too late for its first attempt at `now`. `start_within` is the rule of its type, which holds for jobs
+    /// without a limit of their own.
+    pub fn is_expired(&self, start_within: Option<Duration>, now: Timestamp) -> bool {
+        let by_type = || start_within.map(|within| self.scheduled_at.after(within));
+        !self.has_started && self.start_by.or_else(by_type).is_some_and(|start_by| start_by < now)
+    }
+}

@@ -1,0 +1,255 @@
+//! Which jobs: for lists and for verbs that change many.
+
+use std::cmp::Ordering;
+use std::fmt;
+use std::time::Duration;
+
+use thiserror::Error;
+
+use crate::{JobRef, Status, Tags, Timestamp};
+
+/// Which jobs, in which order, and how many. Each part that is set must fit.
+///
+/// In a list, a leased job whose guest has provably not started counts as pending, see `Inspector::list`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Filter {
+    /// In one of these states; empty: in any.
+    pub states: Vec<Status>,
+    /// Only of this type.
+    pub job_type: Option<String>,
+    /// Only if their id begins with this text.
+    pub id: Option<String>,
+    /// Only with this unique key, held or not.
+    pub key: Option<String>,
+    /// Only of this group.
+    pub group: Option<String>,
+    /// Only with all of these tags.
+    pub tags: Tags,
+    /// Only if their latest error contains this text. The case of ASCII letters does not matter.
+    pub error: Option<String>,
+    /// Only if one of their attempts ran on this version of a handler.
+    pub digest: Option<DigestPrefix>,
+    /// What `since` and `until` are compared with.
+    pub by: JobTime,
+    /// Only from this moment on.
+    pub since: Option<Moment>,
+    /// Only before this moment.
+    pub until: Option<Moment>,
+    /// The order of a list. `Inspector::select` has its own.
+    pub order: Order,
+    /// Of a list, only those after this position.
+    pub after: Option<Position>,
+    /// The most jobs.
+    pub limit: usize,
+}
+
+impl Default for Filter {
+    /// Every job, newest first.
+    fn default() -> Self {
+        Self {
+            states: Vec::new(),
+            job_type: None,
+            id: None,
+            key: None,
+            group: None,
+            tags: Tags::default(),
+            error: None,
+            digest: None,
+            by: JobTime::Latest,
+            since: None,
+            until: None,
+            order: Order::Created,
+            after: None,
+            limit: usize::MAX,
+        }
+    }
+}
+
+impl Filter {
+    /// Whether each job has to be compared with the filter, because its state and type don't decide.
+    pub fn compares_each(&self) -> bool {
+        self.id.is_some()
+            || self.key.is_some()
+            || self.group.is_some()
+            || !self.tags.is_empty()
+            || self.error.is_some()
+            || self.digest.is_some()
+            || self.since.is_some()
+            || self.until.is_some()
+    }
+
+    /// Whether a job in this state is listed.
+    pub fn names(&self, status: Status) -> bool {
+        let is_in_order = match self.order {
+            Order::Created => true,
+            Order::Ended => status.is_terminal(),
+            Order::Scheduled => matches!(status, Status::Pending | Status::Failed),
+        };
+        is_in_order && (self.states.is_empty() || self.states.contains(&status))
+    }
+
+    /// The stored states of jobs that match: a pending job may already be leased.
+    pub(crate) fn stored_states(&self) -> impl Iterator<Item = Status> {
+        let names_pending = self.names(Status::Pending);
+        Status::ALL
+            .into_iter()
+            .filter(move |status| self.names(*status) || (names_pending && *status == Status::Running))
+    }
+
+    /// The first and the last instant that fit.
+    pub fn period(&self, now: Timestamp) -> (Timestamp, Timestamp) {
+        let first = match self.since {
+            Some(Moment::Ago(age)) => now.before(age),
+            Some(Moment::At(instant)) => instant,
+            None => Timestamp::from_millis(i64::MIN),
+        };
+        let last = match self.until {
+            Some(Moment::Ago(age)) => now.before(age),
+            Some(Moment::At(instant)) => instant.before(Duration::from_millis(1)),
+            None => Timestamp::from_millis(i64::MAX),
+        };
+        (first, last)
+    }
+}
+
+/// A moment in the past.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Moment {
+    /// This long ago.
+    Ago(Duration),
+    /// This instant.
+    At(Timestamp),
+}
+
+/// One of the times of a job.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum JobTime {
+    /// When it was enqueued.
+    Created,
+    /// When its latest attempt started. Jobs that never started have none.
+    Started,
+    /// When it ended. Unfinished jobs have none.
+    Ended,
+    /// When it ended or, if it is unfinished, when it was enqueued.
+    #[default]
+    Latest,
+}
+
+/// The beginning of the SHA-256 of a `.wasm`, in hex.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DigestPrefix(String);
+
+/// Not the beginning of a digest.
+#[derive(Clone, Debug, Error, PartialEq, Eq)]
+#[error("`{0}` is not a digest: expected 6 to 64 hex digits of a SHA-256")]
+pub struct DigestError(String);
+
+impl DigestPrefix {
+    /// Checks the text, which may begin with `sha256:`.
+    ///
+    /// # Errors
+    /// When it doesn't have 6 to 64 hex digits.
+    pub fn parse(text: &str) -> Result<Self, DigestError> {
+        let digits = text.strip_prefix("sha256:").unwrap_or(text);
+        if !(6..=64).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return Err(DigestError(text.chars().take(80).collect()));
+        }
+        Ok(Self(digits.to_ascii_lowercase()))
+    }
+
+    /// The digits, in lower case.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+/// The order of a list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Order {
+    /// Latest enqueued first.
+    #[default]
+    Created,
+    /// Latest ended first. Only jobs that have ended.
+    Ended,
+    /// Earliest due first. Only pending and failed jobs.
+    Scheduled,
+}
+
+/// A job's position in the order of a list. It stays valid when jobs are added or deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The instant that decides the order; `None` in order of insertion, or if the job has none.
+    pub at: Option<Timestamp>,
+    pub job: JobRef,
+}
+
+impl fmt::Display for Position {
+    /// A text for [`Position::parse`].
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.at {
+            Some(at) => write!(f, "{}.{}", self.job.seq(), at.as_millis()),
+            None => write!(f, "{}", self.job.seq()),
+        }
+    }
+}
+
+impl Position {
+    /// Parses what [`Display`](fmt::Display) has written; `None` if it is anything else.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (job, at) = text.split_once('.').map_or((text, None), |(job, at)| (job, Some(at)));
+        let at = at.map(|at| at.parse().map(Timestamp::from_millis)).transpose().ok()?;
+        Some(Self { at, job: JobRef::from_seq(job.parse().ok()?) })
+    }
+
+    /// Which of two jobs comes first in a list.
+    pub fn cmp_in(&self, other: &Self, order: Order) -> Ordering {
+        let by_time = (self.at, self.job).cmp(&(other.at, other.job));
+        if order == Order::Scheduled { by_time } else { by_time.reverse() }
+    }
+}
+
+/// A page of a list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page<T> {
+    /// The jobs in order. There may be fewer than the limit and yet a next page, if many were compared.
+    pub jobs: Vec<T>,
+    /// [`Filter::after`] of the next page; `None` after the last one.
+    pub next: Option<Position>,
+    /// How many jobs were [compared](Filter::compares_each) with the filter.
+    pub compared: usize,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_digest_may_be_shortened() {
+        assert_eq!(DigestPrefix::parse("sha256:AB12cd").unwrap().as_str(), "ab12cd");
+        assert!(DigestPrefix::parse(&"0".repeat(64)).is_ok());
+        for bad in ["", "ab12c", "ab12cg", "sha256:", "sha1:ab12cd", &"0".repeat(65)] {
+            assert!(DigestPrefix::parse(bad).is_err(), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn a_position_can_be_written_down() {
+        for at in [None, Some(Timestamp::from_millis(-5))] {
+            let position = Position { at, job: JobRef::from_seq(42) };
+            assert_eq!(Position::parse(&position.to_string()), Some(position));
+        }
+        for bad in ["", "x", "1.", ".1", "1.2.3", "1 "] {
+            assert_eq!(Position::parse(bad), None, "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn a_period_begins_with_since_and_ends_before_until() {
+        let now = Timestamp::from_millis(1_700_000_000_000);
+        let at = |millis| Some(Moment::At(Timestamp::from_millis(millis)));
+        let filter = Filter { since: at(5), until: at(9), ..Filter::default() };
+        assert_eq!(filter.period(now), (Timestamp::from_millis(5), Timestamp::from_millis(8)));
+        let ago = Filter { until: Some(Moment::Ago(Duration::ZERO)), ..Filter::default() };
+        assert_eq!(ago.period(now), (Timestamp::from_millis(i64::MIN), now), "everything until now");
+    }
+}

@@ -1,0 +1,198 @@
+//! A stored job.
+
+use std::time::Duration;
+
+use crate::{Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
+
+/// A row of the jobs table.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Job {
+    /// Identifies it in bulk verbs. In order of insertion.
+    pub reference: JobRef,
+    /// Public id.
+    pub id: Id,
+    /// Type, as stored.
+    pub job_type: String,
+    /// JSON text.
+    pub payload: String,
+    /// State.
+    pub status: Status,
+    /// Higher is claimed first.
+    pub priority: Priority,
+    /// Attempts that counted.
+    pub attempts: u32,
+    /// Its own limit of attempts.
+    pub max_attempts: Option<u32>,
+    /// Its own timeout.
+    pub timeout: Option<Duration>,
+    /// When it may run.
+    pub scheduled_at: Timestamp,
+    /// Start of the latest attempt.
+    pub started_at: Option<Timestamp>,
+    /// When it ended.
+    pub completed_at: Option<Timestamp>,
+    /// What its handler returned.
+    pub result: Option<String>,
+    /// What went wrong in the latest failed attempt.
+    pub error: Option<String>,
+    /// When it was enqueued.
+    pub created_at: Timestamp,
+    /// The key it holds or held.
+    pub key: Option<String>,
+    /// Its group.
+    pub group: Option<String>,
+    /// Until when it holds its key if it completes.
+    pub unique_until: Option<Timestamp>,
+    /// Its tags.
+    pub tags: Tags,
+    /// By when its first attempt had or has to start.
+    pub start_by: Option<Timestamp>,
+    /// The trace that it continues.
+    pub trace_parent: Option<TraceParent>,
+    /// Latest fencing token.
+    pub lease: i64,
+    /// Until when the lease holds.
+    pub lease_until: Option<Timestamp>,
+    /// Latest worker.
+    pub worker: Option<String>,
+    /// Latest progress report of the latest attempt: percent and a message.
+    pub progress: Option<(u8, String)>,
+}
+
+impl Job {
+    /// Whether it waits for its parents, or did so when it was cancelled.
+    pub fn waits_for_parents(&self) -> bool {
+        self.scheduled_at == Timestamp::LATEST_DUE
+    }
+}
+
+/// A job without its payload and result, and with only the beginning of its error.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JobSummary {
+    /// See [`Job::reference`].
+    pub reference: JobRef,
+    /// Public id.
+    pub id: Id,
+    /// Type.
+    pub job_type: String,
+    /// State.
+    pub status: Status,
+    /// Higher is claimed first.
+    pub priority: Priority,
+    /// Attempts that counted.
+    pub attempts: u32,
+    /// Its own limit of attempts.
+    pub max_attempts: Option<u32>,
+    /// Its own timeout.
+    pub timeout: Option<Duration>,
+    /// When it may run.
+    pub scheduled_at: Timestamp,
+    /// Start of the latest attempt.
+    pub started_at: Option<Timestamp>,
+    /// When it ended.
+    pub completed_at: Option<Timestamp>,
+    /// The first [`JobSummary::MAX_ERROR`] characters of what went wrong in the latest failed attempt.
+    pub error: Option<String>,
+    /// When it was enqueued.
+    pub created_at: Timestamp,
+    /// The key it holds or held.
+    pub key: Option<String>,
+    /// Its group.
+    pub group: Option<String>,
+    /// Until when it holds its key if it completes.
+    pub unique_until: Option<Timestamp>,
+    /// Its tags.
+    pub tags: Tags,
+    /// By when its first attempt had or has to start.
+    pub start_by: Option<Timestamp>,
+    /// The trace that it continues.
+    pub trace_parent: Option<TraceParent>,
+    /// Latest fencing token.
+    pub lease: i64,
+    /// Until when the lease holds.
+    pub lease_until: Option<Timestamp>,
+    /// Latest worker.
+    pub worker: Option<String>,
+    /// Latest progress report of the running attempt: percent and a few words.
+    pub progress: Option<(u8, String)>,
+}
+
+impl JobSummary {
+    /// See [`Job::waits_for_parents`].
+    pub fn waits_for_parents(&self) -> bool {
+        self.scheduled_at == Timestamp::LATEST_DUE
+    }
+
+    /// Characters of an error that a summary has.
+    pub const MAX_ERROR: usize = 300;
+}
+
+impl From<&Job> for JobSummary {
+    fn from(job: &Job) -> Self {
+        Self {
+            reference: job.reference,
+            id: job.id.clone(),
+            job_type: job.job_type.clone(),
+            status: job.status,
+            priority: job.priority,
+            attempts: job.attempts,
+            max_attempts: job.max_attempts,
+            timeout: job.timeout,
+            scheduled_at: job.scheduled_at,
+            started_at: job.started_at,
+            completed_at: job.completed_at,
+            error: job.error.as_ref().map(|error| error.chars().take(Self::MAX_ERROR).collect()),
+            created_at: job.created_at,
+            key: job.key.clone(),
+            group: job.group.clone(),
+            unique_until: job.unique_until,
+            tags: job.tags.clone(),
+            start_by: job.start_by,
+            trace_parent: job.trace_parent.clone(),
+            lease: job.lease,
+            lease_until: job.lease_until,
+            worker: job.worker.clone(),
+            progress: job.progress.clone(),
+        }
+    }
+}
+
+/// What decides the state in which a leased job is shown.
+pub trait Leased {
+    /// Its state as it is stored.
+    fn status(&self) -> Status;
+
+    /// The latest worker.
+    fn worker(&self) -> Option<&str>;
+
+    /// The row and the latest fencing token.
+    fn attempt(&self) -> (JobRef, i64);
+
+    /// Shows it as pending: a worker has claimed it, but its guest has not started.
+    fn show_as_pending(&mut self);
+}
+
+macro_rules! leased {
+    ($job:ty) => {
+        impl Leased for $job {
+            fn status(&self) -> Status {
+                self.status
+            }
+
+            fn worker(&self) -> Option<&str> {
+                self.worker.as_deref()
+            }
+
+            fn attempt(&self) -> (JobRef, i64) {
+                (self.reference, self.lease)
+            }
+
+            fn show_as_pending(&mut self) {
+                (self.status, self.started_at, self.progress) = (Status::Pending, None, None);
+            }
+        }
+    };
+}
+
+leased!(Job);
+leased!(JobSummary);

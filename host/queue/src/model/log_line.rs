@@ -1,0 +1,47 @@
+//! The output of an attempt.
+
+use crate::Timestamp;
+
+/// The source of a log line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogSource {
+    /// The `log` import.
+    Log,
+    /// Standard output.
+    Stdout,
+    /// Standard error.
+    Stderr,
+}
+
+impl LogSource {
+    /// The word in the table.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Log => "log",
+            Self::Stdout => "stdout",
+            Self::Stderr => "stderr",
+        }
+    }
+
+    /// Parses the word in the table.
+    pub fn parse(word: &str) -> Option<Self> {
+        [Self::Log, Self::Stdout, Self::Stderr].into_iter().find(|source| source.as_str() == word)
+    }
+}
+
+/// One line that an attempt wrote.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    /// Number of the attempt. The store sets it on read.
+    pub attempt: u32,
+    /// Fencing token of the attempt. The store sets it on read.
+    pub lease: i64,
+    /// When it was written.
+    pub time: Timestamp,
+    /// Its source.
+    pub source: LogSource,
+    /// `debug`, `info`, `warn` or `error`; `None` for stdout and stderr.
+    pub level: Option<&'static str>,
+    /// The text.
+    pub message: String,
+}

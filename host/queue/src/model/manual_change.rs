@@ -1,0 +1,92 @@
+//! What people change by hand: who, when and what. And what they can edit.
+
+use std::time::Duration;
+
+use crate::{DropSteps, Due, Group, Payload, Priority, Status, Timestamp};
+
+/// A change of a job by hand.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ManualChange {
+    /// When.
+    pub time: Timestamp,
+    /// The user and the host, such as `ana@web-1`. See [`acting_for`](crate::acting_for).
+    pub who: String,
+    /// `retried`, `cancelled`, `edited` or `deleted`.
+    pub action: String,
+    /// What was different before, or is now.
+    pub detail: String,
+}
+
+impl ManualChange {
+    /// How many of a job are kept: the latest ones.
+    pub const KEPT: usize = 100;
+}
+
+/// What a retry by hand does to a job that `was` in this state.
+pub fn retry_detail(was: Status, steps: &DropSteps) -> String {
+    match steps {
+        DropSteps::None => format!("was {was}"),
+        DropSteps::All => format!("was {was}; all steps run again"),
+        DropSteps::From(name) => format!("was {was}; steps from `{name}` on run again"),
+    }
+}
+
+/// New values for a waiting job. `None` keeps the old one.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Edit {
+    /// The input of its handler. Steps that are finished keep their results.
+    pub payload: Option<Payload>,
+    /// Higher is claimed first.
+    pub priority: Option<Priority>,
+    /// When it may run. A limit for its first attempt moves along.
+    pub due: Option<Due>,
+    /// Attempts before it is dead. Another attempt follows in any case.
+    pub max_attempts: Option<u32>,
+    /// Time limit of one attempt.
+    pub timeout: Option<Duration>,
+    /// The group whose limits it shares.
+    pub group: Option<Group>,
+}
+
+impl Edit {
+    /// What changes, for people: `priority 5, due 2026-12-01T03:00:00.000Z`.
+    pub fn detail(&self, now: Timestamp) -> String {
+        let parts = [
+            self.payload.as_ref().map(|payload| format!("payload of {} bytes", payload.as_str().len())),
+            self.priority.map(|priority| format!("priority {priority}")),
+            self.due.map(|due| format!("due {}", due.instant(now))),
+            self.max_attempts.map(|most| format!("max_attempts {most}")),
+            self.timeout.map(|timeout| format!("timeout {timeout:?}")),
+            self.group.as_ref().map(|group| format!("group `{}`", group.as_str())),
+        ];
+        parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// The result of an edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Edited {
+    /// The job has the new values.
+    Done,
+    /// Its state forbids it.
+    Forbidden(Status),
+    /// There is no such job.
+    NotFound,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_says_what_is_new() {
+        let now = Timestamp::from_millis(1_700_000_000_007);
+        let edit = Edit {
+            priority: Some(-5),
+            due: Some(Due::In(Duration::from_secs(1))),
+            timeout: Some(Duration::from_millis(1500)),
+            ..Edit::default()
+        };
+        assert_eq!(edit.detail(now), "priority -5, due 2023-11-14T22:13:21.007Z, timeout 1.5s");
+    }
+}

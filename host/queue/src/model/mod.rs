@@ -1,0 +1,21 @@
+//! The data that a queue stores and returns. The main types are re-exported from the crate root.
+
+pub(crate) mod attempt;
+pub mod author;
+pub(crate) mod claim;
+pub(crate) mod daemon;
+pub(crate) mod filter;
+pub(crate) mod incident;
+pub mod job;
+pub(crate) mod lease;
+pub(crate) mod lease_state;
+pub(crate) mod log_line;
+pub mod manual_change;
+pub(crate) mod new_job;
+pub(crate) mod pause;
+pub(crate) mod pushed_plugin;
+pub(crate) mod retention;
+pub(crate) mod schedule;
+pub mod stats;
+pub(crate) mod step;
+pub(crate) mod value;

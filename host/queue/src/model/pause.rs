@@ -1,0 +1,144 @@
+//! What keeps due jobs of a type from running: pauses and limits.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use crate::{JobType, Quota, Timestamp, TypeLimits};
+
+/// The job types that a pause is for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PauseScope {
+    /// Every type, whether it has jobs or not.
+    AllTypes,
+    /// One type.
+    Type(JobType),
+}
+
+impl PauseScope {
+    /// The word for all types in the table. No type can have this name.
+    pub const ALL: &'static str = "*";
+
+    /// The word in the table.
+    pub fn as_str(&self) -> &str {
+        match self {
+            Self::AllTypes => Self::ALL,
+            Self::Type(job_type) => job_type.as_str(),
+        }
+    }
+}
+
+impl fmt::Display for PauseScope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AllTypes => f.write_str("all types"),
+            Self::Type(job_type) => write!(f, "`{job_type}`"),
+        }
+    }
+}
+
+/// A pause: until it ends, no daemon claims a job of the type. Running attempts go on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pause {
+    /// When it began.
+    pub since: Timestamp,
+    /// When it ends by itself; `None`: when it is resumed by hand.
+    pub until: Option<Timestamp>,
+    /// Why, in the words of the operator.
+    pub reason: Option<String>,
+}
+
+impl Pause {
+    /// A pause that begins `now`.
+    pub fn begin(now: Timestamp, length: Option<Duration>, reason: Option<&str>) -> Self {
+        Self { since: now, until: length.map(|length| now.after(length)), reason: reason.map(str::to_owned) }
+    }
+
+    /// Whether it is in force at `now`.
+    pub fn holds(&self, now: Timestamp) -> bool {
+        self.until.is_none_or(|until| until > now)
+    }
+
+    /// The longer of two pauses.
+    pub fn longer<'p>(&'p self, other: &'p Self) -> &'p Self {
+        let end = |pause: &Self| pause.until.map_or((1, None), |until| (0, Some(until)));
+        if end(other) > end(self) { other } else { self }
+    }
+}
+
+/// What keeps due jobs from running, by type.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TypeStates {
+    /// The pause of all types.
+    pub all: Option<Pause>,
+    /// The types with a state of their own.
+    pub by_type: BTreeMap<String, TypeState>,
+}
+
+/// What keeps due jobs of one type from running.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TypeState {
+    /// Its own pause.
+    pub pause: Option<Pause>,
+    /// Its limits for all daemons together.
+    pub limits: TypeLimits,
+    /// Its running jobs, if `max_running` limits them.
+    pub running: usize,
+    /// How many jobs may start now, if a rate limits them.
+    pub starts_left: Option<usize>,
+}
+
+/// What keeps a waiting job from being claimed, apart from its time and from free slots.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// Its type is paused.
+    Paused(Pause),
+    /// The limits of its type are used up until this instant; `None`: until a running job ends.
+    TypeLimit(Quota, Option<Timestamp>),
+    /// The same for the limits of its group.
+    GroupLimit(Quota, Option<Timestamp>),
+    /// Until this instant, no job of its group starts: the handler of one was told to try again later.
+    GroupHeld(Timestamp),
+}
+
+impl TypeStates {
+    /// The rows of the table; that of all types is named [`PauseScope::ALL`].
+    pub fn of(mut by_type: BTreeMap<String, TypeState>) -> Self {
+        let all = by_type.remove(PauseScope::ALL).and_then(|state| state.pause);
+        by_type.retain(|_, state| *state != TypeState::default());
+        Self { all, by_type }
+    }
+
+    /// The pause that keeps jobs of `job_type` waiting: its own or that of all types, whichever lasts longer.
+    pub fn pause_of(&self, job_type: &str) -> Option<&Pause> {
+        let own = self.by_type.get(job_type).and_then(|state| state.pause.as_ref());
+        match (own, &self.all) {
+            (Some(own), Some(all)) => Some(own.longer(all)),
+            (own, all) => own.or(all.as_ref()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longer_of_two_pauses_counts() {
+        let pause = |until: Option<i64>| Pause {
+            since: Timestamp::from_millis(0),
+            until: until.map(Timestamp::from_millis),
+            reason: None,
+        };
+        let states = |own, all| TypeStates {
+            all,
+            by_type: BTreeMap::from([("mail".to_owned(), TypeState { pause: own, ..TypeState::default() })]),
+        };
+        for (own, all, expected) in [(Some(5), Some(7), Some(7)), (Some(7), Some(5), Some(7)), (None, Some(5), None)] {
+            let states = states(Some(pause(own)), Some(pause(all)));
+            assert_eq!(states.pause_of("mail"), Some(&pause(expected)));
+            assert_eq!(states.pause_of("other"), Some(&pause(all)));
+        }
+        assert_eq!(states(Some(pause(None)), None).pause_of("other"), None);
+    }
+}

@@ -1,0 +1,166 @@
+//! What happened on the queue: jobs enqueued and attempts ended, by period and job type. Charts and metrics read it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::histogram::Histogram;
+use crate::{Outcome, Receipt, Timestamp};
+
+/// What happened to the jobs of one type in some time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Activity {
+    /// Jobs added, by whatever program.
+    pub enqueued: u64,
+    /// Attempts that ended, by outcome.
+    pub ended: BTreeMap<Outcome, u64>,
+    /// How long jobs waited from their due time to the start of an attempt. Counted when the attempt started.
+    pub waits: Histogram,
+    /// How long attempts ran that completed or failed. Counted when they ended, as is everything below.
+    pub runs: Histogram,
+    /// Fuel used.
+    pub fuel: u64,
+    /// The most memory that an attempt used, in bytes.
+    pub peak_memory: u64,
+    /// How long a job had been due that nobody had claimed, at most, whenever a daemon looked. Zero: none was due.
+    pub oldest_due: Duration,
+}
+
+impl Activity {
+    /// The type that stands for all those beyond the first [`MAX_TYPES`](Self::MAX_TYPES). No job can have it.
+    pub const OTHER_TYPES: &'static str = "(other)";
+
+    /// How many types have numbers of their own. A type that was idle for a week makes room for another.
+    pub const MAX_TYPES: u64 = 200;
+
+    /// Adds what happened in another period.
+    pub fn merge(&mut self, other: &Self) {
+        self.enqueued = self.enqueued.saturating_add(other.enqueued);
+        other.ended.iter().for_each(|(outcome, count)| *self.ended.entry(*outcome).or_default() += count);
+        self.waits.merge(&other.waits);
+        self.runs.merge(&other.runs);
+        self.fuel = self.fuel.saturating_add(other.fuel);
+        self.peak_memory = self.peak_memory.max(other.peak_memory);
+        self.oldest_due = self.oldest_due.max(other.oldest_due);
+    }
+
+    /// Attempts that completed.
+    pub fn completed(&self) -> u64 {
+        self.ended.get(&Outcome::Completed).copied().unwrap_or_default()
+    }
+
+    /// Attempts that failed, in whatever way.
+    pub fn failed(&self) -> u64 {
+        self.ended.iter().filter(|(outcome, _)| outcome.is_failure()).map(|(_, count)| count).sum()
+    }
+}
+
+/// What happened to the jobs of one type in one period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ActivityPeriod {
+    /// When the period began.
+    pub start: Timestamp,
+    /// The type, or [`Activity::OTHER_TYPES`].
+    pub job_type: String,
+    /// What happened.
+    pub activity: Activity,
+}
+
+/// What happened since some instant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Activities {
+    /// The time by the clock of the store.
+    pub now: Timestamp,
+    /// Periods in which something happened, in no order; a period and type may come twice. They are 15 seconds long, after a
+    /// quarter of an hour a minute, after an hour ten minutes, after a day an hour. What is older than a week is in one period
+    /// that begins in 1970.
+    pub periods: Vec<ActivityPeriod>,
+}
+
+impl Activities {
+    /// The shortest period.
+    pub const PERIOD: Duration = Duration::from_secs(15);
+
+    /// The beginning of the period that has everything older than [`KEPT`](Self::KEPT).
+    pub const BEGINNING: Timestamp = Timestamp::from_millis(0);
+
+    /// How long other periods are kept.
+    pub const KEPT: Duration = Duration::from_secs(7 * 86_400 + 3600);
+
+    /// The sum of all periods, by type.
+    pub fn by_type(&self) -> BTreeMap<&str, Activity> {
+        let mut types = BTreeMap::<&str, Activity>::new();
+        for period in &self.periods {
+            types.entry(&period.job_type).or_default().merge(&period.activity);
+        }
+        types
+    }
+}
+
+/// The periods of rows, shortest first, and for how long they are kept. Charts of 15 minutes, an hour, a day and a week have
+/// whole periods as their points.
+pub(crate) const LEVELS: [(Duration, Duration); 4] = [
+    (Activities::PERIOD, Duration::from_secs(16 * 60)),
+    (Duration::from_secs(60), Duration::from_secs(70 * 60)),
+    (Duration::from_secs(600), Duration::from_secs(25 * 3600)),
+    (Duration::from_secs(3600), Activities::KEPT),
+];
+
+/// Counts by period and type, all periods of the shortest length.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tally(BTreeMap<Timestamp, BTreeMap<String, Activity>>);
+
+impl Tally {
+    /// Changes the counts of the period in which `at` lies.
+    pub fn count(&mut self, at: Timestamp, job_type: &str, count: impl FnOnce(&mut Activity)) {
+        let types = self.0.entry(at.floor(Activities::PERIOD)).or_default();
+        match types.get_mut(job_type) {
+            Some(activity) => count(activity),
+            None => count(types.entry(job_type.to_owned()).or_default()),
+        }
+    }
+
+    /// Counts an attempt that its worker ends `now`.
+    pub fn end(&mut self, receipt: &Receipt, outcome: Outcome, now: Timestamp) {
+        let job_type = receipt.job_type.as_str();
+        let has_run = outcome == Outcome::Completed || outcome.is_failure();
+        self.count(now, job_type, |activity| {
+            *activity.ended.entry(outcome).or_default() += 1;
+            activity.fuel = activity.fuel.saturating_add(receipt.fuel.unwrap_or_default());
+            activity.peak_memory = activity.peak_memory.max(receipt.peak_memory.unwrap_or_default());
+            if has_run {
+                activity.runs.add(receipt.duration);
+            }
+        });
+        if has_run {
+            let started_at = now.before(receipt.duration);
+            self.count(started_at, job_type, |activity| activity.waits.add(started_at.since(receipt.scheduled_at)));
+        }
+    }
+
+    /// Notes how long the oldest due job of a type has been due.
+    pub fn note_oldest_due(&mut self, job_type: &str, age: Duration, now: Timestamp) {
+        self.count(now, job_type, |activity| activity.oldest_due = activity.oldest_due.max(age));
+    }
+
+    /// Counts an attempt that ends `now` without a receipt: it was lost or cancelled.
+    pub fn end_without_receipt(&mut self, job_type: &str, outcome: Outcome, now: Timestamp) {
+        self.count(now, job_type, |activity| *activity.ended.entry(outcome).or_default() += 1);
+    }
+
+    /// Adds the periods that ended before `horizon` to the one that begins in 1970.
+    pub fn fold(&mut self, horizon: Timestamp) {
+        let recent = self.0.split_off(&horizon);
+        let old = std::mem::replace(&mut self.0, recent);
+        for (job_type, activity) in old.into_values().flatten() {
+            self.count(Activities::BEGINNING, &job_type, |sum| sum.merge(&activity));
+        }
+    }
+
+    /// Every count.
+    pub fn into_periods(self) -> impl Iterator<Item = ActivityPeriod> {
+        let of_period = |(start, types): (Timestamp, BTreeMap<String, Activity>)| {
+            types.into_iter().map(move |(job_type, activity)| ActivityPeriod { start, job_type, activity })
+        };
+        self.0.into_iter().flat_map(of_period)
+    }
+}

@@ -1,0 +1,125 @@
+//! The counts of a row of the activity table, as bytes: LEB128 numbers in a fixed order. What is missing at the end is zero, so
+//! that later versions can append.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::{Activity, Histogram, Outcome};
+
+pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(128);
+    let Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due } = activity;
+    for number in [*enqueued, *fuel, *peak_memory, waits.sum, runs.sum] {
+        put(&mut bytes, number);
+    }
+    let code = |outcome: &Outcome| CODES.iter().position(|coded| coded == outcome).unwrap_or_default() as u8;
+    put_counts(&mut bytes, ended.iter().map(|(outcome, count)| (code(outcome), *count)));
+    for histogram in [waits, runs] {
+        put_counts(&mut bytes, histogram.bins.iter().map(|(bin, count)| (*bin, *count)));
+    }
+    put(&mut bytes, u64::try_from(oldest_due.as_millis()).unwrap_or(u64::MAX));
+    bytes
+}
+
+pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
+    let [enqueued, fuel, peak_memory, waited, ran] = std::array::from_fn(|_| take(&mut bytes));
+    let ended = take_counts(&mut bytes);
+    let ended = ended.into_iter().filter_map(|(code, count)| Some((*CODES.get(usize::from(code))?, count))).collect();
+    let waits = Histogram { bins: take_counts(&mut bytes), sum: waited };
+    let runs = Histogram { bins: take_counts(&mut bytes), sum: ran };
+    let oldest_due = Duration::from_millis(take(&mut bytes));
+    Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due }
+}
+
+/// The number of an outcome is its position. Only append to it.
+const CODES: [Outcome; 10] = [
+    Outcome::Completed,
+    Outcome::Failed,
+    Outcome::Trapped,
+    Outcome::TimedOut,
+    Outcome::OutOfFuel,
+    Outcome::OutOfMemory,
+    Outcome::Cancelled,
+    Outcome::Lost,
+    Outcome::Snoozed,
+    Outcome::GivenBack,
+];
+
+fn put_counts(bytes: &mut Vec<u8>, counts: impl ExactSizeIterator<Item = (u8, u64)>) {
+    put(bytes, counts.len() as u64);
+    for (key, count) in counts {
+        bytes.push(key);
+        put(bytes, count);
+    }
+}
+
+fn take_counts(bytes: &mut &[u8]) -> BTreeMap<u8, u64> {
+    let mut counts = BTreeMap::new();
+    for _ in 0..take(bytes) {
+        let Some((key, rest)) = bytes.split_first() else { break };
+        *bytes = rest;
+        counts.insert(*key, take(bytes));
+    }
+    counts
+}
+
+fn put(bytes: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        bytes.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number as u8);
+}
+
+fn take(bytes: &mut &[u8]) -> u64 {
+    let (mut number, mut shift) = (0, 0);
+    while let Some((byte, rest)) = bytes.split_first() {
+        *bytes = rest;
+        number |= u64::from(byte & 0x7f).checked_shl(shift).unwrap_or_default();
+        if *byte < 0x80 {
+            break;
+        }
+        shift += 7;
+    }
+    number
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn every_outcome_has_a_number() {
+        assert!(Outcome::ALL.iter().all(|outcome| CODES.contains(outcome)));
+    }
+
+    #[test]
+    fn nothing_reads_as_zeros() {
+        assert_eq!(decode(&[]), Activity::default());
+    }
+
+    proptest! {
+        #[test]
+        fn counts_come_back(
+            numbers: [u64; 4],
+            ended in proptest::collection::btree_map(proptest::sample::select(&Outcome::ALL[..]), any::<u64>(), 0..10),
+            millis in proptest::collection::vec(0..u64::from(u32::MAX), 0..50),
+        ) {
+            let [enqueued, fuel, peak_memory, age] = numbers;
+            let oldest_due = Duration::from_millis(age);
+            let mut activity = Activity { enqueued, fuel, peak_memory, ended, oldest_due, ..Activity::default() };
+            for millis in millis {
+                activity.waits.add(Duration::from_millis(millis));
+                activity.runs.add(Duration::from_millis(millis / 2));
+            }
+            prop_assert_eq!(decode(&encode(&activity)), activity);
+        }
+
+        #[test]
+        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+            decode(&bytes);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Job counts by status and by type.
+
+use std::collections::BTreeMap;
+
+use crate::{Status, Timestamp};
+
+/// The number of jobs in each state. A state without jobs is absent.
+pub type Counts = BTreeMap<Status, u64>;
+
+/// The number of jobs in total and of each type.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Overview {
+    /// All jobs.
+    pub counts: Counts,
+    /// The types with jobs that are unfinished or dead, sorted by name.
+    pub types: Vec<TypeOverview>,
+}
+
+/// The jobs of one type.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TypeOverview {
+    /// The type.
+    pub job_type: String,
+    /// Its pending, running, failed and dead jobs.
+    pub counts: Counts,
+    /// When the oldest due job became due; `None` if none is due.
+    pub oldest_due: Option<Timestamp>,
+}
+
+/// The status line: `pending: 5, running: 2, completed: 100, failed: 3, dead: 1`,
+/// and `cancelled` if there are any.
+pub fn summary(counts: &Counts) -> String {
+    let count = |status| counts.get(&status).copied().unwrap_or(0);
+    let shown = |status: &Status| *status != Status::Cancelled || count(*status) > 0;
+    let parts: Vec<String> =
+        Status::ALL.into_iter().filter(shown).map(|status| format!("{status}: {}", count(status))).collect();
+    parts.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_status_line_has_the_documented_form() {
+        let mut counts = Counts::from([
+            (Status::Pending, 5),
+            (Status::Running, 2),
+            (Status::Completed, 100),
+            (Status::Failed, 3),
+            (Status::Dead, 1),
+        ]);
+        assert_eq!(summary(&counts), "pending: 5, running: 2, completed: 100, failed: 3, dead: 1");
+        counts.insert(Status::Cancelled, 4);
+        assert_eq!(summary(&counts), "pending: 5, running: 2, completed: 100, failed: 3, dead: 1, cancelled: 4");
+        assert_eq!(summary(&Counts::new()), "pending: 0, running: 0, completed: 0, failed: 0, dead: 0");
+    }
+}

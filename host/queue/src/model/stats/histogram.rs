@@ -1,0 +1,118 @@
+//! Durations, counted in fixed bins: percentiles of any number of them take a few hundred bytes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How often durations of about each length occurred. Percentiles are off by 7 % at most.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Histogram {
+    /// By number of the bin.
+    pub(crate) bins: BTreeMap<u8, u64>,
+    /// The sum of all durations in milliseconds.
+    pub(crate) sum: u64,
+}
+
+/// Eight bins for each power of two. Below eight milliseconds, each millisecond has its own.
+const BITS: u32 = 3;
+
+impl Histogram {
+    /// Counts a duration. The longest that is told apart from longer ones is 49 days.
+    pub fn add(&mut self, duration: Duration) {
+        let millis = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+        *self.bins.entry(bin(millis)).or_default() += 1;
+        self.sum = self.sum.saturating_add(millis);
+    }
+
+    /// Adds all durations of `other`.
+    pub fn merge(&mut self, other: &Self) {
+        other.bins.iter().for_each(|(bin, count)| *self.bins.entry(*bin).or_default() += count);
+        self.sum = self.sum.saturating_add(other.sum);
+    }
+
+    /// How many durations were added.
+    pub fn count(&self) -> u64 {
+        self.bins.values().sum()
+    }
+
+    /// The sum of all durations.
+    pub const fn sum(&self) -> Duration {
+        Duration::from_millis(self.sum)
+    }
+
+    /// The duration that `percent` of all don't exceed; `None` if there are none.
+    pub fn percentile(&self, percent: u64) -> Option<Duration> {
+        let rank = (self.count() * percent).div_ceil(100).max(1);
+        let mut seen = 0;
+        let (bin, _) = self.bins.iter().find(|(_, count)| {
+            seen += *count;
+            seen >= rank
+        })?;
+        let (first, next) = (lower_bound(*bin), lower_bound(bin.saturating_add(1)));
+        Some(Duration::from_millis(first + next.saturating_sub(first) / 2))
+    }
+
+    /// How many durations are shorter than `limit`, which must be a power of two in milliseconds.
+    pub fn count_below(&self, limit: Duration) -> u64 {
+        let limit = bin(u64::try_from(limit.as_millis()).unwrap_or(u64::MAX));
+        self.bins.range(..limit).map(|(_, count)| count).sum()
+    }
+}
+
+fn bin(millis: u64) -> u8 {
+    let millis = u32::try_from(millis).unwrap_or(u32::MAX);
+    let octave = millis.checked_ilog2().unwrap_or(0).saturating_sub(BITS);
+    // The highest bit of the shifted number is the eighth that the octave adds.
+    u8::try_from((octave << BITS) + (millis >> octave)).unwrap_or(u8::MAX)
+}
+
+/// The shortest duration of a bin in milliseconds.
+fn lower_bound(bin: u8) -> u64 {
+    let octave = u32::from(bin >> BITS).saturating_sub(1);
+    (u64::from(bin) - u64::from(octave << BITS)) << octave
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn the_bins_have_no_gap_and_no_overlap() {
+        for number in 0..=bin(u64::MAX) {
+            let first = lower_bound(number);
+            assert_eq!(bin(first), number);
+            assert!(number == 0 || bin(first - 1) == number - 1, "{number}");
+        }
+    }
+
+    #[test]
+    fn an_empty_histogram_has_no_percentile() {
+        assert_eq!(Histogram::default().percentile(50), None);
+    }
+
+    proptest! {
+        #[test]
+        fn percentiles_are_off_by_seven_percent_at_most(
+            mut millis in proptest::collection::vec(prop_oneof![0..20_u64, 0..5_000_u64, 0..1_000_000_000_u64], 1..200),
+            percent in 1..=100_u64,
+        ) {
+            let mut histogram = Histogram::default();
+            millis.iter().for_each(|millis| histogram.add(Duration::from_millis(*millis)));
+            millis.sort_unstable();
+            let exact = millis[(millis.len() * percent as usize).div_ceil(100) - 1];
+            let found = histogram.percentile(percent).unwrap().as_millis() as u64;
+            prop_assert!(found.abs_diff(exact) * 100 <= exact * 7, "{} instead of {}", found, exact);
+        }
+
+        #[test]
+        fn the_count_below_a_power_of_two_is_exact(
+            millis in proptest::collection::vec(0..5_000_u64, 0..200), power in 0..14_u32,
+        ) {
+            let mut histogram = Histogram::default();
+            millis.iter().for_each(|millis| histogram.add(Duration::from_millis(*millis)));
+            let below = millis.iter().filter(|millis| **millis < 1 << power).count() as u64;
+            prop_assert_eq!(histogram.count_below(Duration::from_millis(1 << power)), below);
+        }
+    }
+}

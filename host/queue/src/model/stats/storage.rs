@@ -1,0 +1,68 @@
+//! What the backend says about itself: its size, and how long its writes take.
+
+use std::time::Duration;
+
+/// The files of a queue and the writes of this process.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Storage {
+    /// Bytes of the database.
+    pub database: u64,
+    /// Bytes of its write-ahead log.
+    pub log: u64,
+    /// Bytes that this user may still use on the disk of the database; `None` if that is unknown.
+    pub free: Option<u64>,
+    /// How long the write transactions of this process took.
+    pub writes: WriteTimes,
+    /// How many of them have failed because of the disk or the file.
+    pub failed_writes: u64,
+}
+
+/// How many writes took how long.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WriteTimes {
+    /// For each of [`LIMITS`](Self::LIMITS), how many took longer than the limit before and no longer than this one; at last
+    /// those that took longer than any.
+    pub counts: [u64; Self::LIMITS.len() + 1],
+    /// The time of all together.
+    pub sum: Duration,
+}
+
+impl WriteTimes {
+    /// Upper limits, in ascending order.
+    pub const LIMITS: [Duration; 10] = [
+        Duration::from_micros(100),
+        Duration::from_micros(300),
+        Duration::from_millis(1),
+        Duration::from_millis(3),
+        Duration::from_millis(10),
+        Duration::from_millis(30),
+        Duration::from_millis(100),
+        Duration::from_millis(300),
+        Duration::from_secs(1),
+        Duration::from_secs(3),
+    ];
+
+    /// Counts a write.
+    pub(crate) fn add(&mut self, took: Duration) {
+        let found = Self::LIMITS.partition_point(|limit| *limit < took);
+        if let Some(count) = self.counts.get_mut(found) {
+            *count += 1;
+        }
+        self.sum += took;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_includes_writes_that_took_exactly_as_long() {
+        let mut times = WriteTimes::default();
+        for micros in [0, 100, 101, 10_000_000] {
+            times.add(Duration::from_micros(micros));
+        }
+        assert_eq!(times.counts, [2, 1, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+        assert_eq!(times.sum, Duration::from_micros(10_000_201));
+    }
+}

@@ -1,0 +1,101 @@
+//! Steps: results that a handler stores so that a later attempt of its job doesn't repeat the work.
+
+use std::time::Duration;
+
+use crate::{Digest, Lease, Timestamp};
+
+/// A step of a job, without its value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StepRecord {
+    /// Its name, unique within the job.
+    pub name: String,
+    /// Attempts that began it.
+    pub begun: u32,
+    /// Number of the latest of them.
+    pub attempt: u32,
+    /// Fencing token of that attempt.
+    pub lease: i64,
+    /// When that attempt began it.
+    pub begun_at: Timestamp,
+    /// When its value was stored; `None` if it isn't finished.
+    pub finished_at: Option<Timestamp>,
+    /// The `.wasm` that began it.
+    pub digest: Option<Digest>,
+    /// Bytes of its value.
+    pub size: Option<u64>,
+}
+
+impl StepRecord {
+    /// Attempts that began it and didn't finish it. `running` is the fencing token of the attempt that runs now, which may
+    /// still finish it.
+    pub fn interrupted(&self, running: Option<i64>) -> u32 {
+        let may_finish = self.finished_at.is_some() || running == Some(self.lease);
+        self.begun.saturating_sub(u32::from(may_finish))
+    }
+}
+
+/// What earlier attempts have stored about a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredStep {
+    /// Its name.
+    pub name: String,
+    /// Its position among the steps of the job, in the order in which they were first begun.
+    pub position: u32,
+    /// Attempts that began it.
+    pub begun: u32,
+    /// The `.wasm` that began it.
+    pub digest: Option<Digest>,
+    /// Its value, once it is finished.
+    pub value: Option<Vec<u8>>,
+}
+
+/// The beginning of a step.
+#[derive(Clone, Debug)]
+pub struct StepBegin {
+    /// The lease of the attempt.
+    pub lease: Lease,
+    /// Number of the attempt.
+    pub attempt: u32,
+    /// The `.wasm` that runs.
+    pub digest: Option<Digest>,
+    /// Name of the step.
+    pub name: String,
+    /// Its position, if it is new.
+    pub position: u32,
+}
+
+/// The end of a step.
+#[derive(Clone, Debug)]
+pub struct StepFinish {
+    /// The lease of the attempt.
+    pub lease: Lease,
+    /// Name of the step.
+    pub name: String,
+    /// What to store.
+    pub value: Vec<u8>,
+    /// How long the lease holds from now on.
+    pub hold: Duration,
+}
+
+/// The result of a write about a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepWrite {
+    /// It was written, or another attempt had finished the step before.
+    Done,
+    /// The lease is stale. Nothing was written.
+    LeaseLost,
+    /// There is no such step to finish. Nothing was written.
+    NotBegun,
+}
+
+/// The stored steps that a retry by hand deletes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum DropSteps {
+    /// None: the job goes on where it stopped.
+    #[default]
+    None,
+    /// All.
+    All,
+    /// The step with this name, and those that were first begun after it.
+    From(String),
+}

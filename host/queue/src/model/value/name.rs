@@ -1,0 +1,13 @@
+//! The rule for names that people give: of job types and of tags.
+
+/// The rule, for messages.
+pub(crate) const EXPECTED: &str = "expected 1 to 64 of the characters A-Z a-z 0-9 _ . -";
+
+/// The rule as a regular expression.
+pub(crate) const PATTERN: &str = "^[A-Za-z0-9_.-]{1,64}$";
+
+/// Whether the text is a name.
+pub(crate) fn is_name(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-');
+    (1..=64).contains(&text.len()) && text.bytes().all(is_allowed)
+}

@@ -1,0 +1,106 @@
+//! The JSON input of a job, validated and stored byte for byte.
+
+use thiserror::Error;
+
+/// JSON text, kept byte for byte.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Payload(String);
+
+/// Not a valid payload.
+#[derive(Debug, Error)]
+pub enum PayloadError {
+    /// Not JSON (RFC 8259).
+    #[error("the payload is not JSON: {0}")]
+    NotJson(serde_json::Error),
+    /// JSON nested too deeply.
+    #[error("the payload nests deeper than {max} levels")]
+    TooDeep {
+        /// The most levels allowed.
+        max: usize,
+    },
+    /// Larger than `queue.max_payload`.
+    #[error("the payload has {len} bytes, more than the {max} that `queue.max_payload` allows")]
+    TooLong {
+        /// Bytes given.
+        len: usize,
+        /// Bytes allowed.
+        max: usize,
+    },
+}
+
+impl Payload {
+    /// The limit of SQLite's JSON parser, checked here for a clearer message.
+    pub const MAX_DEPTH: usize = 1000;
+
+    /// Checks that `text` is one JSON value of at most `max` bytes.
+    ///
+    /// # Errors
+    /// When it is too long, nested too deeply, or not JSON.
+    pub fn parse(text: String, max: usize) -> Result<Self, PayloadError> {
+        if text.len() > max {
+            return Err(PayloadError::TooLong { len: text.len(), max });
+        }
+        serde_json::from_str::<serde::de::IgnoredAny>(&text).map_err(PayloadError::NotJson)?;
+        if depth(&text) > Self::MAX_DEPTH {
+            return Err(PayloadError::TooDeep { max: Self::MAX_DEPTH });
+        }
+        Ok(Self(text))
+    }
+
+    /// The text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The text.
+    pub fn into_text(self) -> String {
+        self.0
+    }
+}
+
+/// The nesting depth of valid JSON.
+fn depth(json: &str) -> usize {
+    let (mut depth, mut deepest, mut in_string, mut escaped) = (0_usize, 0, false, false);
+    for byte in json.bytes() {
+        match byte {
+            _ if escaped => escaped = false,
+            b'\\' if in_string => escaped = true,
+            b'"' => in_string = !in_string,
+            b'[' | b'{' if !in_string => {
+                depth += 1;
+                deepest = deepest.max(depth);
+            }
+            b']' | b'}' if !in_string => depth -= 1,
+            _ => {}
+        }
+    }
+    deepest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn payloads_keep_their_bytes() {
+        for text in [r#" {"n": 12345678901234567890} "#, r#""\u0000 \ud800 🦀 \u202e""#, "[]"] {
+            assert_eq!(Payload::parse(text.to_owned(), 1024).unwrap().as_str(), text);
+        }
+    }
+
+    #[test]
+    fn payloads_that_are_not_json_are_refused() {
+        for text in ["", "{", "{'a':1}", "\"\0\"", "1 2", "NaN"] {
+            assert!(matches!(Payload::parse(text.to_owned(), 1024), Err(PayloadError::NotJson(_))), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn payloads_have_a_maximum_depth_and_length() {
+        let nested = |n: usize| "[".repeat(n) + &"]".repeat(n);
+        assert!(Payload::parse(nested(Payload::MAX_DEPTH), 1 << 20).is_ok());
+        assert!(matches!(Payload::parse(nested(Payload::MAX_DEPTH + 1), 1 << 20), Err(PayloadError::TooDeep { .. })));
+        assert!(matches!(Payload::parse("[1]".into(), 2), Err(PayloadError::TooLong { len: 3, max: 2 })));
+        assert!(Payload::parse(format!("\"{}\"", "[".repeat(5000)), 1 << 20).is_ok());
+    }
+}

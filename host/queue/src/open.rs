@@ -1,0 +1,104 @@
+//! Opens a queue in the right backend, so that its users don't know which one it is.
+
+use std::sync::Arc;
+
+use thiserror::Error;
+
+#[cfg(feature = "postgres")]
+use crate::postgres;
+use crate::postgres::{PostgresOptions, PostgresStore};
+use crate::sqlite::{OpenMode, QueueOptions, SqliteStore};
+use crate::{Store, sqlite};
+
+/// Where a queue is. Each backend has options of its own, from which this is made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Backend {
+    /// A table in a SQLite file.
+    Sqlite(QueueOptions),
+    /// A table in PostgreSQL, for any number of daemons on several hosts.
+    #[cfg(feature = "postgres")]
+    Postgres(PostgresOptions),
+}
+
+impl Backend {
+    /// The SQL that creates the tables of this queue.
+    pub fn schema(&self) -> String {
+        match self {
+            Self::Sqlite(options) => sqlite::schema(&options.table),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => postgres::schema(options),
+        }
+    }
+}
+
+impl From<QueueOptions> for Backend {
+    fn from(options: QueueOptions) -> Self {
+        Self::Sqlite(options)
+    }
+}
+
+#[cfg(feature = "postgres")]
+impl From<PostgresOptions> for Backend {
+    fn from(options: PostgresOptions) -> Self {
+        Self::Postgres(options)
+    }
+}
+
+/// Opens the queue and migrates its tables. Blocks.
+///
+/// # Errors
+/// See [`OpenError`]; [`OpenError::Missing`] doesn't occur with [`OpenMode::Create`].
+pub fn open(backend: impl Into<Backend>, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {
+    match backend.into() {
+        Backend::Sqlite(options) => Ok(Arc::new(SqliteStore::open(options, mode)?)),
+        #[cfg(feature = "postgres")]
+        Backend::Postgres(options) => Ok(Arc::new(PostgresStore::open(options, mode)?)),
+    }
+}
+
+/// Why a queue cannot be opened, by what the caller can do next. The backend says what is wrong and, on a line that begins with
+/// `hint:`, what helps.
+#[derive(Debug, Error)]
+pub enum OpenError {
+    /// There is no such queue.
+    #[error("{0}")]
+    Missing(String),
+    /// Its name belongs to something else, or a newer version of jobq has migrated it.
+    #[error("{0}")]
+    Conflict(String),
+    /// This user cannot write it. [`OpenMode::ReadOnly`] may work.
+    #[error("{0}")]
+    ReadOnly(String),
+    /// No server answers now.
+    #[error("{0}")]
+    Unreachable(String),
+    /// Anything else.
+    #[error("{0}")]
+    Failed(String),
+}
+
+impl From<sqlite::OpenError> for OpenError {
+    fn from(error: sqlite::OpenError) -> Self {
+        let text = error.to_string();
+        match error {
+            sqlite::OpenError::NoDatabase { .. } | sqlite::OpenError::NoTable { .. } => Self::Missing(text),
+            sqlite::OpenError::ForeignTable { .. } | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
+            sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::Foreign { .. } => Self::ReadOnly(text),
+            _ => Self::Failed(text),
+        }
+    }
+}
+
+#[cfg(feature = "postgres")]
+impl From<postgres::OpenError> for OpenError {
+    fn from(error: postgres::OpenError) -> Self {
+        let text = error.to_string();
+        match error {
+            postgres::OpenError::NoTable { .. } => Self::Missing(text),
+            postgres::OpenError::Unreachable(_) => Self::Unreachable(text),
+            postgres::OpenError::ForeignTable { .. } | postgres::OpenError::Newer { .. } => Self::Conflict(text),
+            _ => Self::Failed(text),
+        }
+    }
+}

@@ -1,0 +1,278 @@
+//! Limits of job types that count the jobs of all daemons: how many run at once, and how many start in a time.
+//!
+//! A claim looks at them in its transaction. Running jobs are counted from their rows, so no crash can leave a count wrong.
+//! Rates follow GCRA (the generic cell rate algorithm): one instant for each rate says how far ahead of its pace it is.
+
+use std::fmt;
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use crate::Timestamp;
+
+/// The limits of a job type.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TypeLimits {
+    /// For all its jobs together.
+    pub total: Quota,
+    /// For each group of its jobs. Jobs without a group are not limited by it.
+    pub per_key: Quota,
+}
+
+/// How many jobs may run at once and start in a time. The default is without limits.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Quota {
+    /// Jobs that run at once, under all daemons together.
+    pub max_running: Option<NonZeroU32>,
+    /// Jobs that start in a time, under all daemons together.
+    pub rate: Option<Rate>,
+}
+
+/// A rate of starts: `starts` in each `period` on average, and at most `burst` at once.
+///
+/// In any time `t` at most `burst + starts * t / period` jobs start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rate {
+    /// Starts in a period.
+    pub starts: NonZeroU32,
+    /// The period, at least a millisecond.
+    pub period: Duration,
+    /// The most starts at once, after a pause.
+    pub burst: NonZeroU32,
+}
+
+/// How much of a quota is in use.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Usage {
+    /// Running jobs.
+    pub running: usize,
+    /// Of the rate: the theoretical arrival time, at which the next job would start at the steady pace. Microseconds since 1970.
+    /// `None`: no job has started lately.
+    pub arrival: Option<i64>,
+    /// No job starts before this instant, whatever the quota: the handler of one was told to try again later.
+    pub held_until: Option<Timestamp>,
+}
+
+impl Usage {
+    /// The end of a hold that is in force at `now`.
+    pub fn hold(&self, now: Timestamp) -> Option<Timestamp> {
+        self.held_until.filter(|until| *until > now)
+    }
+}
+
+/// Whether another job may start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Gate {
+    /// Yes.
+    Open,
+    /// Not before this instant; `None`: not before one that runs has ended, or a type was resumed.
+    Closed(Option<Timestamp>),
+}
+
+impl TypeLimits {
+    /// Whether there is none.
+    pub fn is_unlimited(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl Quota {
+    /// Whether another job may start at `now`.
+    pub fn gate(&self, usage: Usage, now: Timestamp) -> Gate {
+        if self.max_running.is_some_and(|most| usage.running >= most.get() as usize) {
+            return Gate::Closed(None);
+        }
+        match self.rate {
+            Some(rate) if rate.room(usage.arrival, now) == 0 => Gate::Closed(Some(rate.opens(usage.arrival, now))),
+            _ => Gate::Open,
+        }
+    }
+
+    /// How many more jobs may start at `now`.
+    pub fn room(&self, usage: Usage, now: Timestamp) -> usize {
+        let free = self.max_running.map_or(usize::MAX, |most| (most.get() as usize).saturating_sub(usage.running));
+        self.rate.map_or(free, |rate| free.min(rate.room(usage.arrival, now)))
+    }
+
+    /// Counts a job that starts at `now`.
+    pub fn start(&self, usage: &mut Usage, now: Timestamp) {
+        usage.running += 1;
+        if let Some(rate) = self.rate {
+            usage.arrival = Some(rate.after_start(usage.arrival, now));
+        }
+    }
+}
+
+impl Rate {
+    /// The time between two starts at the steady pace, rounded up so that the rate is never exceeded.
+    fn interval(self) -> i64 {
+        let period = i64::try_from(self.period.as_micros()).unwrap_or(i64::MAX);
+        let starts = i64::from(self.starts.get());
+        (period / starts + i64::from(period % starts > 0)).max(1)
+    }
+
+    /// How far the arrival time may be ahead of the clock when another job starts.
+    fn tolerance(self) -> i64 {
+        self.interval().saturating_mul(i64::from(self.burst.get()) - 1)
+    }
+
+    /// The arrival time, no earlier than `now`. After the clock was set back or the rate was raised, the stored one may be later
+    /// than any that this rate leaves: then the full burst is used up, and no more.
+    fn arrival(self, stored: Option<i64>, now: Timestamp) -> i64 {
+        let now = micros(now);
+        let latest = now.saturating_add(self.tolerance()).saturating_add(self.interval());
+        stored.unwrap_or(now).clamp(now, latest)
+    }
+
+    fn room(self, stored: Option<i64>, now: Timestamp) -> usize {
+        let ahead = self.arrival(stored, now) - micros(now);
+        let left = self.tolerance() - ahead;
+        if left < 0 { 0 } else { usize::try_from(left / self.interval() + 1).unwrap_or(usize::MAX) }
+    }
+
+    /// When the next job may start, rounded up to a millisecond.
+    fn opens(self, stored: Option<i64>, now: Timestamp) -> Timestamp {
+        let opens = self.arrival(stored, now) - self.tolerance();
+        Timestamp::from_millis(opens.div_euclid(1_000) + i64::from(opens.rem_euclid(1_000) > 0))
+    }
+
+    fn after_start(self, stored: Option<i64>, now: Timestamp) -> i64 {
+        self.arrival(stored, now).saturating_add(self.interval())
+    }
+}
+
+fn micros(instant: Timestamp) -> i64 {
+    instant.as_millis().saturating_mul(1_000)
+}
+
+impl fmt::Display for Rate {
+    /// As in the settings: `100/1m`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let millis = self.period.as_millis();
+        let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s")];
+        let (unit, name) = units.into_iter().find(|(unit, _)| millis.is_multiple_of(*unit)).unwrap_or((1, "ms"));
+        write!(f, "{}/{}{name}", self.starts, millis / unit)
+    }
+}
+
+impl fmt::Display for Quota {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let running = self.max_running.map(|most| format!("max_running {most}"));
+        let rate = self.rate.map(|rate| match rate.burst == rate.starts {
+            true => format!("rate {rate}"),
+            false => format!("rate {rate}, burst {}", rate.burst),
+        });
+        f.write_str(&running.into_iter().chain(rate).collect::<Vec<_>>().join(", "))
+    }
+}
+
+impl fmt::Display for TypeLimits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let total = self.total.to_string();
+        let per_key = self.per_key.to_string();
+        match (total.is_empty(), per_key.is_empty()) {
+            (true, true) => f.write_str("no limits"),
+            (false, true) => f.write_str(&total),
+            (true, false) => write!(f, "per key {per_key}"),
+            (false, false) => write!(f, "{total}, per key {per_key}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const NOW: i64 = 1_700_000_000_000;
+
+    fn at(millis: i64) -> Timestamp {
+        Timestamp::from_millis(NOW + millis)
+    }
+
+    fn rate(starts: u32, period: Duration, burst: u32) -> Rate {
+        Rate { starts: starts.try_into().unwrap(), period, burst: burst.try_into().unwrap() }
+    }
+
+    fn only(rate: Rate) -> Quota {
+        Quota { max_running: None, rate: Some(rate) }
+    }
+
+    #[test]
+    fn a_burst_starts_at_once_and_the_rest_at_the_pace_of_the_rate() {
+        let quota = only(rate(10, Duration::from_secs(1), 3));
+        let mut usage = Usage::default();
+        assert_eq!(quota.room(usage, at(0)), 3);
+        (0..3).for_each(|_| quota.start(&mut usage, at(0)));
+        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(Some(at(100)))));
+        assert_eq!((quota.room(usage, at(99)), quota.room(usage, at(100)), quota.room(usage, at(250))), (0, 1, 2));
+        assert_eq!(quota.room(usage, at(60_000)), 3, "a pause saves up no more than the burst");
+    }
+
+    #[test]
+    fn a_clock_that_is_set_back_costs_at_most_one_burst() {
+        let quota = only(rate(2, Duration::from_secs(1), 2));
+        let mut usage = Usage::default();
+        (0..2).for_each(|_| quota.start(&mut usage, at(3_600_000)));
+        assert_eq!(quota.gate(usage, at(0)), Gate::Closed(Some(at(500))));
+    }
+
+    #[test]
+    fn nonsense_in_the_table_neither_blocks_for_long_nor_overflows() {
+        for stored in [i64::MIN, -1, 0, i64::MAX] {
+            for rate in [rate(1, Duration::from_millis(1), 1), rate(1, Duration::from_secs(86_400 * 366), u32::MAX)] {
+                let usage = Usage { running: usize::MAX - 1, arrival: Some(stored), ..Usage::default() };
+                let mut after = usage;
+                only(rate).start(&mut after, at(0));
+                if let Gate::Closed(Some(opens)) = only(rate).gate(usage, at(0)) {
+                    assert!(opens <= at(0).after(rate.period), "{stored} {rate}: {opens}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn running_jobs_count_until_they_end() {
+        let quota = Quota { max_running: NonZeroU32::new(2), rate: None };
+        let mut usage = Usage { running: 1, ..Usage::default() };
+        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (1, Gate::Open));
+        quota.start(&mut usage, at(0));
+        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(None)));
+        assert_eq!(quota.room(Usage { running: 7, ..Usage::default() }, at(0)), 0, "the limit was lowered");
+    }
+
+    #[test]
+    fn limits_read_like_the_settings() {
+        let quota = Quota { max_running: NonZeroU32::new(2), rate: Some(rate(100, Duration::from_secs(60), 100)) };
+        let limits = TypeLimits { total: quota, per_key: only(rate(5, Duration::from_secs(90), 1)) };
+        assert_eq!(limits.to_string(), "max_running 2, rate 100/1m, per key rate 5/90s, burst 1");
+        assert_eq!(TypeLimits::default().to_string(), "no limits");
+    }
+
+    proptest! {
+        #[test]
+        fn no_time_sees_more_starts_than_the_burst_and_the_pace(
+            starts in 1..50_u32, period in 1..5_000_u64, burst in 1..20_u32,
+            steps in prop::collection::vec((0..400_i64, 1..30_usize), 1..60),
+        ) {
+            let period = Duration::from_millis(period);
+            let quota = only(rate(starts, period, burst));
+            let (mut usage, mut now, mut log) = (Usage::default(), 0, Vec::new());
+            for (pause, wanted) in steps {
+                now += pause;
+                let room = quota.room(usage, at(now)).min(wanted);
+                prop_assert_eq!(room == 0, quota.gate(usage, at(now)) != Gate::Open);
+                for _ in 0..room {
+                    quota.start(&mut usage, at(now));
+                    log.push(now);
+                }
+            }
+            for (first, from) in log.iter().enumerate() {
+                for (last, to) in log.iter().enumerate().skip(first) {
+                    let allowed = i64::from(burst) + (to - from) * i64::from(starts) / period.as_millis() as i64;
+                    prop_assert!((last - first + 1) as i64 <= allowed, "{} starts from {} to {}", last - first + 1, from, to);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The rules of the queue as pure functions, shared by all backends. Nothing here reads a clock or does I/O.
+
+pub mod dependency;
+pub mod limits;
+pub mod retry;
+pub mod round_robin;
+pub(crate) mod state;
+pub mod trial;

@@ -1,0 +1,270 @@
+//! What follows a failed or lost attempt: a retry after a backoff, or the dead letter. Pure: randomness is an argument.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::{AttemptRecord, JobType, Outcome, Status, Timestamp};
+
+/// Delay before the next attempt: `min(max, base * 2^(attempts - 1))`, then up to ± `jitter` of it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Backoff {
+    /// Delay after the first failed attempt. Default 5 s.
+    pub base: Duration,
+    /// The most it grows to, before jitter. Default 1 h.
+    pub max: Duration,
+    /// Share of the delay that is added or subtracted at random, 0 to 1. Default 0.1.
+    pub jitter: f64,
+}
+
+impl Default for Backoff {
+    fn default() -> Self {
+        Self { base: Duration::from_secs(5), max: Duration::from_secs(3600), jitter: 0.1 }
+    }
+}
+
+impl Backoff {
+    /// The delay after `attempts` failed attempts. `chance` is random, uniform in 0 to 1.
+    pub fn delay(&self, attempts: u32, chance: f64) -> Duration {
+        let doublings = attempts.saturating_sub(1);
+        let factor = 1_u32.checked_shl(doublings).unwrap_or(u32::MAX);
+        let delay = self.base.saturating_mul(factor).min(self.max);
+        let swing = self.jitter.clamp(0.0, 1.0) * (2.0 * chance.clamp(0.0, 1.0) - 1.0);
+        Duration::try_from_secs_f64(delay.as_secs_f64() * (1.0 + swing)).unwrap_or(delay)
+    }
+}
+
+/// The longest delay before another attempt, whoever sets it.
+pub const LONGEST_DELAY: Duration = Duration::from_secs(366 * 86_400);
+
+/// A handler that snoozed for less would keep the queue busy.
+const SHORTEST_SNOOZE: Duration = Duration::from_millis(100);
+
+/// The delay after a handler snoozed for `asked`: between 100 ms and 366 days.
+pub fn snooze_delay(asked: Duration) -> Duration {
+    asked.clamp(SHORTEST_SNOOZE, LONGEST_DELAY)
+}
+
+/// How a job type retries.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RetryPolicy {
+    /// Attempts before a job is dead, unless the job has its own limit. At least 1; default 3.
+    pub max_attempts: u32,
+    /// Delay between attempts.
+    pub backoff: Backoff,
+    /// Outcomes after which a job is dead at once.
+    pub dead_on: BTreeSet<Outcome>,
+    /// What differs after some outcomes.
+    pub by_outcome: BTreeMap<Outcome, OutcomePolicy>,
+}
+
+impl Default for RetryPolicy {
+    fn default() -> Self {
+        Self { max_attempts: 3, backoff: Backoff::default(), dead_on: BTreeSet::new(), by_outcome: BTreeMap::new() }
+    }
+}
+
+/// How a job type retries after one outcome. Counts only the attempts of a job that failed with this outcome.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct OutcomePolicy {
+    /// That many make a job dead, even if its type allows more attempts. `None`: only the limit of the type holds.
+    pub max_attempts: Option<u32>,
+    /// Delay after each of them; `None`: that of the type.
+    pub backoff: Option<Backoff>,
+}
+
+impl OutcomePolicy {
+    /// The highest `max_attempts`: the store keeps no more attempts of a job.
+    pub const MOST_ATTEMPTS: u32 = AttemptRecord::KEPT as u32;
+}
+
+/// What a retry policy needs to know about an attempt.
+#[derive(Clone, Copy, Debug)]
+pub struct Tries<'a> {
+    /// Its number; the first is 1.
+    pub attempt: u32,
+    /// The job's own limit of attempts.
+    pub max_attempts: Option<u32>,
+    /// How earlier attempts ended. Matters only to a policy with [`RetryPolicy::by_outcome`].
+    pub earlier: &'a [Outcome],
+}
+
+impl Tries<'_> {
+    /// Attempts with this outcome, including the last.
+    fn alike(&self, outcome: Outcome) -> u32 {
+        let earlier = self.earlier.iter().filter(|earlier| **earlier == outcome).count();
+        u32::try_from(earlier).unwrap_or(u32::MAX).saturating_add(1)
+    }
+}
+
+/// What follows a failed attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Next {
+    /// Due again after this delay, at most 366 days.
+    Retry(Duration),
+    /// No further attempt.
+    Dead,
+}
+
+impl Next {
+    /// The state of the job.
+    pub const fn status(self) -> Status {
+        match self {
+            Self::Retry(_) => Status::Failed,
+            Self::Dead => Status::Dead,
+        }
+    }
+
+    /// When it is due again; `None` if that does not change.
+    pub fn due(self, now: Timestamp) -> Option<Timestamp> {
+        match self {
+            Self::Retry(delay) => Some(now.after(delay.min(LONGEST_DELAY))),
+            Self::Dead => None,
+        }
+    }
+}
+
+impl RetryPolicy {
+    /// What follows when an attempt failed with `outcome`. `asked` is a delay set by the handler, which replaces the backoff.
+    pub fn after_failure(&self, outcome: Outcome, tries: Tries<'_>, asked: Option<Duration>, chance: f64) -> Next {
+        let own = self.by_outcome.get(&outcome).copied().unwrap_or_default();
+        let alike = tries.alike(outcome);
+        let are_used_up = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts)
+            || own.max_attempts.is_some_and(|most| alike >= most);
+        if are_used_up || self.dead_on.contains(&outcome) {
+            return Next::Dead;
+        }
+        let backoff = || match own.backoff {
+            Some(backoff) => backoff.delay(alike, chance),
+            None => self.backoff.delay(tries.attempt, chance),
+        };
+        Next::Retry(asked.unwrap_or_else(backoff))
+    }
+
+    /// The job's own limit of attempts after a retry by hand, which allows at least one more.
+    pub fn limit_for_retry(&self, attempts: u32, own: Option<u32>) -> Option<u32> {
+        let one_more = attempts.saturating_add(1);
+        match own {
+            Some(max) => Some(max.max(one_more)),
+            None if self.max_attempts >= one_more => None,
+            None => Some(one_more),
+        }
+    }
+}
+
+/// The policy of every job type.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RetryPolicies {
+    /// For types without one of their own.
+    pub default: RetryPolicy,
+    /// By type.
+    pub by_type: BTreeMap<JobType, RetryPolicy>,
+}
+
+impl RetryPolicies {
+    /// The policy of `job_type`, which may be any text that a foreign program stored.
+    pub fn of(&self, job_type: &str) -> &RetryPolicy {
+        self.by_type.get(job_type).unwrap_or(&self.default)
+    }
+}
+
+/// Why an attempt is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LossCause {
+    LeaseExpired,
+    WorkerDied,
+}
+
+impl LossCause {
+    /// The error of the job.
+    pub fn error(self, worker: Option<&str>) -> String {
+        match (worker, self) {
+            (Some(worker), Self::WorkerDied) => format!("lost: worker `{worker}` died"),
+            (Some(worker), Self::LeaseExpired) => format!("lost: worker `{worker}` stopped renewing its lease"),
+            (None, _) => "lost: its worker stopped renewing the lease".to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn tries(attempt: u32, max: u32, earlier: &[Outcome]) -> Tries<'_> {
+        Tries { attempt, max_attempts: Some(max), earlier }
+    }
+
+    #[test]
+    fn the_backoff_doubles_from_its_base() {
+        let backoff = Backoff { jitter: 0.0, ..Backoff::default() };
+        let seconds: Vec<u64> = (1..=4).map(|attempts| backoff.delay(attempts, 0.5).as_secs()).collect();
+        assert_eq!(seconds, [5, 10, 20, 40]);
+    }
+
+    proptest! {
+        #[test]
+        fn a_backoff_never_overflows_and_stays_within_its_cap(
+            base in 0..=u64::MAX / 1000, max in 0..=366_u64 * 86_400_000, jitter in 0.0..=1.0_f64,
+            attempts in 0..=u32::MAX, chance in 0.0..=1.0_f64,
+        ) {
+            let max = Duration::from_millis(max);
+            let backoff = Backoff { base: Duration::from_millis(base), max, jitter };
+            let delay = backoff.delay(attempts, chance);
+            prop_assert!(delay <= max.mul_f64(1.0 + jitter) + Duration::from_millis(1));
+        }
+
+        #[test]
+        fn without_jitter_a_backoff_never_shrinks(base in 1..100_000_u64, attempts in 1..100_u32) {
+            let backoff = Backoff { base: Duration::from_millis(base), jitter: 0.0, ..Backoff::default() };
+            prop_assert!(backoff.delay(attempts, 0.5) <= backoff.delay(attempts + 1, 0.5));
+        }
+
+        #[test]
+        fn delays_set_by_a_handler_are_bounded(ms in any::<u64>()) {
+            let asked = Duration::from_millis(ms);
+            let (now, year_and_day) = (Timestamp::from_millis(0), Duration::from_secs(366 * 86_400));
+            let snooze = snooze_delay(asked);
+            prop_assert!(snooze >= Duration::from_millis(100) && snooze <= year_and_day);
+            prop_assert!(snooze == asked || asked < Duration::from_millis(100) || asked > year_and_day);
+            prop_assert_eq!(Next::Retry(asked).due(now), Some(now.after(asked.min(year_and_day))));
+        }
+
+        #[test]
+        fn a_job_is_dead_only_when_its_attempts_are_used_up_or_dead_on_says_so(
+            attempt in 1..=u32::MAX, max in 1..=u32::MAX, named in any::<bool>(),
+        ) {
+            let dead_on = if named { BTreeSet::from([Outcome::TimedOut]) } else { BTreeSet::new() };
+            let policy = RetryPolicy { dead_on, ..RetryPolicy::default() };
+            let next = policy.after_failure(Outcome::TimedOut, tries(attempt, max, &[]), None, 0.5);
+            prop_assert_eq!(next == Next::Dead, attempt >= max || named);
+        }
+
+        #[test]
+        fn the_limit_of_an_outcome_counts_only_its_own_attempts(
+            lost in 0..20_usize, failed in 0..20_usize, most in 1..20_u32, is_named in any::<bool>(),
+        ) {
+            let rule = OutcomePolicy { max_attempts: Some(most), ..OutcomePolicy::default() };
+            let by_outcome = BTreeMap::from([(if is_named { Outcome::Lost } else { Outcome::TimedOut }, rule)]);
+            let policy = RetryPolicy { by_outcome, ..RetryPolicy::default() };
+            let earlier = [vec![Outcome::Lost; lost], vec![Outcome::Failed; failed]].concat();
+            let next = policy.after_failure(Outcome::Lost, tries(1, 99, &earlier), None, 0.5);
+            prop_assert_eq!(next == Next::Dead, is_named && lost + 1 >= most as usize);
+        }
+    }
+
+    #[test]
+    fn the_backoff_of_an_outcome_doubles_with_its_own_attempts() {
+        let seconds = |base| Backoff { base: Duration::from_secs(base), jitter: 0.0, ..Backoff::default() };
+        let rule = OutcomePolicy { backoff: Some(seconds(60)), ..OutcomePolicy::default() };
+        let by_outcome = BTreeMap::from([(Outcome::TimedOut, rule), (Outcome::Lost, OutcomePolicy::default())]);
+        let policy = RetryPolicy { backoff: seconds(1), by_outcome, ..RetryPolicy::default() };
+        let earlier = [Outcome::TimedOut, Outcome::Lost, Outcome::Failed, Outcome::Failed];
+        let delay = |outcome, asked| policy.after_failure(outcome, tries(5, 9, &earlier), asked, 0.5);
+        assert_eq!(delay(Outcome::TimedOut, None), Next::Retry(Duration::from_secs(120)));
+        assert_eq!(delay(Outcome::TimedOut, Some(Duration::ZERO)), Next::Retry(Duration::ZERO), "the handler decides");
+        for as_always in [Outcome::Lost, Outcome::Failed] {
+            assert_eq!(delay(as_always, None), Next::Retry(Duration::from_secs(16)), "{as_always}");
+        }
+    }
+}

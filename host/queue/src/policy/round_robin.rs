@@ -1,0 +1,218 @@
+//! Jobs with a group take turns: within a priority, the groups of a type are served round robin.
+//!
+//! So one group with many waiting jobs delays another by one turn, and a group at its limit delays nobody. A claim looks at a
+//! bounded number of groups that it can't serve, and the next one goes on behind them.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::limits::{Gate, Usage};
+use crate::{JobRef, Quota, Timestamp};
+
+/// The most groups that a claim looks at in vain: a fraction of a millisecond.
+const MAX_LOOKED_AT: usize = 64;
+
+/// The pause after a claim that looked at so many groups in vain, before the next one looks at others.
+const PAUSE: Duration = Duration::from_millis(5);
+
+/// A waiting job that has a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Head {
+    pub priority: i64,
+    pub scheduled_at: Timestamp,
+    pub job: JobRef,
+}
+
+/// The waiting jobs with a group of one type, as a backend has them.
+pub trait Groups {
+    /// What can go wrong.
+    type Error;
+
+    /// The limits of each group.
+    fn quota(&self) -> Quota;
+
+    /// The highest priority below this one that a job has.
+    fn next_priority(&self, below: i64) -> Result<Option<i64>, Self::Error>;
+
+    /// The first job with this priority of the next group behind that of the job `after`, or of the first group; and how much of
+    /// its limits that group uses.
+    fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Self::Error>;
+
+    /// The first jobs with this priority of the group of `job`, at most `most`.
+    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>, Self::Error>;
+}
+
+/// The turns of one type in one claim.
+#[derive(Clone, Debug)]
+pub struct Turns {
+    quota: Quota,
+    now: Timestamp,
+    /// A job of the group that had its turn last; `None`: the first group is next.
+    last: Option<JobRef>,
+    priority: i64,
+    round: Round,
+    /// A job of the group that was looked at last.
+    at: Option<JobRef>,
+    /// The groups of this priority that may have another turn, in order. Complete once the round is [`Round::Known`].
+    members: VecDeque<Member>,
+    looked_at: usize,
+    has_taken: bool,
+    first: Option<Member>,
+    /// Jobs that were met although they are not due.
+    pub(crate) not_due: Vec<Head>,
+    /// When a group that was looked at in vain can be served, without the end of a job.
+    opens: Option<Timestamp>,
+    /// Whether that is so because of a rate.
+    is_paced: bool,
+    is_exhausted: bool,
+}
+
+/// How the groups of a priority are gone through.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Round {
+    /// From the group that had its turn last to the last one.
+    Rest,
+    /// From the first group to the last one.
+    Whole,
+    /// Again and again through those that the whole round has found.
+    Known,
+}
+
+/// A group that has its turn.
+#[derive(Clone, Debug)]
+struct Member {
+    head: Head,
+    /// Its next jobs, as far as they were read.
+    next: VecDeque<Head>,
+    usage: Usage,
+}
+
+impl Turns {
+    /// Begins behind the group of the job `last`. `most`: how many jobs will be taken.
+    pub fn begin<G: Groups>(groups: &G, last: Option<JobRef>, most: usize, now: Timestamp) -> Result<Self, G::Error> {
+        let mut turns = Self {
+            quota: groups.quota(),
+            now,
+            last,
+            priority: i64::MAX,
+            round: Round::Known,
+            at: None,
+            members: VecDeque::new(),
+            looked_at: 0,
+            has_taken: false,
+            first: None,
+            not_due: Vec::new(),
+            opens: None,
+            is_paced: false,
+            is_exhausted: false,
+        };
+        turns.advance(groups, most)?;
+        Ok(turns)
+    }
+
+    /// The job whose turn it is.
+    pub fn first(&self) -> Option<Head> {
+        self.first.as_ref().map(|member| member.head)
+    }
+
+    /// Takes the job whose turn it is. Returns it with what its group used of its limits before.
+    pub fn take(&mut self) -> Option<(Head, Usage)> {
+        let mut member = self.first.take()?;
+        let taken = (member.head, member.usage);
+        (self.last, self.has_taken) = (Some(member.head.job), true);
+        if self.round != Round::Rest {
+            self.quota.start(&mut member.usage, self.now);
+            self.members.push_back(member);
+        }
+        Some(taken)
+    }
+
+    /// Finds the next job that may start. The one before must have left the waiting jobs. `most`: how many more will be taken.
+    pub fn advance<G: Groups>(&mut self, groups: &G, most: usize) -> Result<(), G::Error> {
+        while self.first.is_none() && !self.is_exhausted && self.looked_at < MAX_LOOKED_AT {
+            if self.round == Round::Known {
+                match self.members.pop_front() {
+                    Some(member) => self.next_turn(groups, member, most)?,
+                    None => self.descend(groups)?,
+                }
+                continue;
+            }
+            match groups.next_group(self.priority, self.at)? {
+                Some((head, usage)) => {
+                    self.at = Some(head.job);
+                    self.look_at(Member { head, next: VecDeque::new(), usage });
+                    self.looked_at += usize::from(self.first.is_none());
+                }
+                None if self.round == Round::Rest => (self.round, self.at) = (Round::Whole, None),
+                None => self.round = Round::Known,
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether another job may start now.
+    pub fn gate(&self) -> Gate {
+        let next = self.not_due.iter().map(|head| head.scheduled_at).chain(self.opens);
+        if self.is_exhausted {
+            Gate::Closed(next.min())
+        } else if self.has_given_up() && !self.has_taken {
+            Gate::Closed(next.chain([self.now.after(PAUSE)]).min())
+        } else {
+            Gate::Open
+        }
+    }
+
+    /// Whether jobs are due that only have to wait for some time, because of a rate or because many groups were looked at.
+    pub const fn is_held(&self) -> bool {
+        self.is_paced || self.has_given_up()
+    }
+
+    /// Where the next claim begins.
+    pub const fn end(&self) -> Option<JobRef> {
+        if self.has_given_up() { self.at } else { self.last }
+    }
+
+    /// Whether enough groups were looked at in vain.
+    const fn has_given_up(&self) -> bool {
+        self.first.is_none() && !self.is_exhausted && self.looked_at >= MAX_LOOKED_AT
+    }
+
+    /// Goes on with the next lower priority, behind the group that had its turn last.
+    fn descend<G: Groups>(&mut self, groups: &G) -> Result<(), G::Error> {
+        match groups.next_priority(self.priority)? {
+            Some(priority) => {
+                self.priority = priority;
+                (self.round, self.at) = (if self.last.is_some() { Round::Rest } else { Round::Whole }, self.last);
+            }
+            None => self.is_exhausted = true,
+        }
+        Ok(())
+    }
+
+    /// Gives a known group another turn, if it has another job. Reads as many jobs as are left for it to take.
+    fn next_turn<G: Groups>(&mut self, groups: &G, mut member: Member, most: usize) -> Result<(), G::Error> {
+        if member.next.is_empty() {
+            let share = most.div_ceil(self.members.len() + 1).max(1);
+            member.next = groups.first_of_group(self.priority, member.head.job, share)?.into();
+        }
+        if let Some(head) = member.next.pop_front() {
+            self.look_at(Member { head, ..member });
+        }
+        Ok(())
+    }
+
+    fn look_at(&mut self, member: Member) {
+        if member.head.scheduled_at > self.now {
+            self.not_due.push(member.head);
+            return;
+        }
+        let hold = member.usage.hold(self.now);
+        let until = match self.quota.gate(member.usage, self.now) {
+            _ if hold.is_some() => hold,
+            Gate::Open => return self.first = Some(member),
+            Gate::Closed(until) => until,
+        };
+        self.is_paced |= hold.is_none() && until.is_some();
+        self.opens = self.opens.into_iter().chain(until).min();
+    }
+}

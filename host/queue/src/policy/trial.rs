@@ -1,0 +1,429 @@
+//! The trial of a plugin version: what the end of each attempt says about it. Pure: no clock, no I/O.
+//!
+//! A new version is on trial until enough of its attempts have completed. If its attempts end badly several times in a row, or
+//! for many more jobs than those of the version before, it is quarantined: no daemon of the queue serves it any more, and the
+//! attempts that it has spent are given back.
+//!
+//! A job that has crashed a proven version too says nothing about the new one, so its bad attempts aren't counted.
+
+use std::collections::BTreeSet;
+
+use crate::{Digest, JobRef, JobType, Outcome, Status, Timestamp};
+
+/// The state of a plugin version. The words are a contract: the `state` column of the versions table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VersionState {
+    /// Its attempts are counted.
+    Trial,
+    /// It has passed its trial. Nothing is counted any more.
+    Good,
+    /// It has failed its trial and isn't served.
+    Quarantined,
+}
+
+impl VersionState {
+    /// Every state.
+    pub const ALL: [Self; 3] = [Self::Trial, Self::Good, Self::Quarantined];
+
+    /// The word in the table.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Trial => "trial",
+            Self::Good => "good",
+            Self::Quarantined => "quarantined",
+        }
+    }
+
+    /// Parses the word in the table.
+    pub fn parse(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|state| state.as_str() == word)
+    }
+}
+
+/// When the trial of a new version of a type ends, and how.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TrialRules {
+    /// Completed attempts that make a version good. Default 20.
+    pub attempts: u32,
+    /// Bad attempts in a row that end the trial, if they are of at least [`TrialRules::MIN_JOBS`] jobs. Default 5.
+    pub trip: u32,
+    /// The outcomes that make an attempt bad. Default: trapped, out of memory, out of fuel.
+    pub on: BTreeSet<Outcome>,
+    /// What follows then. Default: a rollback.
+    pub then: AfterTrip,
+}
+
+impl TrialRules {
+    /// One job that crashes every version proves nothing, however often it is retried.
+    pub const MIN_JOBS: usize = 3;
+
+    /// How many jobs must have ended badly before their share is compared with that of the version before.
+    fn min_share_jobs(&self) -> usize {
+        (self.trip as usize).saturating_mul(2)
+    }
+}
+
+impl Default for TrialRules {
+    fn default() -> Self {
+        let on = BTreeSet::from([Outcome::Trapped, Outcome::OutOfMemory, Outcome::OutOfFuel]);
+        Self { attempts: 20, trip: 5, on, then: AfterTrip::Rollback }
+    }
+}
+
+/// What follows the bad attempts that end a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AfterTrip {
+    /// The version is quarantined, and the one before serves again.
+    Rollback,
+    /// The version is quarantined, and the type is paused.
+    Pause,
+    /// Only a warning. The trial goes on.
+    Report,
+}
+
+/// An attempt of a version that was on trial when the attempt started.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TrialAttempt {
+    /// The type of the job.
+    pub job_type: JobType,
+    /// The version that ran.
+    pub digest: Digest,
+    /// When the job was due.
+    pub scheduled_at: Timestamp,
+    /// The rules of the type.
+    pub rules: TrialRules,
+    /// Outcomes after which a job must not run again.
+    pub dead_on: BTreeSet<Outcome>,
+}
+
+impl TrialAttempt {
+    /// Whether an attempt that ended with `outcome` is given back if the version is quarantined.
+    pub fn can_be_given_back(&self, outcome: Outcome) -> bool {
+        self.rules.then != AfterTrip::Report && self.rules.on.contains(&outcome) && !self.dead_on.contains(&outcome)
+    }
+}
+
+/// A version of a type's plugin, as the store knows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VersionRecord {
+    /// The type.
+    pub job_type: String,
+    /// SHA-256 of the `.wasm`.
+    pub digest: Digest,
+    /// When a daemon last found it in its plugin directory as the new version.
+    pub activated_at: Timestamp,
+    /// Its state.
+    pub state: VersionState,
+    /// When it entered that state.
+    pub since: Timestamp,
+    /// The counts of its trial.
+    pub trial: Trial,
+    /// Whether it is quarantined and has spent attempts that were not given back yet.
+    pub owes: bool,
+}
+
+impl VersionRecord {
+    /// How many of a type are kept: the latest ones.
+    pub const KEPT: usize = 20;
+
+    /// The trial to compare that of `digest` with: of the latest other version of its type that has passed.
+    pub fn trial_before<'r>(digest: Digest, of_type: impl IntoIterator<Item = &'r Self>) -> Option<&'r Trial> {
+        let passed = |record: &&Self| record.state == VersionState::Good && record.digest != digest;
+        of_type.into_iter().filter(passed).max_by_key(|record| record.activated_at).map(|record| &record.trial)
+    }
+}
+
+/// The counts of a trial.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Trial {
+    /// Attempts that completed.
+    pub good: u32,
+    /// Bad attempts since the last one in which the handler returned.
+    pub bad_in_a_row: u32,
+    /// The first of them. It is kept when the row ends.
+    pub first_bad: Option<BadAttempt>,
+    /// The first jobs among them, at most [`TrialRules::MIN_JOBS`].
+    pub bad_jobs: Vec<JobRef>,
+    /// Attempts in which the handler returned, whatever it returned.
+    pub returned: u32,
+    /// The jobs with a bad attempt, as far as they are needed.
+    pub all_bad_jobs: Vec<JobRef>,
+}
+
+/// The first bad attempt in a row.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BadAttempt {
+    /// When it ended.
+    pub at: Timestamp,
+    /// How it ended.
+    pub outcome: Outcome,
+    /// The beginning of its error, with its first frames.
+    pub error: String,
+}
+
+impl BadAttempt {
+    /// Bytes of an error that are kept.
+    const MAX_ERROR: usize = 4 << 10;
+
+    fn new(at: Timestamp, outcome: Outcome, error: &str) -> Self {
+        Self { at, outcome, error: error[..error.floor_char_boundary(Self::MAX_ERROR)].to_owned() }
+    }
+}
+
+impl Trial {
+    /// Counts an attempt that ended `now`.
+    ///
+    /// A handler that returns ends a row of bad attempts, whatever it returns. Other outcomes that aren't bad, such as
+    /// `lost`, say nothing about the version.
+    pub fn count(&mut self, rules: &TrialRules, job: JobRef, outcome: Outcome, error: Option<&str>, now: Timestamp) {
+        match outcome {
+            Outcome::Completed | Outcome::Failed | Outcome::Snoozed => {
+                self.bad_in_a_row = 0;
+                self.bad_jobs.clear();
+                self.good = self.good.saturating_add(u32::from(outcome == Outcome::Completed));
+                self.returned = self.returned.saturating_add(1);
+            }
+            _ if rules.on.contains(&outcome) => {
+                if self.bad_in_a_row == 0 {
+                    self.first_bad = Some(BadAttempt::new(now, outcome, error.unwrap_or_default()));
+                }
+                self.bad_in_a_row = self.bad_in_a_row.saturating_add(1);
+                if self.bad_jobs.len() < TrialRules::MIN_JOBS && !self.bad_jobs.contains(&job) {
+                    self.bad_jobs.push(job);
+                }
+                if self.all_bad_jobs.len() < 2 * rules.min_share_jobs() && !self.all_bad_jobs.contains(&job) {
+                    self.all_bad_jobs.push(job);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The state of the version that follows from the counts. `before`: the trial of the version before, if there is one that
+    /// has passed.
+    pub fn verdict(&self, rules: &TrialRules, before: Option<&Self>) -> VersionState {
+        if self.good >= rules.attempts {
+            VersionState::Good
+        } else if self.is_tripped(rules, before) && rules.then != AfterTrip::Report {
+            VersionState::Quarantined
+        } else {
+            VersionState::Trial
+        }
+    }
+
+    /// Whether enough attempts in a row were bad, or too many jobs in all.
+    pub fn is_tripped(&self, rules: &TrialRules, before: Option<&Self>) -> bool {
+        let is_row_bad = self.bad_in_a_row >= rules.trip && self.bad_jobs.len() >= TrialRules::MIN_JOBS;
+        is_row_bad || before.is_some_and(|before| self.is_worse_than(before, rules))
+    }
+
+    /// Whether at least a third of the jobs end badly, and at least twice the share of the version before. Without one before,
+    /// there is nothing better to go back to.
+    fn is_worse_than(&self, before: &Self, rules: &TrialRules) -> bool {
+        let (bad, bad_before) = (self.all_bad_jobs.len() as u64, before.all_bad_jobs.len() as u64);
+        let (all, all_before) = (bad + u64::from(self.returned), bad_before + u64::from(before.returned));
+        let is_share_high = 3 * bad >= all && bad * all_before >= 2 * bad_before * all;
+        self.all_bad_jobs.len() >= rules.min_share_jobs() && is_share_high
+    }
+
+    /// How many jobs had a bad attempt.
+    pub fn all_bad_jobs(&self) -> usize {
+        self.all_bad_jobs.len()
+    }
+}
+
+/// The bad attempts of one job on one version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Spent {
+    pub job: JobRef,
+    /// The fencing token of the latest of them.
+    pub token: i64,
+    pub attempts: u32,
+    /// When the job was due before the first of them.
+    pub scheduled_at: Timestamp,
+}
+
+/// What giving back attempts does to their job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restore {
+    /// It is running. Its attempts are given back when it isn't.
+    Later,
+    /// It is pending again at its old position, as if the attempts had not happened.
+    Position,
+    /// Something else has happened to it since, so only its count of attempts is lowered.
+    Count,
+    /// It has ended for another reason.
+    Nothing,
+}
+
+impl Spent {
+    /// For a job in this state, with the fencing token of its latest attempt.
+    pub const fn restore(&self, status: Status, token: i64) -> Restore {
+        match status {
+            Status::Running => Restore::Later,
+            Status::Failed | Status::Dead if token == self.token => Restore::Position,
+            Status::Pending | Status::Failed => Restore::Count,
+            Status::Completed | Status::Dead | Status::Cancelled => Restore::Nothing,
+        }
+    }
+}
+
+/// What a quarantined version has given back.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct GivenBack {
+    /// Attempts that no longer count.
+    pub attempts: u64,
+    /// Dead jobs that run again.
+    pub revived: u64,
+    /// Jobs that stay dead because another unfinished job holds their key.
+    pub key_taken: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
+
+    /// The state after these attempts, each with its job.
+    fn state_after(rules: &TrialRules, attempts: &[(i64, Outcome)]) -> (VersionState, Trial) {
+        let mut trial = Trial::default();
+        let mut state = VersionState::Trial;
+        for (job, outcome) in attempts {
+            trial.count(rules, JobRef::from_seq(*job), *outcome, Some("broken"), NOW);
+            state = trial.verdict(rules, None);
+            if state != VersionState::Trial {
+                break;
+            }
+        }
+        (state, trial)
+    }
+
+    fn trapped(jobs: &[i64]) -> Vec<(i64, Outcome)> {
+        jobs.iter().map(|job| (*job, Outcome::Trapped)).collect()
+    }
+
+    #[test]
+    fn five_bad_attempts_in_a_row_of_three_jobs_quarantine_a_version() {
+        let after = |attempts: &[(i64, Outcome)]| state_after(&TrialRules::default(), attempts).0;
+        assert_eq!(after(&trapped(&[1, 2, 3, 1])), VersionState::Trial);
+        assert_eq!(after(&trapped(&[1, 2, 3, 1, 2])), VersionState::Quarantined);
+        assert_eq!(after(&trapped(&[1, 2, 1, 2, 1, 2, 1])), VersionState::Trial, "of two jobs only");
+        assert_eq!(after(&trapped(&[1, 2, 1, 2, 1, 2, 1, 3])), VersionState::Quarantined);
+    }
+
+    #[test]
+    fn a_handler_that_returns_ends_the_row_and_a_lost_attempt_does_not() {
+        for (between, expected) in [
+            (Outcome::Completed, VersionState::Trial),
+            (Outcome::Failed, VersionState::Trial),
+            (Outcome::Snoozed, VersionState::Trial),
+            (Outcome::Lost, VersionState::Quarantined),
+            (Outcome::TimedOut, VersionState::Quarantined),
+            (Outcome::GivenBack, VersionState::Quarantined),
+        ] {
+            let attempts = [trapped(&[1, 2, 3, 4]), vec![(5, between)], trapped(&[6])].concat();
+            let (state, trial) = state_after(&TrialRules::default(), &attempts);
+            assert_eq!(state, expected, "{between}");
+            assert_eq!(trial.first_bad.map(|first| first.outcome), Some(Outcome::Trapped));
+        }
+    }
+
+    /// The trial of a version that crashes on the jobs whose number `crashes` selects, until it is over.
+    fn trial_of(before: Option<&Trial>, crashes: impl Fn(i64) -> bool) -> (VersionState, Trial) {
+        let rules = TrialRules::default();
+        let mut trial = Trial::default();
+        for job in 0..1_000 {
+            let outcome = if crashes(job) { Outcome::Trapped } else { Outcome::Completed };
+            trial.count(&rules, JobRef::from_seq(job), outcome, None, NOW);
+            let state = trial.verdict(&rules, before);
+            if state != VersionState::Trial {
+                return (state, trial);
+            }
+        }
+        panic!("the trial never ends: {trial:?}");
+    }
+
+    #[test]
+    fn a_version_that_crashes_on_every_second_job_is_quarantined_if_the_one_before_did_not() {
+        let (state, sound) = trial_of(None, |_| false);
+        assert_eq!(state, VersionState::Good);
+        let every = |count: i64| move |job: i64| job % count == 0;
+        assert_eq!(trial_of(Some(&sound), every(2)).0, VersionState::Quarantined);
+        assert_eq!(trial_of(Some(&sound), every(3)).0, VersionState::Quarantined);
+        assert_eq!(trial_of(Some(&sound), every(5)).0, VersionState::Good, "a few bad payloads");
+        assert_eq!(trial_of(None, every(2)).0, VersionState::Good, "nothing better to go back to");
+        let (_, as_bad) = trial_of(None, every(3));
+        assert_eq!(trial_of(Some(&as_bad), every(2)).0, VersionState::Good, "its jobs are like that");
+    }
+
+    #[test]
+    fn a_bad_job_counts_once_however_often_it_is_retried() {
+        let (_, sound) = trial_of(None, |_| false);
+        let (rules, mut trial) = (TrialRules::default(), Trial::default());
+        for attempt in 0..19 {
+            trial.count(&rules, JobRef::from_seq(attempt % 9), Outcome::Trapped, None, NOW);
+            trial.count(&rules, JobRef::from_seq(100 + attempt), Outcome::Completed, None, NOW);
+            assert_eq!(trial.verdict(&rules, Some(&sound)), VersionState::Trial);
+        }
+    }
+
+    #[test]
+    fn handlers_that_return_errors_for_days_are_not_held_against_a_version() {
+        let (_, sound) = trial_of(None, |_| false);
+        let (rules, mut trial) = (TrialRules::default(), Trial::default());
+        for job in 0..5_000 {
+            let outcome = if job % 50 == 0 { Outcome::Trapped } else { Outcome::Failed };
+            trial.count(&rules, JobRef::from_seq(job), outcome, None, NOW);
+            assert_eq!(trial.verdict(&rules, Some(&sound)), VersionState::Trial);
+        }
+    }
+
+    #[test]
+    fn a_report_keeps_the_version_on_trial() {
+        let rules = TrialRules { then: AfterTrip::Report, ..TrialRules::default() };
+        let (state, trial) = state_after(&rules, &trapped(&[1, 2, 3, 4, 5, 6]));
+        assert_eq!((state, trial.is_tripped(&rules, None)), (VersionState::Trial, true));
+    }
+
+    #[test]
+    fn a_long_error_is_cut_between_characters() {
+        assert_eq!(BadAttempt::new(NOW, Outcome::Trapped, &"é…".repeat(9_000)).error.len(), 4_095);
+    }
+
+    fn outcomes() -> impl Strategy<Value = Vec<(i64, Outcome)>> {
+        let outcome =
+            prop_oneof![Just(Outcome::Completed), Just(Outcome::Trapped), proptest::sample::select(&Outcome::ALL[..])];
+        proptest::collection::vec((0..6_i64, outcome), 0..80)
+    }
+
+    proptest! {
+        /// Compared with the rule as it is documented, read from the whole history.
+        #[test]
+        fn a_trial_ends_as_documented(attempts in outcomes(), needed in 1..12_u32, trip in 3..8_u32) {
+            let rules = TrialRules { attempts: needed, trip, ..TrialRules::default() };
+            let mut expected = VersionState::Trial;
+            for end in 1..=attempts.len() {
+                let seen = &attempts[..end];
+                let completed = seen.iter().filter(|(_, outcome)| *outcome == Outcome::Completed).count();
+                let returns = |(_, outcome): &(i64, Outcome)| {
+                    matches!(outcome, Outcome::Completed | Outcome::Failed | Outcome::Snoozed)
+                };
+                let row = seen.rsplit(returns).next().unwrap_or_default();
+                let bad: Vec<i64> = row.iter().filter(|(_, outcome)| rules.on.contains(outcome)).map(|(job, _)| *job).collect();
+                let jobs: BTreeSet<_> = bad.iter().collect();
+                if completed >= needed as usize {
+                    expected = VersionState::Good;
+                    break;
+                }
+                if bad.len() >= trip as usize && jobs.len() >= 3 {
+                    expected = VersionState::Quarantined;
+                    break;
+                }
+            }
+            prop_assert_eq!(state_after(&rules, &attempts).0, expected);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! A connection to the server: its settings, the queue's names, prepared statements.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use tokio::sync::Notify;
+use tokio_postgres::types::ToSql;
+use tokio_postgres::{AsyncMessage, Client, CopyInSink, Row, SimpleQueryMessage, Statement};
+
+use super::copy_text::ColumnKind;
+use super::error::{Error, Result};
+use super::session_key::SessionKey;
+use crate::postgres::options::PostgresOptions;
+use crate::{Durability, TableName};
+
+/// The values of parameters, in order.
+pub(crate) type Params<'a> = &'a [&'a (dyn ToSql + Sync)];
+
+/// A transaction of a daemon whose host is frozen or cut off may hold locks that all others wait for: it has to end long before
+/// their leases do.
+///
+/// Statements run thousands of times on tables whose size changes: they are planned once, and always look rows up by an index.
+/// The compiler for long queries would cost more than it saves.
+const SETTINGS: [&str; 10] = [
+    "jit = off",
+    "plan_cache_mode = force_generic_plan",
+    "enable_seqscan = off",
+    "enable_bitmapscan = off",
+    "enable_hashjoin = off",
+    "enable_mergejoin = off",
+    "TimeZone = 'UTC'",
+    "client_min_messages = warning",
+    "lock_timeout = '30s'",
+    "idle_in_transaction_session_timeout = '3s'",
+];
+
+const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
+
+/// What a connection that listens to other daemons has to do.
+pub(crate) struct Listener {
+    /// Gets the payload of each notification.
+    pub(crate) heard: Box<dyn Fn(&str)>,
+    /// Notified when the connection ends, whether or not it was lost.
+    pub(crate) ended: Arc<Notify>,
+    /// The session holds its lock, and shows with that that the process lives.
+    pub(crate) session_key: SessionKey,
+}
+
+/// The names in the SQL of a queue.
+#[derive(Clone, Debug)]
+pub(crate) struct Names {
+    pub(crate) schema: TableName,
+    pub(crate) table: TableName,
+}
+
+impl Names {
+    /// Turns SQL for a queue named `jobs` into SQL for this one: replaces every `"jobs` by the name with its schema, `{jobs}`
+    /// and `{schema}` by the names alone.
+    pub(crate) fn put_into(&self, sql: &str) -> String {
+        let Self { schema, table } = self;
+        sql.replace("\"jobs", &format!("\"{schema}\".\"{table}"))
+            .replace("{schema}", schema.as_str())
+            .replace("{jobs}", table.as_str())
+    }
+}
+
+pub(crate) struct Connection {
+    client: Client,
+    names: Names,
+    /// By address of the SQL constant, which is cheaper to hash than its text. Empty with a pooler.
+    statements: RefCell<HashMap<(usize, usize), Statement>>,
+    /// With a pooler that gives each transaction another session: what each of them begins with.
+    prelude: Option<String>,
+}
+
+impl Connection {
+    /// Connects. Listens to other daemons if there is a `listener` and no pooler. Must be called in a `LocalSet`.
+    pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
+        let server = options.url.server().map_err(|error| Error::Refused(error.to_string()))?;
+        let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
+        let (client, mut connection) = server.config.connect(connector).await?;
+        let session_key = listener.as_ref().filter(|_| !server.is_pooled).map(|listener| listener.session_key);
+        tokio::task::spawn_local(async move {
+            while let Some(message) = poll_fn(|context| connection.poll_message(context)).await {
+                match (message, &listener) {
+                    (Ok(AsyncMessage::Notification(notification)), Some(listener)) => {
+                        (listener.heard)(notification.payload());
+                    }
+                    (Ok(_), _) => {}
+                    (Err(error), _) => {
+                        tracing::debug!(%error, "a connection to PostgreSQL was lost");
+                        break;
+                    }
+                }
+            }
+            if let Some(listener) = listener {
+                listener.ended.notify_one();
+            }
+        });
+        let commits = (options.durability == Durability::Normal).then_some("synchronous_commit = off");
+        let settings = SETTINGS.into_iter().chain(commits);
+        let prelude = if server.is_pooled {
+            Some(settings.map(|setting| format!("; SET LOCAL {setting}")).collect())
+        } else {
+            client.batch_execute(&settings.map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
+            None
+        };
+        let names = Names { schema: options.schema.clone(), table: options.table.clone() };
+        let connection = Self { client, names, statements: RefCell::default(), prelude };
+        if let Some(key) = session_key {
+            connection.batch(&format!("{LISTEN}; {}", key.lock())).await?;
+        }
+        Ok(connection)
+    }
+
+    pub(crate) fn names(&self) -> &Names {
+        &self.names
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.client.is_closed()
+    }
+
+    /// Begins a transaction with `begin`. With a pooler, everything but [`batch`](Self::batch) and [`text`](Self::text) needs one.
+    pub(crate) async fn begin(&self, begin: &str) -> Result<()> {
+        self.batch(&format!("{begin}{}", self.prelude.as_deref().unwrap_or_default())).await
+    }
+
+    /// Runs statements without parameters.
+    pub(crate) async fn batch(&self, sql: &str) -> Result<()> {
+        Ok(self.client.batch_execute(&self.names.put_into(sql)).await?)
+    }
+
+    /// The first value of the first row, as text.
+    pub(crate) async fn text(&self, sql: &str) -> Result<Option<String>> {
+        let messages = self.client.simple_query(&self.names.put_into(sql)).await?;
+        Ok(messages.iter().find_map(|message| match message {
+            SimpleQueryMessage::Row(row) => row.get(0).map(ToOwned::to_owned),
+            _ => None,
+        }))
+    }
+
+    /// Runs a statement that is prepared on first use.
+    pub(crate) async fn query(&self, sql: &'static str, params: Params<'_>) -> Result<Vec<Row>> {
+        Ok(self.client.query(&self.prepare(sql).await?, params).await?)
+    }
+
+    /// The same for a statement without rows. Returns how many it changed.
+    pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
+        let changed = self.client.execute(&self.prepare(sql).await?, params).await?;
+        Ok(usize::try_from(changed).unwrap_or(usize::MAX))
+    }
+
+    /// Begins a `COPY` from here, in the text format.
+    pub(crate) async fn copy(&self, sql: &str) -> Result<CopyInSink<Bytes>> {
+        Ok(self.client.copy_in(&self.names.put_into(sql)).await?)
+    }
+
+    /// The names of a table's columns with their types. The table is given as for a queue named `jobs`.
+    pub(crate) async fn columns(&self, table: &str) -> Result<Vec<(String, ColumnKind)>> {
+        let statement = self.client.prepare(&self.names.put_into(&format!(r#"SELECT * FROM "{table}""#))).await?;
+        let columns = statement.columns().iter();
+        Ok(columns.map(|column| (column.name().to_owned(), ColumnKind::of(column.type_()))).collect())
+    }
+
+    /// The number of rows of a table.
+    pub(crate) async fn count(&self, table: &str) -> Result<i64> {
+        let count = self.names.put_into(&format!(r#"SELECT count(*) FROM "{table}""#));
+        Ok(self.client.query_one(&count, &[]).await?.try_get(0)?)
+    }
+
+    async fn prepare(&self, sql: &'static str) -> Result<Statement> {
+        let key = (sql.as_ptr().addr(), sql.len());
+        if let Some(statement) = self.statements.borrow().get(&key) {
+            return Ok(statement.clone());
+        }
+        let statement = self.client.prepare(&self.names.put_into(sql)).await?;
+        if self.prelude.is_none() {
+            self.statements.borrow_mut().insert(key, statement.clone());
+        }
+        Ok(statement)
+    }
+}

@@ -1,0 +1,81 @@
+//! Rows in the text format of `COPY`.
+
+use std::io::Write;
+
+use tokio_postgres::types::Type;
+
+use super::row::escape;
+use crate::sqlite::files::export::Value;
+
+/// What the values of a column look like in PostgreSQL, where it differs from SQLite.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ColumnKind {
+    Plain,
+    Boolean,
+    /// Milliseconds since 1970 in SQLite.
+    Time,
+}
+
+impl ColumnKind {
+    pub(crate) fn of(column: &Type) -> Self {
+        match *column {
+            Type::BOOL => Self::Boolean,
+            Type::TIMESTAMPTZ => Self::Time,
+            _ => Self::Plain,
+        }
+    }
+}
+
+/// Appends a row. A value that doesn't fit its column is written as it is, and the server refuses it.
+pub(crate) fn append(row: &[Value], kinds: &[ColumnKind], text: &mut Vec<u8>) {
+    for (column, (value, kind)) in row.iter().zip(kinds).enumerate() {
+        if column > 0 {
+            text.push(b'\t');
+        }
+        // Writing to a vector cannot fail.
+        _ = match (value, kind) {
+            (Value::Null, _) => write!(text, "\\N"),
+            (Value::Integer(number), ColumnKind::Boolean) => write!(text, "{}", *number != 0),
+            (Value::Integer(millis), ColumnKind::Time) => match jiff::Timestamp::from_millisecond(*millis) {
+                Ok(time) => write!(text, "{time}"),
+                Err(_) => write!(text, "{millis}"),
+            },
+            (Value::Integer(number), _) => write!(text, "{number}"),
+            (Value::Bytes(bytes), _) => write!(text, "\\\\x{}", hex::encode(bytes)),
+            (Value::Text(value), _) => {
+                let value = escape(value).replace('\\', "\\\\");
+                write!(text, "{}", value.replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r"))
+            }
+        };
+    }
+    text.push(b'\n');
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_value_keeps_its_meaning() {
+        let row = [
+            Value::Null,
+            Value::Integer(1),
+            Value::Integer(1_700_000_000_123),
+            Value::Integer(-5),
+            Value::Bytes(vec![0, 255]),
+            Value::Text("a\tb\\n\n\r\0".to_owned()),
+        ];
+        let kinds = [
+            ColumnKind::Time,
+            ColumnKind::Boolean,
+            ColumnKind::Time,
+            ColumnKind::Plain,
+            ColumnKind::Plain,
+            ColumnKind::Plain,
+        ];
+        let mut text = Vec::new();
+        append(&row, &kinds, &mut text);
+        let expected = "\\N\ttrue\t2023-11-14T22:13:20.123Z\t-5\t\\\\x00ff\ta\\tb\\\\n\\n\\r\u{fdd0}0\n";
+        assert_eq!(String::from_utf8(text).unwrap(), expected);
+    }
+}

@@ -1,0 +1,145 @@
+//! Why a statement failed, and what follows for the call.
+
+use thiserror::Error;
+use tokio_postgres::error::SqlState;
+use tokio_rustls::rustls;
+
+use crate::StoreError;
+
+pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why a verb failed.
+#[derive(Debug, Error)]
+pub(crate) enum Error {
+    /// The server or the connection to it.
+    #[error("{}", text(.0))]
+    Database(#[from] tokio_postgres::Error),
+    /// The queue can't do what was asked for.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl Error {
+    /// Whether the rows of one command are at fault. Every other error concerns all commands of the transaction.
+    pub(crate) fn is_about_the_rows(&self) -> bool {
+        match self {
+            Self::Refused(_) => true,
+            // A value that cannot be sent or read has no code.
+            Self::Database(error) => match error.code() {
+                Some(code) => matches!(code.code().get(..2), Some("22" | "23" | "54" | "P0")),
+                None => !is_lost(error),
+            },
+        }
+    }
+
+    /// Whether the same transaction may succeed now: it met another one.
+    pub(crate) fn is_conflict(&self) -> bool {
+        let conflicts = [
+            SqlState::T_R_SERIALIZATION_FAILURE,
+            SqlState::T_R_DEADLOCK_DETECTED,
+            SqlState::LOCK_NOT_AVAILABLE,
+            SqlState::QUERY_CANCELED,
+        ];
+        matches!(self, Self::Database(error) if error.code().is_some_and(|code| conflicts.contains(code)))
+    }
+
+    /// Whether the connection is of no more use: it is lost, or leads to a server that only reads.
+    pub(crate) fn is_connection_lost(&self) -> bool {
+        let Self::Database(error) = self else { return false };
+        match error.code() {
+            Some(code) => {
+                let shutdown = [SqlState::ADMIN_SHUTDOWN, SqlState::CRASH_SHUTDOWN, SqlState::CANNOT_CONNECT_NOW];
+                code.code().starts_with("08")
+                    || self.is_read_only()
+                    || *code == SqlState::TOO_MANY_CONNECTIONS
+                    || shutdown.contains(code)
+            }
+            None => is_lost(error),
+        }
+    }
+
+    /// Whether the server only reads, as one does that was the primary.
+    pub(crate) fn is_read_only(&self) -> bool {
+        matches!(self, Self::Database(error) if error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION))
+    }
+
+    /// Whether the role lacks a right.
+    pub(crate) fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Database(error) if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE))
+    }
+
+    /// Whether the server has a certificate that isn't trusted.
+    pub(crate) fn is_untrusted(&self) -> bool {
+        let Self::Database(error) = self else { return false };
+        let handshake = std::error::Error::source(error).and_then(|source| source.downcast_ref::<std::io::Error>());
+        let reason = handshake.and_then(|error| error.get_ref()).and_then(|error| error.downcast_ref());
+        matches!(reason, Some(rustls::Error::InvalidCertificate(_)))
+    }
+
+    /// The table with a foreign key that forbids the change.
+    pub(crate) fn referring_table(&self) -> Option<&str> {
+        let Self::Database(error) = self else { return None };
+        let error = error.as_db_error()?;
+        let is_reference = [SqlState::FOREIGN_KEY_VIOLATION, SqlState::RESTRICT_VIOLATION].contains(error.code());
+        error.table().filter(|_| is_reference)
+    }
+
+    /// Whether an earlier statement of the transaction has failed, and is the one to report.
+    pub(crate) fn is_consequence(&self) -> bool {
+        matches!(self, Self::Database(error) if error.code() == Some(&SqlState::IN_FAILED_SQL_TRANSACTION))
+    }
+}
+
+fn is_lost(error: &tokio_postgres::Error) -> bool {
+    let is_io = std::error::Error::source(error).is_some_and(|source| source.is::<std::io::Error>());
+    error.is_closed() || is_io
+}
+
+/// What the server says, without the prefix that the client adds.
+fn text(error: &tokio_postgres::Error) -> String {
+    match error.as_db_error() {
+        Some(error) => error.message().to_owned(),
+        None => match std::error::Error::source(error) {
+            Some(source) => format!("{error}: {source}"),
+            None => error.to_string(),
+        },
+    }
+}
+
+/// What the server says about a row that it refused, in words that make sense without the SQL.
+fn refusal(error: &tokio_postgres::Error) -> String {
+    let found = error.as_db_error().and_then(|db| Some((db.code(), db.constraint()?)));
+    match found {
+        Some((&SqlState::CHECK_VIOLATION, constraint)) => format!("the table requires `{constraint}`"),
+        Some((&SqlState::FOREIGN_KEY_VIOLATION, _)) => {
+            "a table of the application refers to this job by a foreign key".to_owned()
+        }
+        Some((&SqlState::UNIQUE_VIOLATION, constraint)) => format!("another job has the same `{constraint}`"),
+        _ => text(error),
+    }
+}
+
+impl From<Error> for StoreError {
+    fn from(error: Error) -> Self {
+        let text = error.to_string();
+        if error.is_conflict() {
+            return Self::Busy;
+        }
+        let database = match &error {
+            Error::Refused(_) => return Self::Refused(text),
+            Error::Database(database) => database,
+        };
+        match database.code() {
+            Some(&SqlState::DISK_FULL) => Self::Full(format!("the PostgreSQL server ({text})")),
+            Some(&SqlState::READ_ONLY_SQL_TRANSACTION) => Self::ReadOnly(text),
+            Some(&SqlState::INSUFFICIENT_PRIVILEGE) => {
+                Self::ReadOnly(format!("{text}; `jobq check` names the rights that a daemon's role lacks"))
+            }
+            Some(&(SqlState::UNDEFINED_TABLE | SqlState::INVALID_SCHEMA_NAME)) => Self::NoTable(text),
+            Some(&(SqlState::DATA_CORRUPTED | SqlState::INDEX_CORRUPTED)) => Self::Corrupt(text),
+            Some(_) if error.is_about_the_rows() => Self::Refused(refusal(database)),
+            _ if error.is_connection_lost() => Self::Unreachable(text),
+            _ => Self::Failed(text),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! A connection that is opened when it is needed, and again after it was lost.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use super::connection::{Connection, Listener};
+use super::error::{Error, Result};
+use crate::postgres::options::PostgresOptions;
+
+/// How long a call waits for a server that cannot be reached, before it fails.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The pauses between attempts grow up to this. They are random, so that not all daemons connect at once after a restart.
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+
+/// Whether the server is away. Shared by the connections of a store, so that the log tells it once.
+#[derive(Debug, Default)]
+pub(crate) struct Outage {
+    begun: Cell<Option<Instant>>,
+    /// When the last one ended.
+    ended: Cell<Option<Instant>>,
+}
+
+impl Outage {
+    /// A connection that was `opened` then has failed.
+    fn begin(&self, opened: Instant, reason: impl std::fmt::Display) {
+        let is_known = self.begun.get().is_some() || self.ended.get().is_some_and(|ended| opened < ended);
+        if !is_known {
+            self.begun.set(Some(Instant::now()));
+            tracing::warn!("the connection to PostgreSQL is lost, reconnecting: {reason}");
+        }
+    }
+
+    fn end(&self) {
+        if let Some(begun) = self.begun.take() {
+            self.ended.set(Some(Instant::now()));
+            tracing::info!("connected to PostgreSQL again after {:.1?}", begun.elapsed());
+        }
+    }
+}
+
+pub(crate) struct Link {
+    options: PostgresOptions,
+    outage: Rc<Outage>,
+    /// If the connection listens.
+    listener: Option<Rc<Listener>>,
+    connection: Option<Rc<Connection>>,
+    /// When the last connection was opened.
+    opened: Instant,
+    /// Since when there has been no working connection.
+    lost: Option<Instant>,
+}
+
+impl Link {
+    pub(crate) fn new(options: PostgresOptions, outage: Rc<Outage>, connection: Option<Rc<Connection>>) -> Self {
+        Self { options, outage, listener: None, connection, opened: Instant::now(), lost: None }
+    }
+
+    /// One that listens to the notifications of other daemons.
+    pub(crate) fn listening(options: PostgresOptions, outage: Rc<Outage>, listener: Rc<Listener>) -> Self {
+        Self { options, outage, listener: Some(listener), connection: None, opened: Instant::now(), lost: None }
+    }
+
+    /// The connection, or a new one.
+    pub(crate) async fn connection(&mut self) -> Result<Rc<Connection>> {
+        if let Some(connection) = &self.connection {
+            if !connection.is_closed() {
+                return Ok(connection.clone());
+            }
+            self.outage.begin(self.opened, "the server has closed it");
+        }
+        let mut pause = Duration::from_millis(50);
+        loop {
+            match Connection::open(&self.options, self.listener.clone()).await {
+                Ok(connection) => {
+                    self.lost = None;
+                    self.outage.end();
+                    self.opened = Instant::now();
+                    return Ok(self.connection.insert(Rc::new(connection)).clone());
+                }
+                Err(error) if !error.is_connection_lost() => return Err(error),
+                Err(error) => {
+                    self.outage.begin(Instant::now(), &error);
+                    if !self.may_retry() {
+                        return Err(error);
+                    }
+                    tokio::time::sleep(pause.mul_f64(fastrand::f64())).await;
+                }
+            }
+            pause = (pause * 2).min(LONGEST_PAUSE);
+        }
+    }
+
+    /// Has the next call open a new connection, because this one failed with `error`.
+    pub(crate) fn drop_connection(&mut self, error: &Error) {
+        // A server that only reads is there, and whoever wants to write says that it can't.
+        if !error.is_read_only() {
+            self.outage.begin(self.opened, error);
+        }
+        self.connection = None;
+    }
+
+    /// Whether a call should go on waiting for the server.
+    pub(crate) fn may_retry(&mut self) -> bool {
+        self.lost.get_or_insert_with(Instant::now).elapsed() < PATIENCE
+    }
+}

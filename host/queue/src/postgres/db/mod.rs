@@ -1,0 +1,12 @@
+//! Connections, transactions, column decoding and errors.
+
+pub(crate) mod claim_position;
+pub(crate) mod connection;
+pub(crate) mod copy_text;
+pub(crate) mod error;
+pub(crate) mod link;
+pub(crate) mod rights;
+pub(crate) mod row;
+pub(crate) mod session;
+pub(crate) mod session_key;
+pub(crate) mod tls;

@@ -1,0 +1,44 @@
+//! Which rights the role of a daemon lacks.
+
+use tokio::task::LocalSet;
+
+use super::connection::Connection;
+use crate::postgres::open_error::OpenError;
+use crate::postgres::options::PostgresOptions;
+
+/// The statements that grant what is missing. A role that may create the tables owns them, and has all rights.
+const MISSING: &str = r#"
+WITH place AS (SELECT oid FROM pg_namespace WHERE nspname = '{schema}'),
+queue AS (SELECT class.oid, relkind, relname FROM pg_class AS class JOIN place ON relnamespace = place.oid
+  WHERE relkind IN ('r', 'S') AND (relname IN ('{jobs}', 'jobq_queues') OR starts_with(relname, '{jobs}_')))
+SELECT format('GRANT CREATE ON DATABASE %I TO %I', current_database(), current_user)
+WHERE NOT EXISTS (SELECT FROM place) AND NOT has_database_privilege(current_database(), 'CREATE')
+UNION ALL
+SELECT format('GRANT USAGE, CREATE ON SCHEMA {schema} TO %I', current_user) FROM place
+WHERE NOT EXISTS (SELECT FROM queue) AND NOT (has_schema_privilege(oid, 'USAGE') AND has_schema_privilege(oid, 'CREATE'))
+UNION ALL
+SELECT format('GRANT USAGE ON SCHEMA {schema} TO %I', current_user) FROM place
+WHERE EXISTS (SELECT FROM queue) AND NOT has_schema_privilege(oid, 'USAGE')
+UNION ALL
+SELECT format('GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {schema} TO %I', current_user)
+WHERE EXISTS (SELECT FROM queue WHERE relkind = 'r' AND NOT (has_table_privilege(oid, 'SELECT') AND (relname = 'jobq_queues'
+  OR has_table_privilege(oid, 'INSERT') AND has_table_privilege(oid, 'UPDATE') AND has_table_privilege(oid, 'DELETE'))))
+UNION ALL
+SELECT format('GRANT ALL ON ALL SEQUENCES IN SCHEMA {schema} TO %I', current_user)
+WHERE EXISTS (SELECT FROM queue WHERE relkind = 'S' AND NOT (has_sequence_privilege(oid, 'USAGE')
+  AND has_sequence_privilege(oid, 'SELECT')))"#;
+
+/// The SQL that gives the role in the URL what it lacks to run a daemon; empty if it lacks nothing. Blocks.
+///
+/// # Errors
+/// When the server can't be asked.
+pub fn missing_rights(options: &PostgresOptions) -> Result<Vec<String>, OpenError> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let ask = async {
+        let db = Connection::open(options, None).await?;
+        db.begin("BEGIN READ ONLY").await?;
+        let missing = db.query(MISSING, &[]).await?;
+        Ok(missing.iter().map(|row| row.get(0)).collect())
+    };
+    LocalSet::new().block_on(&runtime, ask).map_err(|error: OpenError| error.at(&options.url))
+}

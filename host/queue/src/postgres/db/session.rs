@@ -1,0 +1,139 @@
+//! What a verb gets: a transaction on a connection, its timestamp, and who has sent the command.
+
+use std::cell::{RefCell, RefMut};
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio_postgres::Row;
+
+use super::claim_position::{ClaimPosition, SearchStart};
+use super::connection::{Connection, Params};
+use super::error::Result;
+use super::row;
+use crate::model::stats::activity::Tally;
+use crate::{JobRef, JobType, Timestamp};
+
+/// By the clock of the server, which all daemons share.
+const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
+
+/// Start here to write a verb: its SQL is a constant for a queue named `jobs`, and a session runs it.
+pub(crate) struct Session {
+    connection: Rc<Connection>,
+    now: Timestamp,
+    author: Arc<str>,
+    shared: Rc<Shared>,
+}
+
+/// What the verbs of a store remember.
+#[derive(Default)]
+pub(crate) struct Shared {
+    /// Attempts that ended in this transaction and are not written to the activity table yet.
+    tally: RefCell<Tally>,
+    /// By type, a job of the group that had its turn last. Only a hint: it is lost with the process.
+    turns: RefCell<HashMap<JobType, JobRef>>,
+    /// By type, where searches for its first job begin.
+    search_starts: RefCell<HashMap<JobType, SearchStart>>,
+}
+
+impl Shared {
+    pub(crate) fn take_tally(&self) -> Tally {
+        self.tally.take()
+    }
+}
+
+impl Session {
+    /// Begins a transaction with `begin`, and reads the clock.
+    pub(crate) async fn begin(
+        connection: Rc<Connection>,
+        begin: &'static str,
+        shared: Rc<Shared>,
+        author: Arc<str>,
+    ) -> Result<Self> {
+        connection.begin(begin).await?;
+        let rows = connection.query(NOW, &[]).await?;
+        let now = rows.first().map(|found| row::instant(found, 0)).transpose()?;
+        Ok(Self { connection, now: now.unwrap_or_else(Timestamp::now), author, shared })
+    }
+
+    /// The same transaction, for a command of `author`.
+    pub(crate) fn acting_for(&self, author: Arc<str>) -> Self {
+        Self { connection: self.connection.clone(), now: self.now, author, shared: self.shared.clone() }
+    }
+
+    /// The timestamp of this transaction.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.now
+    }
+
+    /// Who has sent the command that runs.
+    pub(crate) fn author(&self) -> &str {
+        &self.author
+    }
+
+    /// Counts attempts that end in this transaction. Must not be held across an `await`.
+    pub(crate) fn tally(&self) -> RefMut<'_, Tally> {
+        self.shared.tally.borrow_mut()
+    }
+
+    pub(crate) fn take_tally(&self) -> Tally {
+        self.shared.take_tally()
+    }
+
+    /// A job of the group of `job_type` that had its turn last.
+    pub(crate) fn turn(&self, job_type: &JobType) -> Option<JobRef> {
+        self.shared.turns.borrow().get(job_type).copied()
+    }
+
+    pub(crate) fn set_turn(&self, job_type: JobType, job: JobRef) {
+        self.shared.turns.borrow_mut().insert(job_type, job);
+    }
+
+    /// Where searches for the first job of `job_type` begin.
+    pub(crate) fn search_start(&self, job_type: &JobType) -> Option<SearchStart> {
+        self.shared.search_starts.borrow().get(job_type).copied()
+    }
+
+    /// Remembers the first due job of a type, and when the search began and how long it took, if it was one from the start.
+    pub(crate) fn found_first(&self, job_type: JobType, first: ClaimPosition, from_start: Option<(Instant, Duration)>) {
+        let mut starts = self.shared.search_starts.borrow_mut();
+        match from_start {
+            Some((searched, took)) => {
+                starts.insert(job_type, SearchStart::new(first, searched, took));
+            }
+            None => {
+                starts.entry(job_type).and_modify(|start| start.advance(first));
+            }
+        }
+    }
+
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
+    }
+
+    /// Runs a statement and returns how many rows it changed.
+    pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
+        self.connection.execute(sql, params).await
+    }
+
+    /// The first row, if there is one.
+    pub(crate) async fn first<T>(
+        &self,
+        sql: &'static str,
+        params: Params<'_>,
+        read: impl FnOnce(&Row) -> Result<T>,
+    ) -> Result<Option<T>> {
+        self.connection.query(sql, params).await?.first().map(read).transpose()
+    }
+
+    /// Every row.
+    pub(crate) async fn all<T>(
+        &self,
+        sql: &'static str,
+        params: Params<'_>,
+        read: impl FnMut(&Row) -> Result<T>,
+    ) -> Result<Vec<T>> {
+        self.connection.query(sql, params).await?.iter().map(read).collect()
+    }
+}

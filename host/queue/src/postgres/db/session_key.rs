@@ -1,0 +1,32 @@
+//! Whether a daemon still has a session with the server. The server ends it when the daemon's process ends, however it ends.
+//!
+//! A lost session doesn't prove that the daemon is dead: the network may have failed, and its leases still count. So this is only
+//! what `jobq status` and the like show.
+
+/// The class of the locks, which keeps their keys apart from those of other advisory locks.
+macro_rules! lock_class {
+    () => {
+        "1785684598"
+    };
+}
+pub(crate) use lock_class;
+
+/// The key of a lock that a session holds, and that is written to the daemon's row. Chosen at random for each store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SessionKey(i32);
+
+impl SessionKey {
+    pub(crate) fn random() -> Self {
+        Self(fastrand::i32(0..))
+    }
+
+    /// For the column `session_key`.
+    pub(crate) fn number(self) -> i64 {
+        self.0.into()
+    }
+
+    /// Takes the lock until the session ends.
+    pub(crate) fn lock(self) -> String {
+        format!("SELECT pg_advisory_lock_shared({}, {})", lock_class!(), self.0)
+    }
+}

@@ -1,0 +1,174 @@
+//! Moves a whole queue from a SQLite file to PostgreSQL: jobs with their ids, attempts, logs and steps, schedules, pauses, and the
+//! history for the charts.
+//!
+//! All of it is one transaction. So nobody can use half of a queue, and an interrupted move leaves nothing behind.
+
+use std::pin::pin;
+
+use bytes::Bytes;
+use futures_util::SinkExt;
+use thiserror::Error;
+use tokio::task::LocalSet;
+
+use super::db::connection::Connection;
+use super::db::copy_text;
+use super::db::copy_text::ColumnKind;
+use super::db::error::Error;
+use super::migrations;
+use super::open_error::OpenError;
+use super::options::PostgresOptions;
+use crate::sqlite::QueueOptions;
+use crate::sqlite::files::export::Export;
+use crate::{OpenMode, sqlite};
+
+/// What is moved: everything but what daemons write about themselves, and what is counted anew.
+const TABLES: [&str; 17] = [
+    "jobs",
+    "jobs__attempts",
+    "jobs__logs",
+    "jobs__steps",
+    "jobs__changes",
+    "jobs__after",
+    "jobs__types",
+    "jobs__rates",
+    "jobs__holds",
+    "jobs__schedules",
+    "jobs__versions",
+    "jobs__spent",
+    "jobs__incidents",
+    "jobs__hooks",
+    "jobs__activity",
+    "jobs__changed_parents",
+    "jobs__plugin_files",
+];
+
+/// Moved jobs are not new: they are neither counted nor made to wait for their parents once more.
+const BEGIN: &str = r#"
+BEGIN; LOCK TABLE "jobs";
+ALTER TABLE "jobs" DISABLE TRIGGER USER; ALTER TABLE "jobs__after" DISABLE TRIGGER USER"#;
+
+const COMMIT: &str = r#"
+ALTER TABLE "jobs" ENABLE TRIGGER USER; ALTER TABLE "jobs__after" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
+
+/// Whether the queue has or had a job. Other programs may number theirs themselves.
+const IS_USED: &str = r#"
+SELECT pg_sequence_last_value(pg_get_serial_sequence('"jobs"', 'seq')::regclass) IS NOT NULL OR EXISTS (SELECT 1 FROM "jobs")"#;
+
+/// The next job, change or incident gets a number that none has.
+const NUMBER_ON: &str = r#"
+SELECT setval(pg_get_serial_sequence('"jobs"', 'seq'), greatest((SELECT max(seq) FROM "jobs"), 1));
+SELECT setval(pg_get_serial_sequence('"jobs__changes"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes"));
+SELECT setval(pg_get_serial_sequence('"jobs__incidents"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__incidents"))"#;
+
+/// Bytes that are sent at once.
+const CHUNK: usize = 1 << 20;
+
+/// Why a queue was not moved. Nothing has changed then, unless the connection was lost during the commit.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum ImportError {
+    /// The SQLite file can't be opened or read.
+    #[error("{0}")]
+    Source(#[from] sqlite::OpenError),
+    /// The queue in PostgreSQL can't be opened.
+    #[error("{0}")]
+    Target(#[from] OpenError),
+    /// It has or had jobs.
+    #[error(
+        "the queue in PostgreSQL is in use: it has had jobs\n\
+         hint: name an unused one with `queue.schema` or `queue.table`. If this queue was moved there before, all is done"
+    )]
+    InUse,
+    /// The server refuses a row, or the connection was lost.
+    #[error("cannot write the queue: {0}\nhint: run this again: it moves all of it, or says that this is done")]
+    Write(String),
+    /// The role doesn't own the tables.
+    #[error("nothing was moved: {0}\nhint: use the role that owns the tables")]
+    NotOwner(String),
+    /// The two queues differ at the end.
+    #[error(
+        "nothing was moved: `{table}` has {found} rows in PostgreSQL and {expected} in the file; please report this bug"
+    )]
+    Differs {
+        /// The table.
+        table: &'static str,
+        /// Rows in PostgreSQL.
+        found: i64,
+        /// Rows in the file.
+        expected: i64,
+    },
+}
+
+impl From<Error> for ImportError {
+    fn from(error: Error) -> Self {
+        if error.is_forbidden() { Self::NotOwner(error.to_string()) } else { Self::Write(error.to_string()) }
+    }
+}
+
+/// Moves a queue. Nobody can write to either meanwhile, and the file stays as it is. `progress` is called with the table and the
+/// number of its rows that were sent. Returns how many jobs there are. Blocks.
+///
+/// No daemon may use the file, because its results would be missing in PostgreSQL.
+///
+/// # Errors
+/// See [`ImportError`].
+pub fn import(
+    from: &QueueOptions,
+    to: &PostgresOptions,
+    mut progress: impl FnMut(&str, u64),
+) -> Result<i64, ImportError> {
+    let source = Export::begin(from)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(OpenError::Io)?;
+    let import = async {
+        let target = Connection::open(to, None).await.map_err(OpenError::from)?;
+        migrations::migrate(&target, OpenMode::Create).await?;
+        target.begin(BEGIN).await?;
+        // Counting the rows of a large file takes a while.
+        target.batch("SET LOCAL idle_in_transaction_session_timeout = 0").await?;
+        if target.query(IS_USED, &[]).await?.first().is_some_and(|found| found.get(0)) {
+            return Err(ImportError::InUse);
+        }
+        for table in TABLES {
+            // A daemon may have written its settings there.
+            target.batch(&format!(r#"DELETE FROM "{table}""#)).await?;
+            copy(&source, &target, table, &mut progress).await?;
+            let (found, expected) = (target.count(table).await?, source.count(table)?);
+            if found != expected {
+                return Err(ImportError::Differs { table, found, expected });
+            }
+        }
+        target.batch(NUMBER_ON).await?;
+        target.batch(COMMIT).await?;
+        Ok(source.count("jobs")?)
+    };
+    LocalSet::new().block_on(&runtime, import)
+}
+
+/// Copies the columns that both have.
+async fn copy(
+    source: &Export,
+    target: &Connection,
+    table: &str,
+    progress: &mut impl FnMut(&str, u64),
+) -> Result<(), ImportError> {
+    let theirs = source.columns(table)?;
+    let mut columns = target.columns(table).await?;
+    columns.retain(|(name, _)| theirs.contains(name));
+    let (names, kinds): (Vec<String>, Vec<ColumnKind>) = columns.into_iter().unzip();
+    let list = names.iter().map(|name| format!("\"{name}\"")).collect::<Vec<_>>().join(", ");
+    let mut sink = pin!(target.copy(&format!(r#"COPY "{table}" ({list}) FROM STDIN"#)).await?);
+    let mut selection = source.select(table, &names)?;
+    let mut rows = selection.rows()?;
+    let (mut text, mut sent) = (Vec::new(), 0);
+    while let Some(row) = rows.next()? {
+        copy_text::append(&row, &kinds, &mut text);
+        sent += 1;
+        if text.len() > CHUNK {
+            sink.send(Bytes::from(std::mem::take(&mut text))).await.map_err(Error::from)?;
+            progress(table, sent);
+        }
+    }
+    sink.send(Bytes::from(text)).await.map_err(Error::from)?;
+    sink.finish().await.map_err(Error::from)?;
+    Ok(())
+}

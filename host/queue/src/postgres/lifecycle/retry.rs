@@ -1,0 +1,96 @@
+//! Retry by hand: failed, dead, cancelled → pending.
+
+use tokio_postgres::Row;
+
+use super::{changes, dependencies, enqueue, steps};
+use crate::model::manual_change::retry_detail;
+use crate::postgres::db::error::Result;
+use crate::postgres::db::row;
+use crate::postgres::db::session::Session;
+use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
+
+/// The lock keeps the state as it is until the end of the transaction.
+const FIND: &str = r#"
+SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE id = $1 FOR NO KEY UPDATE"#;
+
+const FIND_BY_SEQ: &str = r#"
+SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE seq = $1 FOR NO KEY UPDATE"#;
+
+const RETRY: &str = r#"
+UPDATE "jobs" SET status = 'pending', scheduled_at = $2, max_attempts = $3, completed_at = NULL, start_by = NULL
+WHERE seq = $1"#;
+
+pub(crate) async fn retry(db: &Session, id: &Id, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
+    match db.first(FIND, &[&id.as_str()], Found::read).await? {
+        Some(found) => found.retry(db, policies, steps).await,
+        None => Ok(Retried::NotFound),
+    }
+}
+
+pub(crate) async fn retry_many(
+    db: &Session,
+    jobs: &[JobRef],
+    from: &[Status],
+    policies: &RetryPolicies,
+    steps: &DropSteps,
+) -> Result<BulkResult> {
+    let mut answer = BulkResult::default();
+    for job in jobs {
+        let found = db.first(FIND_BY_SEQ, &[&job.seq()], Found::read).await?;
+        let retried = match found.filter(|found| from.contains(&found.status)) {
+            Some(found) => found.retry(db, policies, steps).await?,
+            None => Retried::NotFound,
+        };
+        match retried {
+            Retried::From(_) => answer.moved += 1,
+            Retried::KeyTaken(_) => answer.key_taken += 1,
+            Retried::NoStep(_) => answer.no_step += 1,
+            Retried::Forbidden(_) | Retried::NotFound => answer.gone += 1,
+        }
+    }
+    Ok(answer)
+}
+
+/// The columns that decide whether a job can run again.
+struct Found {
+    job: JobRef,
+    status: Status,
+    job_type: String,
+    attempts: u32,
+    own_limit: Option<u32>,
+    key: Option<String>,
+}
+
+impl Found {
+    fn read(found: &Row) -> Result<Self> {
+        Ok(Self {
+            job: row::reference(found, 0)?,
+            status: row::status(found, 1)?,
+            job_type: row::text(found, 2)?,
+            attempts: row::small(found, 3)?,
+            own_limit: row::optional_small(found, 4)?,
+            key: row::optional_text(found, 5)?,
+        })
+    }
+
+    async fn retry(self, db: &Session, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
+        if self.status.after(Event::Retry).is_none() {
+            return Ok(Retried::Forbidden(self.status));
+        }
+        // Whoever takes the key after this look makes the update fail.
+        if let Some(key) = self.key.filter(|_| self.status.is_terminal())
+            && let Some(holder) = enqueue::holder(db, &key).await?
+        {
+            return Ok(Retried::KeyTaken(holder));
+        }
+        if let Some(names) = steps::drop_steps(db, self.job, steps).await? {
+            return Ok(Retried::NoStep(names));
+        }
+        let limit = policies.of(&self.job_type).limit_for_retry(self.attempts, self.own_limit);
+        db.execute(RETRY, &[&self.job.seq(), &db.now(), &limit.map(i64::from)]).await?;
+        dependencies::wait_again(db, self.job).await?;
+        dependencies::parent_changed(db, self.job).await?;
+        changes::add(db, self.job, "retried", retry_detail(self.status, steps)).await?;
+        Ok(Retried::From(self.status))
+    }
+}

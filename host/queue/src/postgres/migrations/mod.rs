@@ -1,0 +1,117 @@
+//! Creates or migrates a queue's tables. Any number of daemons may try at once.
+
+use super::db::connection::{Connection, Names};
+use super::open_error::OpenError;
+use super::options::PostgresOptions;
+use crate::OpenMode;
+
+/// In order: the first creates version 1. Only append to it.
+const MIGRATIONS: [&str; 3] =
+    [include_str!("0001_queue.sql"), include_str!("0002_plugin_files.sql"), include_str!("0003_sessions.sql")];
+
+/// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
+/// take away or change what an older jobq uses, first release one that does without it, then raise this.
+const COMPATIBLE_WITH: i64 = 1;
+
+/// The schema version of every queue in the schema.
+const REGISTRY: &str = r#"
+CREATE TABLE IF NOT EXISTS "{schema}".jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);
+ALTER TABLE "{schema}".jobq_queues ADD COLUMN IF NOT EXISTS compatible_with bigint"#;
+
+/// Whether there are a registry and a relation of the queue's name. `to_regclass` would not see what another process has just
+/// created while this one waited for the lock.
+const OBJECTS: &str = r#"
+SELECT bool_or(relname = 'jobq_queues'), bool_or(relname = '{jobs}') FROM pg_class
+WHERE relname IN ('jobq_queues', '{jobs}') AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = '{schema}')"#;
+
+/// The version of the tables, and the oldest that still works on them. An old registry lacks the second column.
+const VERSIONS: &str = r#"
+SELECT version, coalesce((to_jsonb(queue) ->> 'compatible_with')::bigint, version) FROM "{schema}".jobq_queues AS queue
+WHERE table_name = '{jobs}'"#;
+
+const REGISTER: &str = r#"
+INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
+ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with
+WHERE excluded.version > jobq_queues.version"#;
+
+/// Runs a migration unless the queue has its version already.
+const MIGRATE_ONCE: &str = r#"
+DO $migration$ BEGIN
+IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version >= {version}) THEN
+{migration}
+END IF; END $migration$;
+"#;
+
+const CREATE_SCHEMA: &str = r#"CREATE SCHEMA IF NOT EXISTS "{schema}""#;
+
+const HAS_SCHEMA: &str = "SELECT 1 FROM pg_namespace WHERE nspname = '{schema}'";
+
+/// Until the end of the transaction. The number stands for jobq's migrations, the other one for the schema, whose queues share a
+/// registry.
+const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
+
+/// The SQL that creates a queue, or brings an older one up to date.
+pub fn schema(options: &PostgresOptions) -> String {
+    let names = Names { schema: options.schema.clone(), table: options.table.clone() };
+    let register = REGISTER.replace("$1", &latest().to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
+    let migrations: String = (1..)
+        .zip(MIGRATIONS)
+        .map(|(version, sql): (i64, _)| {
+            MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
+        })
+        .collect();
+    names.put_into(&format!("BEGIN;\n{CREATE_SCHEMA};{REGISTRY};{migrations}{register};\nCOMMIT;\n"))
+}
+
+/// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
+pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
+    db.begin("BEGIN").await?;
+    let migrated = run_missing(db, mode).await;
+    db.batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
+    migrated
+}
+
+async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
+    if missing(db, mode).await?.is_empty() {
+        return Ok(());
+    }
+    if mode == OpenMode::ReadOnly {
+        return Err(OpenError::Older { table: db.names().table.clone() });
+    }
+    db.batch(LOCK).await?;
+    let missing = missing(db, mode).await?;
+    if db.query(HAS_SCHEMA, &[]).await?.is_empty() {
+        db.batch(CREATE_SCHEMA).await?;
+    }
+    db.batch(REGISTRY).await?;
+    for migration in missing {
+        db.batch(migration).await?;
+    }
+    db.query(REGISTER, &[&latest(), &COMPATIBLE_WITH]).await?;
+    Ok(())
+}
+
+/// The migrations that this queue still needs.
+async fn missing(db: &Connection, mode: OpenMode) -> Result<&'static [&'static str], OpenError> {
+    let table = || db.names().table.clone();
+    let objects = db.query(OBJECTS, &[]).await?;
+    let has = |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
+    let versions = if has(0) { db.query(VERSIONS, &[]).await? } else { Vec::new() };
+    let versions = versions.first().map(|row| (row.get::<_, i64>(0), row.get::<_, i64>(1)));
+    let (version, compatible_with) = match (versions, has(1)) {
+        (None, false) if mode == OpenMode::Create => (0, 0),
+        (None, false) => return Err(OpenError::NoTable { table: table() }),
+        (None, true) => return Err(OpenError::ForeignTable { table: table() }),
+        (Some(_), false) => return Err(OpenError::DroppedTable { table: table() }),
+        (Some(versions), true) => versions,
+    };
+    match usize::try_from(version).ok().and_then(|done| MIGRATIONS.get(done..)) {
+        Some(missing) => Ok(missing),
+        None if compatible_with <= latest() => Ok(&[]),
+        None => Err(OpenError::Newer { table: table(), version, compatible_with, known: latest() }),
+    }
+}
+
+const fn latest() -> i64 {
+    MIGRATIONS.len() as i64
+}

@@ -1,0 +1,106 @@
+//! Why a queue in PostgreSQL cannot be opened, with a hint where the user can do something about it.
+
+use thiserror::Error;
+
+use super::db::error::Error;
+use super::options::PostgresUrl;
+use crate::TableName;
+
+/// Why a queue cannot be opened.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum OpenError {
+    /// The schema has no such queue.
+    #[error("the database has no queue `{table}`\nhint: `jobq run` and `jobq enqueue` create it")]
+    NoTable {
+        /// The queue's table.
+        table: TableName,
+    },
+    /// An older jobq created the table, and only reading is allowed.
+    #[error(
+        "queue `{table}` has an older version than this jobq reads\nhint: run this once with the right to create tables"
+    )]
+    Older {
+        /// The queue's table.
+        table: TableName,
+    },
+    /// A relation of that name exists and is not a queue.
+    #[error("`{table}` exists in the schema and is not a queue\nhint: set `queue.table` to an unused name")]
+    ForeignTable {
+        /// The queue's table.
+        table: TableName,
+    },
+    /// The table of the queue was dropped.
+    #[error(
+        "the table of queue `{table}` was dropped\n\
+         hint: restore it, or drop the other tables of the queue (`{table}__…`) and delete its row in `jobq_queues`"
+    )]
+    DroppedTable {
+        /// The queue's table.
+        table: TableName,
+    },
+    /// A newer version of jobq migrated the table, and this one does not work on it any more.
+    #[error(
+        "queue `{table}` has schema version {version}, which needs a jobq for version {compatible_with} or newer; this one is for version {known}\n\
+         hint: upgrade jobq"
+    )]
+    Newer {
+        /// The queue's table.
+        table: TableName,
+        /// Its schema version.
+        version: i64,
+        /// The oldest that still works on it.
+        compatible_with: i64,
+        /// The version that this jobq creates.
+        known: i64,
+    },
+    /// The names of its tables would be longer than PostgreSQL allows.
+    #[error("`{table}` is too long for a queue in PostgreSQL: its name may have {max} characters")]
+    LongName {
+        /// The queue's table.
+        table: TableName,
+        /// How many it may have.
+        max: usize,
+    },
+    /// The role may not read, create or change the tables.
+    #[error(
+        "{0}\nhint: `jobq check` names the rights that a daemon's role lacks; where it may not create tables, let the owner of the database run the SQL that `jobq schema` prints, and grant what docs/postgres.md lists under Rights"
+    )]
+    NotAllowed(String),
+    /// The server's certificate isn't trusted, or is for another host.
+    #[error(
+        "{0}\nhint: `sslrootcert` in the URL names the file with the certificate that has signed it; `sslmode=require` doesn't check it"
+    )]
+    Untrusted(String),
+    /// No server answers, or it is starting or stopping.
+    #[error("the server cannot be reached: {0}")]
+    Unreachable(String),
+    /// Any other error of the server.
+    #[error("the database cannot be opened: {0}")]
+    Postgres(String),
+    /// The thread cannot be created.
+    #[error("the database cannot be opened: {0}")]
+    Io(#[from] std::io::Error),
+}
+
+impl OpenError {
+    /// Names the server that can't be reached.
+    pub(super) fn at(self, url: &PostgresUrl) -> Self {
+        match self {
+            Self::Unreachable(reason) => Self::Unreachable(format!("{url}: {reason}")),
+            error => error,
+        }
+    }
+}
+
+impl From<Error> for OpenError {
+    fn from(error: Error) -> Self {
+        let text = error.to_string();
+        match error {
+            error if error.is_forbidden() => Self::NotAllowed(text),
+            error if error.is_untrusted() => Self::Untrusted(text),
+            error if error.is_connection_lost() => Self::Unreachable(text),
+            _ => Self::Postgres(text),
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! What the writer runs in one transaction: commands of several callers, with their order, their errors and their replies.
+
+use std::any::Any;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+
+use crate::StoreError;
+use crate::model::author::author;
+use crate::postgres::db::error::{Error, Result};
+use crate::postgres::db::session::Session;
+
+/// The order of the commands in a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum BatchOrder {
+    /// Adds jobs. A parked claim runs in the same transaction.
+    Enqueue,
+    /// Before the commands about one job.
+    First,
+    /// Completes a job. All of them run as one command.
+    Complete,
+    /// Concerns only the row of this job and what belongs to it. Such commands run at the same time, so that their statements
+    /// share the way to the server.
+    Row(i64),
+    /// After everything that may add to the result.
+    Last,
+}
+
+/// A future of the store's thread.
+pub(crate) type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
+
+type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
+
+/// A command, with its types erased.
+pub(crate) trait Step: Any + Send {
+    fn order(&self) -> BatchOrder;
+    /// Whether the receiver was dropped.
+    fn is_abandoned(&self) -> bool;
+    /// Runs the verb. May be called again after the transaction was rolled back.
+    fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>>;
+    /// Makes the error the result.
+    fn refuse(&mut self, error: Error);
+    fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
+
+    /// Adds another command of the same verb, if the two can run as one. Otherwise returns it.
+    fn join(&mut self, other: Box<dyn Step>) -> Option<Box<dyn Step>> {
+        Some(other)
+    }
+
+    /// Undoes every [`join`](Self::join).
+    fn split(self: Box<Self>) -> Batch;
+}
+
+pub(crate) type Batch = Vec<Box<dyn Step>>;
+
+/// A verb with its arguments.
+pub(crate) struct Command<R, T, W> {
+    order: BatchOrder,
+    request: R,
+    write: W,
+    author: Arc<str>,
+    result: Option<Result<T>>,
+    reply: Reply<T>,
+}
+
+impl<R, T, W: AsyncFn(&Session, &R) -> Result<T>> Command<R, T, W> {
+    /// A command by whoever acts in this task.
+    pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
+        Self { order, request, write, author: author(), result: None, reply }
+    }
+}
+
+impl<R, T, W> Step for Command<R, T, W>
+where
+    R: Send + 'static,
+    T: Send + 'static,
+    W: AsyncFn(&Session, &R) -> Result<T> + Send + 'static,
+{
+    fn order(&self) -> BatchOrder {
+        self.order
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.reply.is_closed()
+    }
+
+    fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let db = db.acting_for(self.author.clone());
+            self.result = Some(Ok((self.write)(&db, &self.request).await?));
+            Ok(())
+        })
+    }
+
+    fn refuse(&mut self, error: Error) {
+        self.result = Some(Err(error));
+    }
+
+    fn reply(self: Box<Self>, committed: &Result<(), StoreError>) {
+        let reply = match (committed, self.result) {
+            (Err(error), _) => Err(error.clone()),
+            (Ok(()), Some(result)) => result.map_err(StoreError::from),
+            (Ok(()), None) => Err(StoreError::Closed),
+        };
+        // Receiver dropped.
+        let _ = self.reply.send(reply);
+    }
+
+    fn split(self: Box<Self>) -> Batch {
+        vec![self]
+    }
+}
+
+/// Calls of a verb that takes the requests of many callers at once.
+pub(crate) struct JoinedCommand<R, T, W> {
+    order: BatchOrder,
+    write: W,
+    requests: Vec<R>,
+    replies: Vec<Reply<T>>,
+    results: Result<Vec<T>>,
+}
+
+impl<R, T, W: AsyncFn(&Session, &[R]) -> Result<Vec<T>>> JoinedCommand<R, T, W> {
+    /// The call of one caller. `write` returns a result for each request.
+    pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
+        Self { order, write, requests: vec![request], replies: vec![reply], results: Ok(Vec::new()) }
+    }
+}
+
+impl<R, T, W> Step for JoinedCommand<R, T, W>
+where
+    R: Send + 'static,
+    T: Send + 'static,
+    W: AsyncFn(&Session, &[R]) -> Result<Vec<T>> + Copy + Send + 'static,
+{
+    fn order(&self) -> BatchOrder {
+        self.order
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.replies.iter().all(oneshot::Sender::is_closed)
+    }
+
+    fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.results = Ok((self.write)(db, &self.requests).await?);
+            Ok(())
+        })
+    }
+
+    fn refuse(&mut self, error: Error) {
+        self.results = Err(error);
+    }
+
+    fn reply(self: Box<Self>, committed: &Result<(), StoreError>) {
+        let Self { replies, results, .. } = *self;
+        let results = committed.clone().and_then(|()| results.map_err(StoreError::from));
+        let mut results = results.map(Vec::into_iter);
+        for reply in replies {
+            let result = match &mut results {
+                Ok(results) => results.next().ok_or(StoreError::Closed),
+                Err(error) => Err(error.clone()),
+            };
+            // Receiver dropped.
+            let _ = reply.send(result);
+        }
+    }
+
+    fn join(&mut self, other: Box<dyn Step>) -> Option<Box<dyn Step>> {
+        let is_same = (&*other as &dyn Any).is::<Self>();
+        if !is_same || other.order() != self.order {
+            return Some(other);
+        }
+        if let Ok(other) = (other as Box<dyn Any>).downcast::<Self>() {
+            self.requests.extend(other.requests);
+            self.replies.extend(other.replies);
+        }
+        None
+    }
+
+    fn split(self: Box<Self>) -> Batch {
+        let Self { order, write, requests, replies, .. } = *self;
+        let calls = requests.into_iter().zip(replies);
+        calls.map(|(request, reply)| Box::new(Self::new(order, request, write, reply)) as Box<dyn Step>).collect()
+    }
+}

@@ -1,0 +1,98 @@
+//! Commits a transaction, and finds out what became of it if the connection is lost on the way.
+//!
+//! The server knows by its number what became of a transaction. But one that is lost in a crash or a failover has its number given
+//! to another. So each transaction leaves a mark in `jobs__commits`, which is there exactly if it was committed.
+
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+use tokio_postgres::error::SqlState;
+
+use crate::Timestamp;
+use crate::postgres::db::connection::Connection;
+use crate::postgres::db::error::{Error, Result};
+use crate::postgres::db::link::Link;
+use crate::postgres::db::session::Session;
+
+/// A transaction that has written nothing has no number, and needs no mark.
+const LEAVE: &str = r#"
+INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL
+RETURNING pg_current_xact_id()::text"#;
+
+const FORGET: &str = r#"DELETE FROM "jobs__commits" WHERE mark < $1"#;
+
+/// How long marks are kept: longer than any daemon looks for one.
+const KEPT: Duration = Duration::from_secs(3600);
+
+/// How long a call waits for a server that was lost while it committed. It cannot fail earlier, because nobody knows what was written.
+const PATIENCE: Duration = Duration::from_secs(600);
+
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// A transaction that has written.
+struct Mark {
+    number: String,
+    mark: i64,
+}
+
+/// Commits. Returns whether anything was written.
+pub(crate) async fn commit(db: &Session, link: &mut Link) -> Result<bool> {
+    let mark = mark_at(db.now()) + fastrand::i64(0..mark_at(Timestamp::from_millis(1)));
+    let number = db.first(LEAVE, &[&mark], |found| Ok(found.try_get(0)?)).await?;
+    let committed = db.connection().batch("COMMIT").await;
+    let Some(number) = number else { return committed.map(|()| false) };
+    match committed {
+        Err(error) if error.is_connection_lost() => {
+            link.drop_connection(&error);
+            if find_out(link, &Mark { number, mark }).await? { Ok(true) } else { Err(error) }
+        }
+        committed => committed.map(|()| true),
+    }
+}
+
+/// Marks grow with time, so that old ones are easy to delete.
+fn mark_at(time: Timestamp) -> i64 {
+    time.as_millis().saturating_mul(1 << 20)
+}
+
+/// Whether the transaction was committed.
+async fn find_out(link: &mut Link, mark: &Mark) -> Result<bool> {
+    let lost = Instant::now();
+    loop {
+        let found = match link.connection().await {
+            Ok(connection) => look(&connection, mark).await,
+            Err(error) => Err(error),
+        };
+        match found {
+            Ok(Some(is_committed)) => return Ok(is_committed),
+            Ok(None) => {}
+            Err(error) if error.is_connection_lost() && lost.elapsed() < PATIENCE => link.drop_connection(&error),
+            Err(error) => return Err(error),
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// `None` if the server is still at it.
+async fn look(connection: &Connection, Mark { number, mark }: &Mark) -> Result<Option<bool>> {
+    let is_under_way = match connection.text(&format!("SELECT pg_xact_status('{number}') = 'in progress'")).await {
+        Ok(answer) => is_true(answer),
+        // After a crash, a number that was lost lies in the future.
+        Err(Error::Database(error)) if error.code() == Some(&SqlState::INVALID_PARAMETER_VALUE) => false,
+        Err(error) => return Err(error),
+    };
+    if is_under_way {
+        return Ok(None);
+    }
+    let is_there = format!(r#"SELECT EXISTS (SELECT 1 FROM "jobs__commits" WHERE mark = {mark})"#);
+    Ok(Some(is_true(connection.text(&is_there).await?)))
+}
+
+fn is_true(answer: Option<String>) -> bool {
+    answer.as_deref() == Some("t")
+}
+
+/// Deletes old marks.
+pub(crate) async fn forget(db: &Session) -> Result<()> {
+    db.execute(FORGET, &[&mark_at(db.now().before(KEPT))]).await.map(drop)
+}

@@ -1,0 +1,9 @@
+//! The tasks behind a store: one writer, the readers and the change watcher, on a dedicated thread.
+
+pub(crate) mod batch;
+pub(crate) mod commit;
+pub(crate) mod readers;
+pub(crate) mod retries;
+pub(crate) mod thread;
+pub(crate) mod watch;
+pub(crate) mod writer;

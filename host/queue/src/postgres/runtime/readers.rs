@@ -1,0 +1,148 @@
+//! Connections for reading. Each call has its own short snapshot.
+
+use std::rc::Rc;
+
+use parking_lot::Mutex;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Duration, Instant, timeout_at};
+
+use super::batch::LocalFuture;
+use super::retries::Retries;
+use super::watch::Changes;
+use crate::StoreError;
+use crate::postgres::db::error::Result;
+use crate::postgres::db::link::Link;
+use crate::postgres::db::session::{Session, Shared};
+use crate::postgres::stats::upkeep;
+
+/// How often a task that is idle looks after the counts of the queue.
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How a transaction begins and ends.
+#[derive(Clone, Copy, Debug)]
+struct Mode {
+    begin: &'static str,
+    end: &'static str,
+}
+
+const READ: Mode = Mode { begin: "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", end: "ROLLBACK" };
+
+const WRITE: Mode = Mode { begin: "BEGIN", end: "COMMIT" };
+
+/// A read, with its types erased.
+pub(crate) type Call = Box<dyn for<'a> FnOnce(&'a mut Reader) -> LocalFuture<'a, ()> + Send>;
+
+/// A handle to the tasks.
+pub(crate) struct Readers {
+    /// `None` once they are closed.
+    calls: Mutex<Option<mpsc::UnboundedSender<Call>>>,
+}
+
+/// The tasks' end of the handle.
+pub(crate) type Calls = Rc<tokio::sync::Mutex<mpsc::UnboundedReceiver<Call>>>;
+
+impl Readers {
+    pub(crate) fn new() -> (Self, mpsc::UnboundedReceiver<Call>) {
+        let (calls, waiting) = mpsc::unbounded_channel();
+        (Self { calls: Mutex::new(Some(calls)) }, waiting)
+    }
+
+    /// Runs `read` in one snapshot. It may run again on another connection.
+    pub(crate) async fn read<T, F>(&self, read: F) -> Result<T, StoreError>
+    where
+        F: AsyncFn(&Session) -> Result<T> + Send + 'static,
+        T: Send + 'static,
+    {
+        self.run(READ, read).await
+    }
+
+    /// Runs `write` in a transaction of its own. For upkeep that the commands of the writer should not wait for. It may run again,
+    /// even after it was committed.
+    pub(crate) async fn write<T, F>(&self, write: F) -> Result<T, StoreError>
+    where
+        F: AsyncFn(&Session) -> Result<T> + Send + 'static,
+        T: Send + 'static,
+    {
+        self.run(WRITE, write).await
+    }
+
+    async fn run<T, F>(&self, mode: Mode, run: F) -> Result<T, StoreError>
+    where
+        F: AsyncFn(&Session) -> Result<T> + Send + 'static,
+        T: Send + 'static,
+    {
+        let (reply, answer) = oneshot::channel();
+        let call: Call = Box::new(move |reader| {
+            Box::pin(async move {
+                if !reply.is_closed() {
+                    // Receiver dropped.
+                    let _ = reply.send(reader.transact(mode, run).await);
+                }
+            })
+        });
+        match self.calls.lock().as_ref().map(|calls| calls.send(call)) {
+            Some(Ok(())) => {}
+            _ => return Err(StoreError::Closed),
+        }
+        answer.await.unwrap_or(Err(StoreError::Closed))
+    }
+
+    /// Ends the tasks after the reads that wait.
+    pub(crate) fn close(&self) {
+        self.calls.lock().take();
+    }
+}
+
+/// A task and its connection, which is opened on first use.
+pub(crate) struct Reader {
+    link: Link,
+    changes: Rc<Changes>,
+    next_upkeep: Instant,
+}
+
+impl Reader {
+    pub(crate) fn new(link: Link, changes: Rc<Changes>) -> Self {
+        Self { link, changes, next_upkeep: Instant::now() + UPKEEP_INTERVAL }
+    }
+
+    pub(crate) async fn run(mut self, calls: Calls) {
+        loop {
+            if Instant::now() >= self.next_upkeep {
+                self.keep_up().await;
+            }
+            match timeout_at(self.next_upkeep, async { calls.lock().await.recv().await }).await {
+                Ok(Some(call)) => call(&mut self).await,
+                Ok(None) => return,
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// If this store has written since the last time. The other daemons do the same.
+    async fn keep_up(&mut self) {
+        self.next_upkeep = Instant::now() + UPKEEP_INTERVAL;
+        if self.changes.take_unkept()
+            && let Err(error) = self.transact(WRITE, upkeep::run).await
+        {
+            tracing::debug!(%error, "the counts of the queue are not up to date");
+        }
+    }
+
+    async fn transact<T>(&mut self, mode: Mode, run: impl AsyncFn(&Session) -> Result<T>) -> Result<T, StoreError> {
+        let mut retries = Retries::default();
+        loop {
+            match self.try_to_transact(mode, &run).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => retries.pause(&mut self.link, error).await?,
+            }
+        }
+    }
+
+    async fn try_to_transact<T>(&mut self, mode: Mode, run: impl AsyncFn(&Session) -> Result<T>) -> Result<T> {
+        let connection = self.link.connection().await?;
+        let db = Session::begin(connection, mode.begin, Rc::<Shared>::default(), "".into()).await?;
+        let answer = run(&db).await;
+        db.connection().batch(if answer.is_ok() { mode.end } else { "ROLLBACK" }).await?;
+        answer
+    }
+}

@@ -1,0 +1,93 @@
+//! The thread on which all tasks of a store run.
+
+use std::rc::Rc;
+use std::sync::mpsc;
+use std::thread::{self, JoinHandle};
+
+use futures_util::future::{join, join_all};
+use parking_lot::Mutex;
+use tokio::task::LocalSet;
+
+use super::readers::{Calls, Reader};
+use super::watch::Changes;
+use super::writer::{Inbox, WriterTask};
+use crate::OpenMode;
+use crate::postgres::db::connection::Connection;
+use crate::postgres::db::link::{Link, Outage};
+use crate::postgres::db::session::Shared;
+use crate::postgres::db::session_key::SessionKey;
+use crate::postgres::migrations;
+use crate::postgres::open_error::OpenError;
+use crate::postgres::options::PostgresOptions;
+
+/// Reads that run at the same time. Others wait.
+const READERS: usize = 2;
+
+/// Bytes of the longest table name: PostgreSQL allows 63 for the names of its indexes and constraints.
+const LONGEST_TABLE: usize = 40;
+
+/// A handle to the thread.
+pub(crate) struct Thread(Mutex<Option<JoinHandle<()>>>);
+
+impl Thread {
+    /// Opens the queue and starts the tasks. Blocks until the queue is open.
+    pub(crate) fn start(
+        options: PostgresOptions,
+        mode: OpenMode,
+        session_key: SessionKey,
+        inbox: Inbox,
+        calls: tokio::sync::mpsc::UnboundedReceiver<super::readers::Call>,
+        changes: Changes,
+    ) -> Result<Self, OpenError> {
+        if options.table.as_str().len() > LONGEST_TABLE {
+            return Err(OpenError::LongName { table: options.table, max: LONGEST_TABLE });
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let (report, opened) = mpsc::sync_channel(1);
+        let run = move || async move {
+            let outage = Rc::<Outage>::default();
+            let tasks = async {
+                let connection = Rc::new(Connection::open(&options, None).await?);
+                migrations::migrate(&connection, mode).await?;
+                let changes = Rc::new(changes);
+                let watch = changes.clone().watch(options.clone(), outage.clone(), session_key).await?;
+                let link = Link::new(options.clone(), outage.clone(), Some(connection));
+                let shared = Rc::<Shared>::default();
+                let begin = if mode == OpenMode::ReadOnly { "BEGIN READ ONLY" } else { "BEGIN" };
+                Ok((WriterTask { inbox, link, changes: changes.clone(), shared, begin }, watch, changes))
+            };
+            let (writer, watch, changes) = match tasks.await {
+                Ok(tasks) => tasks,
+                Err(error) => {
+                    _ = report.send(Err(error));
+                    return;
+                }
+            };
+            // The caller waits for it.
+            _ = report.send(Ok(()));
+            let watch = tokio::task::spawn_local(watch);
+            let calls: Calls = Rc::new(tokio::sync::Mutex::new(calls));
+            let reader =
+                |_| Reader::new(Link::new(options.clone(), outage.clone(), None), changes.clone()).run(calls.clone());
+            let readers = (0..READERS).map(reader);
+            join(writer.run(), join_all(readers)).await;
+            watch.abort();
+        };
+        let thread = thread::Builder::new()
+            .name("jobq-postgres".to_owned())
+            .spawn(move || LocalSet::new().block_on(&runtime, run()))?;
+        match opened.recv() {
+            Ok(opened) => opened.map(|()| Self(Mutex::new(Some(thread)))),
+            Err(_) => Err(OpenError::Io(std::io::Error::other("its thread panicked"))),
+        }
+    }
+
+    /// Waits until all tasks have ended.
+    pub(crate) async fn join(&self) {
+        let thread = self.0.lock().take();
+        let Some(thread) = thread else { return };
+        if !matches!(tokio::task::spawn_blocking(|| thread.join()).await, Ok(Ok(()))) {
+            tracing::error!("the thread of the queue panicked");
+        }
+    }
+}

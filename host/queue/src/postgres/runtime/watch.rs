@@ -1,0 +1,161 @@
+//! Notices writes: those of this store at once, those of other daemons by notifications, those of other programs by a look at
+//! the sequence of the table.
+//!
+//! No trigger sends notifications: a commit with one takes a lock that the whole server shares. A daemon sends few, in
+//! transactions of their own.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Mutex, Notify, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::postgres::db::connection::{Connection, Listener};
+use crate::postgres::db::error::Result;
+use crate::postgres::db::link::{Link, Outage};
+use crate::postgres::db::session_key::SessionKey;
+use crate::postgres::options::PostgresOptions;
+use crate::{ChangeCursor, StoreError};
+
+/// The time between two notifications. Other daemons hear of the first write at once.
+const PACE: Duration = Duration::from_millis(100);
+
+/// A number is taken from the sequence before its row is committed, so there are more looks after it has moved.
+const LATER_LOOKS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
+
+const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
+
+/// Waits for changes.
+pub(crate) struct ChangeWatcher {
+    cursor: watch::Receiver<ChangeCursor>,
+    /// Asks for a look.
+    look: Arc<Notify>,
+    /// When somebody last did. Callers may give up their waits long before the next one.
+    looked: parking_lot::Mutex<Instant>,
+}
+
+impl ChangeWatcher {
+    /// The watcher, and what tells it of changes.
+    pub(crate) fn new() -> (Self, Changes) {
+        let (sender, cursor) = watch::channel(ChangeCursor::default().next());
+        let look = Arc::<Notify>::default();
+        let watcher = Self { cursor, look: look.clone(), looked: parking_lot::Mutex::new(Instant::now()) };
+        (watcher, Changes { sender, look, own: Arc::default(), is_unkept: Cell::default() })
+    }
+
+    /// Waits for a change after `since`. Looks for writes of other programs every `poll`.
+    pub(crate) async fn change(&self, since: ChangeCursor, poll: Duration) -> Result<ChangeCursor, StoreError> {
+        let mut cursor = self.cursor.clone();
+        loop {
+            let newest = *cursor.borrow_and_update();
+            if cursor.has_changed().is_err() {
+                return Err(StoreError::Closed);
+            }
+            if newest > since {
+                return Ok(newest);
+            }
+            let next_look = *self.looked.lock() + poll;
+            match timeout_at(next_look, cursor.changed()).await {
+                Ok(changed) => changed.map_err(|_| StoreError::Closed)?,
+                Err(_) => {
+                    *self.looked.lock() = Instant::now();
+                    self.look.notify_one();
+                }
+            }
+        }
+    }
+}
+
+/// Tells of changes.
+pub(crate) struct Changes {
+    sender: watch::Sender<ChangeCursor>,
+    look: Arc<Notify>,
+    /// A write of this store.
+    own: Arc<Notify>,
+    /// Whether this store has written since the last upkeep.
+    is_unkept: Cell<bool>,
+}
+
+impl Changes {
+    /// This store has written.
+    pub(crate) fn written(&self) {
+        self.is_unkept.set(true);
+        self.changed();
+        self.own.notify_one();
+    }
+
+    /// Whether this store has written since the last call.
+    pub(crate) fn take_unkept(&self) -> bool {
+        self.is_unkept.take()
+    }
+
+    fn changed(&self) {
+        self.sender.send_modify(|cursor| *cursor = cursor.next());
+    }
+
+    /// Tells other daemons of writes, and this one of theirs, until it is dropped.
+    pub(crate) async fn watch(
+        self: Rc<Self>,
+        options: PostgresOptions,
+        outage: Rc<Outage>,
+        session_key: SessionKey,
+    ) -> Result<impl Future<Output = ()>> {
+        let (changes, me) = (Rc::downgrade(&self), session_key.number().to_string());
+        let notify =
+            format!("BEGIN; SET LOCAL synchronous_commit = off; NOTIFY \"{{schema}}.{{jobs}}\", '{me}'; COMMIT");
+        let heard = move |from: &str| {
+            if let Some(changes) = changes.upgrade().filter(|_| from != me) {
+                changes.changed();
+            }
+        };
+        // A session that is lost is replaced at once, because others see by it that this process lives.
+        let is_deaf = options.url.is_pooled();
+        let listener = Listener { heard: Box::new(heard), ended: self.look.clone(), session_key };
+        let mut link = Link::listening(options, outage, Rc::new(listener));
+        let mut last = last(&*link.connection().await?).await?;
+        let link = Rc::new(Mutex::new(link));
+        let tell = {
+            let (changes, link) = (self.clone(), link.clone());
+            async move {
+                loop {
+                    changes.own.notified().await;
+                    let connection = link.lock().await.connection().await;
+                    if let Ok(connection) = connection {
+                        // If this fails, the others notice the write when they look.
+                        _ = connection.batch(&notify).await;
+                    }
+                    sleep(PACE).await;
+                }
+            }
+        };
+        let look = async move {
+            loop {
+                self.look.notified().await;
+                let found = match link.lock().await.connection().await {
+                    Ok(connection) => self::last(&connection).await,
+                    Err(error) => Err(error),
+                };
+                // Without notifications, any look may be the first after a change of another daemon.
+                if is_deaf && found.is_ok() {
+                    self.changed();
+                }
+                if found.is_ok_and(|found| std::mem::replace(&mut last, found) != found) {
+                    self.changed();
+                    for pause in LATER_LOOKS {
+                        sleep(pause).await;
+                        self.changed();
+                    }
+                }
+            }
+        };
+        Ok(async move {
+            futures_util::future::join(tell, look).await;
+        })
+    }
+}
+
+async fn last(connection: &Connection) -> Result<i64> {
+    Ok(connection.text(LAST).await?.and_then(|number| number.parse().ok()).unwrap_or_default())
+}

@@ -1,0 +1,131 @@
+//! The activity table: what happened to the jobs of each type, by period.
+//!
+//! The transaction that ends attempts counts them too, so that the counts are exact whatever crashes. It adds rows and changes
+//! none: daemons that changed the same row would wait for each other's commits. [`fold`] adds rows of the same period up. Jobs are
+//! counted as enqueued by a trigger, whatever program inserts them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use tokio_postgres::Row;
+
+use crate::model::stats::activity::LEVELS;
+use crate::model::stats::activity_bytes;
+use crate::postgres::db::connection::Params;
+use crate::postgres::db::error::Result;
+use crate::postgres::db::row;
+use crate::postgres::db::session::Session;
+use crate::{Activities, Activity, ActivityPeriod, Timestamp};
+
+const ADD: &str = r#"
+INSERT INTO "jobs__activity" (length, start, type, counts)
+SELECT * FROM unnest($1::bigint[], $2::timestamptz[], $3::text[], $4::bytea[])"#;
+
+const SINCE: &str = r#"
+SELECT length, start, type, enqueued, counts
+FROM unnest($1::bigint[], $2::timestamptz[]) AS level (length, since) JOIN "jobs__activity" USING (length)
+WHERE start >= since"#;
+
+const OLD: &str = r#"
+DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#;
+
+/// Each type with counts of its own has a row for the time before all other periods.
+const KNOWN_TYPES: &str = r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#;
+
+/// Types that were idle for a week.
+const FORGET_TYPES: &str = r#"
+DELETE FROM "jobs__activity"
+WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
+
+/// Rows of the same period and type, and those of types that are not known yet.
+const SCATTERED: &str = r#"
+DELETE FROM "jobs__activity" AS part
+USING (SELECT length, start, type FROM "jobs__activity" GROUP BY length, start, type
+       HAVING count(*) > 1 OR type <> ALL($1)) AS whole
+WHERE part.length = whole.length AND part.start = whole.start AND part.type = whole.type
+RETURNING part.length, part.start, part.type, part.enqueued, part.counts"#;
+
+/// Adds the attempts that this transaction has ended.
+pub(crate) async fn write(db: &Session) -> Result<()> {
+    let [(length, _), ..] = LEVELS;
+    let periods: Vec<_> = db.take_tally().into_periods().map(|period| (length, period)).collect();
+    add(db, &periods).await
+}
+
+/// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
+pub(crate) fn note_oldest_due(db: &Session, ages: &[(String, Duration)]) {
+    ages.iter().for_each(|(job_type, age)| db.tally().note_oldest_due(job_type, *age, db.now()));
+}
+
+pub(crate) async fn read(db: &Session, last: Duration) -> Result<Activities> {
+    let since = db.now().before(last);
+    let levels = || LEVELS.map(|(length, _)| length).into_iter().chain([Duration::ZERO]);
+    let lengths: Vec<i64> = levels().map(row::millis).collect();
+    let since: Vec<Timestamp> = levels().map(|length| since.floor(length)).collect();
+    let rows = db.all(SINCE, &[&lengths, &since], read_row).await?;
+    Ok(Activities { now: db.now(), periods: rows.into_iter().map(|(_, period)| period).collect() })
+}
+
+/// Adds up the rows of each period, and adds old periods to the longer ones that follow them.
+pub(crate) async fn fold(db: &Session) -> Result<()> {
+    for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
+        let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
+        let start = |start: Timestamp| if longer.is_zero() { Activities::BEGINNING } else { start.floor(longer) };
+        let old = db.all(OLD, &[&row::millis(length), &db.now().before(kept)], read_row).await?;
+        let periods = old.into_iter().map(|(_, old)| (longer, ActivityPeriod { start: start(old.start), ..old }));
+        add(db, &sums(periods)).await?;
+    }
+    let mut known = known_types(db).await?;
+    if known.len() as u64 >= Activity::MAX_TYPES && db.execute(FORGET_TYPES, &[]).await? > 0 {
+        known = known_types(db).await?;
+    }
+    let known_list: Vec<&str> = known.iter().map(String::as_str).chain([Activity::OTHER_TYPES]).collect();
+    let scattered = db.all(SCATTERED, &[&known_list], read_row).await?;
+    let mut periods = Vec::new();
+    for (length, mut period) in scattered {
+        if !known.contains(&period.job_type) {
+            if (known.len() as u64) < Activity::MAX_TYPES && period.job_type != Activity::OTHER_TYPES {
+                known.insert(period.job_type.clone());
+                let (start, activity) = (Activities::BEGINNING, Activity::default());
+                periods.push((Duration::ZERO, ActivityPeriod { start, job_type: period.job_type.clone(), activity }));
+            } else {
+                Activity::OTHER_TYPES.clone_into(&mut period.job_type);
+            }
+        }
+        periods.push((length, period));
+    }
+    add(db, &sums(periods)).await
+}
+
+async fn known_types(db: &Session) -> Result<BTreeSet<String>> {
+    Ok(db.all(KNOWN_TYPES, &[], |found| Ok(found.try_get(0)?)).await?.into_iter().collect())
+}
+
+/// One period for each length, start and type.
+fn sums(periods: impl IntoIterator<Item = (Duration, ActivityPeriod)>) -> Vec<(Duration, ActivityPeriod)> {
+    let mut sums = BTreeMap::<(Duration, Timestamp, String), Activity>::new();
+    for (length, ActivityPeriod { start, job_type, activity }) in periods {
+        sums.entry((length, start, job_type)).or_default().merge(&activity);
+    }
+    let period = |((length, start, job_type), activity)| (length, ActivityPeriod { start, job_type, activity });
+    sums.into_iter().map(period).collect()
+}
+
+async fn add(db: &Session, periods: &[(Duration, ActivityPeriod)]) -> Result<()> {
+    if periods.is_empty() {
+        return Ok(());
+    }
+    let lengths: Vec<i64> = periods.iter().map(|(length, _)| row::millis(*length)).collect();
+    let starts: Vec<Timestamp> = periods.iter().map(|(_, period)| period.start).collect();
+    let types: Vec<&str> = periods.iter().map(|(_, period)| period.job_type.as_str()).collect();
+    let counts: Vec<Vec<u8>> = periods.iter().map(|(_, period)| activity_bytes::encode(&period.activity)).collect();
+    let rows: Params<'_> = &[&lengths, &starts, &types, &counts];
+    db.execute(ADD, rows).await.map(drop)
+}
+
+fn read_row(found: &Row) -> Result<(Duration, ActivityPeriod)> {
+    let mut activity = activity_bytes::decode(found.try_get(4)?);
+    activity.enqueued = activity.enqueued.saturating_add(row::big(found, 3)?);
+    let period = ActivityPeriod { start: row::instant(found, 1)?, job_type: found.try_get(2)?, activity };
+    Ok((Duration::from_millis(row::big(found, 0)?), period))
+}

@@ -1,0 +1,73 @@
+//! The number of completed jobs, of which there may be millions: PostgreSQL would read an index entry for each.
+//!
+//! Jobs complete in the order of the index `jobs__done`. Those up to some place in it are counted in `jobs__counted`, and a
+//! reader counts only the few after that place. Upkeep moves the place on. A trigger subtracts jobs that are deleted, by whatever
+//! program, in rows of their own, so that it waits for nobody. If another program takes a job out of `completed`, or a transaction
+//! was open for long, the number is wrong until the next recount, an hour later at the latest.
+
+use std::time::Duration;
+
+use crate::postgres::db::error::Result;
+use crate::postgres::db::row;
+use crate::postgres::db::session::Session;
+
+/// Completed jobs after the place, in the order of the index.
+macro_rules! after_place {
+    ($select:literal, $which:literal) => {
+        concat!(
+            "SELECT ",
+            $select,
+            r#" FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
+  AND (completed_at, seq) > ((SELECT completed_at FROM "jobs__counted" WHERE completed_at IS NOT NULL),
+                             (SELECT seq FROM "jobs__counted" WHERE completed_at IS NOT NULL)) "#,
+            $which
+        )
+    };
+}
+
+const COMPLETED: &str = concat!(
+    r#"SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + ("#,
+    after_place!("count(*)", ""),
+    ")"
+);
+
+/// Moves the place on to the last job that completed before `$1`, and adds the rows up.
+const MOVE_ON: &str = concat!(
+    "WITH next AS MATERIALIZED (",
+    after_place!("completed_at, seq", "AND completed_at < $1"),
+    r#"),
+last AS (SELECT completed_at, seq FROM next ORDER BY completed_at DESC, seq DESC LIMIT 1),
+old AS (DELETE FROM "jobs__counted" RETURNING completed, completed_at, seq, recounted_at)
+INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at)
+SELECT (SELECT sum(completed) FROM old) + (SELECT count(*) FROM next),
+  coalesce((SELECT completed_at FROM last), old.completed_at), coalesce((SELECT seq FROM last), old.seq), old.recounted_at
+FROM old WHERE old.completed_at IS NOT NULL"#
+);
+
+/// Counts all jobs up to the place, if that was not done since `$1`.
+const RECOUNT: &str = r#"
+WITH due AS (
+  DELETE FROM "jobs__counted" WHERE EXISTS (SELECT 1 FROM "jobs__counted" WHERE recounted_at < $1)
+  RETURNING completed_at, seq)
+INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at)
+SELECT (SELECT count(*) FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
+          AND (completed_at, jobs.seq) <= (due.completed_at, due.seq)),
+  due.completed_at, due.seq, $2
+FROM due WHERE due.completed_at IS NOT NULL"#;
+
+/// The place stays this far behind the clock, so that the jobs of transactions that are under way come after it.
+const MARGIN: Duration = Duration::from_secs(10);
+
+/// How often the number is corrected.
+const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// The number of completed jobs.
+pub(crate) async fn completed(db: &Session) -> Result<u64> {
+    Ok(db.first(COMPLETED, &[], |found| row::big(found, 0)).await?.unwrap_or_default())
+}
+
+/// Moves the place on. Only one daemon may do so at a time.
+pub(crate) async fn count(db: &Session) -> Result<()> {
+    db.execute(MOVE_ON, &[&db.now().before(MARGIN)]).await?;
+    db.execute(RECOUNT, &[&db.now().before(RECOUNT_INTERVAL), &db.now()]).await.map(drop)
+}

@@ -1,0 +1,123 @@
+//! What the operator should know about the server: who keeps deleted rows from being cleaned up, clocks that differ, and sizes.
+
+use std::time::Duration;
+
+use tokio_postgres::Row;
+
+use crate::postgres::db::error::Result;
+use crate::postgres::db::row;
+use crate::postgres::db::session::Session;
+use crate::{Storage, Timestamp, WriteTimes};
+
+/// The oldest transaction, and the oldest replication slot or prepared transaction, that others' deleted rows are kept for. A role
+/// sees only its own sessions, unless it may read `pg_stat_activity`.
+const HOLDER: &str = r#"
+SELECT * FROM (
+  (SELECT format('session %s of %s (%s)', pid, coalesce(usename, '?'), coalesce(nullif(application_name, ''), 'no name')),
+     date_trunc('milliseconds', xact_start)
+   FROM pg_stat_activity
+   WHERE backend_xmin IS NOT NULL AND xact_start IS NOT NULL AND pid <> pg_backend_pid()
+     AND (datname = current_database() OR datname IS NULL)
+   ORDER BY xact_start LIMIT 1)
+  UNION ALL
+  (SELECT format('prepared transaction `%s`', gid), date_trunc('milliseconds', prepared)
+   FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared LIMIT 1)
+) AS holder (who, since) ORDER BY since LIMIT 1"#;
+
+/// Rows that were deleted or changed and not cleaned up yet, and live ones.
+const ROWS: &str = r#"SELECT n_dead_tup, n_live_tup FROM pg_stat_user_tables WHERE relid = '"jobs"'::regclass"#;
+
+const SIZE: &str = r#"
+SELECT coalesce(sum(pg_total_relation_size(oid)), 0)::bigint FROM pg_class
+WHERE relnamespace = '"{schema}"'::regnamespace AND relkind = 'r'
+  AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__'))"#;
+
+/// A transaction that is open for longer makes the queue slow.
+const LONG: Duration = Duration::from_secs(300);
+
+/// Deleted rows that make claims and lists slow, if they are more than the live ones.
+const MANY_DEAD: u64 = 500_000;
+
+/// Clocks that differ more confuse those who read logs and times side by side.
+const LARGE_OFFSET: Duration = Duration::from_secs(10);
+
+/// A warning for the operator, if there is one.
+pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
+    let offset = offset(Timestamp::now(), db.now());
+    let holder = db.first(HOLDER, &[], |found| Ok((found.try_get(0)?, row::instant(found, 1)?))).await?;
+    let dead = db.first(ROWS, &[], |found: &Row| Ok((row::big(found, 0)?, row::big(found, 1)?))).await?;
+    let holder = holder.map(|(who, since)| Holder { who, age: db.now().since(since) });
+    Ok(warning(&Facts { holder, rows: dead.unwrap_or_default(), offset }))
+}
+
+/// What a warning may be about.
+#[derive(Debug)]
+struct Facts {
+    holder: Option<Holder>,
+    /// Dead and live rows of the table.
+    rows: (u64, u64),
+    /// How much the clock of this host differs from the server's.
+    offset: Duration,
+}
+
+/// The oldest transaction.
+#[derive(Debug)]
+struct Holder {
+    who: String,
+    age: Duration,
+}
+
+fn warning(Facts { holder, rows: (dead, live), offset }: &Facts) -> Option<String> {
+    if let Some(Holder { who, age }) = holder.as_ref().filter(|holder| holder.age >= LONG) {
+        let minutes = age.as_secs() / 60;
+        return Some(format!(
+            "{who} has kept a transaction open for {minutes} minutes: until it ends, PostgreSQL cannot clean up deleted rows, and \
+             the queue gets slower"
+        ));
+    }
+    if *dead > MANY_DEAD && dead > live {
+        return Some(format!(
+            "the table has {dead} deleted rows that autovacuum has not cleaned up, which makes the queue slow: is it switched off?"
+        ));
+    }
+    (*offset >= LARGE_OFFSET).then(|| {
+        format!(
+            "the clock of this host and that of the database differ by {} seconds; the queue uses the database's",
+            offset.as_secs()
+        )
+    })
+}
+
+fn offset(here: Timestamp, there: Timestamp) -> Duration {
+    here.since(there).max(there.since(here))
+}
+
+pub(crate) async fn storage(db: &Session, writes: &WriteTimes) -> Result<Storage> {
+    let database = db.first(SIZE, &[], |found| row::big(found, 0)).await?.unwrap_or_default();
+    Ok(Storage { database, writes: writes.clone(), ..Storage::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_names_what_is_wrong() {
+        let minutes = |minutes: u64| Duration::from_secs(60 * minutes);
+        let facts = |age, rows, offset| Facts {
+            holder: Some(Holder { who: "session 7 of ana (psql)".to_owned(), age }),
+            rows,
+            offset: Duration::from_secs(offset),
+        };
+        for (facts, expected) in [
+            (facts(minutes(4), (600_000, 700_000), 9), None),
+            (facts(minutes(20), (0, 0), 0), Some("session 7 of ana (psql) has kept a transaction open for 20 minutes")),
+            (facts(minutes(0), (600_000, 5), 0), Some("600000 deleted rows")),
+            (facts(minutes(0), (0, 0), 61), Some("differ by 61 seconds")),
+        ] {
+            let found = warning(&facts);
+            assert_eq!(found.is_some(), expected.is_some(), "{found:?}");
+            assert!(found.unwrap_or_default().contains(expected.unwrap_or_default()), "{facts:?}");
+        }
+    }
+}

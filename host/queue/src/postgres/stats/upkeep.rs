@@ -1,0 +1,19 @@
+//! Keeps the counts up to date that would be slow to read from the jobs, and deletes what nobody needs any more.
+
+use super::{activity, completed};
+use crate::postgres::db::error::Result;
+use crate::postgres::db::session::Session;
+use crate::postgres::runtime::commit;
+
+/// Until the end of the transaction. One daemon at a time is enough.
+const TRY_LOCK: &str = "SELECT pg_try_advisory_xact_lock(1785684595, hashtext('{schema}.{jobs}'))";
+
+pub(crate) async fn run(db: &Session) -> Result<()> {
+    let is_first = db.first(TRY_LOCK, &[], |found| Ok(found.try_get::<_, bool>(0)?)).await?;
+    if is_first == Some(true) {
+        activity::fold(db).await?;
+        completed::count(db).await?;
+        commit::forget(db).await?;
+    }
+    Ok(())
+}

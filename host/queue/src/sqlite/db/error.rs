@@ -1,0 +1,89 @@
+//! Classifies the errors of SQLite.
+
+use rusqlite::{ErrorCode, ffi};
+
+use crate::StoreError;
+
+/// Whether the rows of one command are at fault. Every other error concerns the database, and so all commands.
+pub(crate) fn is_about_the_rows(error: &rusqlite::Error) -> bool {
+    match error.sqlite_error_code() {
+        Some(code) => {
+            matches!(code, ErrorCode::ConstraintViolation | ErrorCode::TypeMismatch | ErrorCode::TooBig)
+        }
+        None => true,
+    }
+}
+
+/// Whether another connection holds the lock.
+pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
+    matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
+}
+
+/// Whether the disk is full. For the index of the log, SQLite reports that it cannot be enlarged.
+pub(crate) fn is_full(error: &rusqlite::Error) -> bool {
+    error.sqlite_error_code() == Some(ErrorCode::DiskFull)
+        || error.sqlite_error().is_some_and(|error| error.extended_code == ffi::SQLITE_IOERR_SHMSIZE)
+}
+
+/// Errors after which the file cannot be relied on.
+fn fatal(error: &rusqlite::Error, text: &str) -> Option<StoreError> {
+    match error.sqlite_error()?.extended_code {
+        ffi::SQLITE_READONLY_DBMOVED => Some(StoreError::Gone(text.to_owned())),
+        // A page of the log is missing.
+        ffi::SQLITE_IOERR_SHORT_READ | ffi::SQLITE_IOERR_CORRUPTFS => Some(StoreError::Corrupt(text.to_owned())),
+        _ => match error.sqlite_error_code()? {
+            ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase => Some(StoreError::Corrupt(text.to_owned())),
+            _ => None,
+        },
+    }
+}
+
+/// The table that a statement of ours needs and that is missing. For one that a trigger of the application needs, SQLite adds
+/// the name of the schema.
+fn missing_table(error: &rusqlite::Error) -> Option<&str> {
+    let message = match error {
+        rusqlite::Error::SqliteFailure(_, Some(message)) => message,
+        rusqlite::Error::SqlInputError { msg, .. } => msg,
+        _ => return None,
+    };
+    message.strip_prefix("no such table: ").filter(|table| !table.contains('.'))
+}
+
+/// What SQLite says about a row that it refused, in words that make sense without its SQL.
+fn refusal(text: String) -> String {
+    let rules = [
+        ("CHECK constraint failed: ", "the table requires"),
+        ("UNIQUE constraint failed: ", "another job has the same"),
+        ("NOT NULL constraint failed: ", "it has no"),
+    ];
+    if text.starts_with("FOREIGN KEY constraint failed") {
+        return "a table of the application refers to this job by a foreign key".to_owned();
+    }
+    let rule = rules.iter().find_map(|(prefix, words)| Some(format!("{words} `{}`", text.strip_prefix(prefix)?)));
+    rule.unwrap_or(text)
+}
+
+impl From<rusqlite::Error> for StoreError {
+    fn from(error: rusqlite::Error) -> Self {
+        let text = error.to_string();
+        if let Some(fatal) = fatal(&error, &text) {
+            return fatal;
+        }
+        if let Some(table) = missing_table(&error) {
+            return Self::NoTable(table.to_owned());
+        }
+        if is_full(&error) {
+            return Self::Full("the database".to_owned());
+        }
+        match error.sqlite_error_code() {
+            Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => Self::Busy,
+            // Only the end of the checkpoint thread interrupts anything.
+            Some(ErrorCode::OperationInterrupted) => Self::Closed,
+            Some(ErrorCode::ReadOnly) => Self::ReadOnly(text),
+            Some(ErrorCode::ConstraintViolation | ErrorCode::TypeMismatch | ErrorCode::TooBig) => {
+                Self::Refused(refusal(text))
+            }
+            _ => Self::Failed(text),
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! A connection for the verbs: cached statements, the queue's table name, one timestamp for each transaction.
+
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rusqlite::{CachedStatement, Connection, OptionalExtension, Params, Result, Row};
+
+use crate::model::author::author;
+use crate::model::stats::activity::Tally;
+use crate::model::value::table_name::TableName;
+use crate::{JobRef, JobType, Timestamp};
+
+/// Start here to write a verb: its SQL is a constant for a queue named `jobs`, and a session runs it.
+pub(crate) struct Session<'c> {
+    connection: &'c Connection,
+    table: &'c TableName,
+    now: Cell<Timestamp>,
+    /// By address of the SQL constant, which is cheaper to hash than its text.
+    statements: RefCell<HashMap<(usize, usize), Prepared<'c>>>,
+    /// Who has sent the command that runs.
+    author: RefCell<Arc<str>>,
+    /// By type, a job of the group that had its turn last. Only a hint: it is lost with the connection.
+    turns: RefCell<HashMap<JobType, JobRef>>,
+    /// Attempts that ended in this transaction and are not written to the activity table yet.
+    tally: RefCell<Tally>,
+    /// When to bring the activity table up to date again.
+    next_upkeep: Cell<Timestamp>,
+}
+
+type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;
+
+impl<'c> Session<'c> {
+    /// The first upkeep comes after this time too, so that a command that adds one job does none.
+    const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
+
+    pub(crate) fn new(connection: &'c Connection, table: &'c TableName) -> Self {
+        let now = Timestamp::now();
+        Self {
+            connection,
+            table,
+            now: Cell::new(now),
+            statements: RefCell::default(),
+            author: RefCell::new(author()),
+            turns: RefCell::default(),
+            tally: RefCell::default(),
+            next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),
+        }
+    }
+
+    /// The timestamp of this transaction.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.now.get()
+    }
+
+    /// Reads the clock, for the transaction that begins now.
+    pub(crate) fn tick(&self) {
+        self.now.set(Timestamp::now());
+        self.take_tally();
+    }
+
+    /// Counts attempts that end in this transaction.
+    pub(crate) fn tally(&self) -> RefMut<'_, Tally> {
+        self.tally.borrow_mut()
+    }
+
+    pub(crate) fn take_tally(&self) -> Tally {
+        self.tally.take()
+    }
+
+    /// Whether the activity table should be brought up to date now. Then the next time is a second later.
+    pub(crate) fn is_upkeep_due(&self) -> bool {
+        let is_due = self.now() >= self.next_upkeep.get();
+        if is_due {
+            self.next_upkeep.set(self.now().after(Self::UPKEEP_INTERVAL));
+        }
+        is_due
+    }
+
+    /// Lets the next transaction go on with an upkeep that was not finished.
+    pub(crate) fn continue_upkeep(&self) {
+        self.next_upkeep.set(self.now());
+    }
+
+    /// Who has sent the command that runs.
+    pub(crate) fn author(&self) -> Arc<str> {
+        self.author.borrow().clone()
+    }
+
+    pub(crate) fn set_author(&self, author: Arc<str>) {
+        self.author.replace(author);
+    }
+
+    /// A job of the group of `job_type` that had its turn last.
+    pub(crate) fn turn(&self, job_type: &JobType) -> Option<JobRef> {
+        self.turns.borrow().get(job_type).copied()
+    }
+
+    pub(crate) fn set_turn(&self, job_type: JobType, job: JobRef) {
+        self.turns.borrow_mut().insert(job_type, job);
+    }
+
+    pub(crate) fn connection(&self) -> &'c Connection {
+        self.connection
+    }
+
+    pub(crate) fn table(&self) -> &'c TableName {
+        self.table
+    }
+
+    /// Runs a statement and returns how many rows it changed.
+    pub(crate) fn execute(&self, sql: &'static str, params: impl Params) -> Result<usize> {
+        self.prepare(sql)?.borrow_mut().execute(params)
+    }
+
+    /// Rolls back the open transaction, unless SQLite has already done so.
+    pub(crate) fn roll_back(&self) {
+        if self.connection.is_autocommit() {
+            return;
+        }
+        if let Err(error) = self.execute("ROLLBACK", []) {
+            tracing::error!(%error, "cannot roll back the transaction");
+        }
+    }
+
+    /// The first row, if there is one.
+    pub(crate) fn first<T>(
+        &self,
+        sql: &'static str,
+        params: impl Params,
+        read: impl FnOnce(&Row<'_>) -> Result<T>,
+    ) -> Result<Option<T>> {
+        self.prepare(sql)?.borrow_mut().query_row(params, read).optional()
+    }
+
+    /// Every row.
+    pub(crate) fn all<T>(
+        &self,
+        sql: &'static str,
+        params: impl Params,
+        read: impl FnMut(&Row<'_>) -> Result<T>,
+    ) -> Result<Vec<T>> {
+        self.prepare(sql)?.borrow_mut().query_map(params, read)?.collect()
+    }
+
+    /// The text of every statement that ran.
+    #[cfg(test)]
+    pub(crate) fn texts(&self) -> Vec<String> {
+        self.statements.borrow().values().filter_map(|statement| statement.borrow().expanded_sql()).collect()
+    }
+
+    fn prepare(&self, sql: &'static str) -> Result<Prepared<'c>> {
+        let key = (sql.as_ptr().addr(), sql.len());
+        if let Some(statement) = self.statements.borrow().get(&key) {
+            return Ok(Rc::clone(statement));
+        }
+        let statement = Rc::new(RefCell::new(self.connection.prepare_cached(&self.table.put_into(sql))?));
+        self.statements.borrow_mut().insert(key, Rc::clone(&statement));
+        Ok(statement)
+    }
+}

@@ -1,0 +1,469 @@
+//! Claim: pending, failed → running.
+//!
+//! The index is by type, priority and time, so that a scan stops at the first job that is not due and never reads one of
+//! another type. A [`TypeScan`] reads one type; the claim merges the scans and leases the first job of all, one by one.
+//!
+//! Jobs that are not due are `deferred` and have an index of their own, by time. A claim first promotes those that are due
+//! now. A foreign program can't defer what it adds for later, so a scan meets such jobs, at most one for each priority. If a
+//! scan meets many, the claim defers them.
+//!
+//! Jobs with a group have an index of their own, in which their groups take [`Turns`]. Pauses and limits are looked at in the
+//! transaction of the claim ([`Gates`]), so that they hold exactly, whoever claims.
+
+use std::collections::VecDeque;
+
+use rusqlite::{Result, Row, params};
+
+use super::gates::{Access, Gates, GroupsOfType, Limited, Present};
+use crate::policy::limits::{Gate, Usage};
+use crate::policy::round_robin::{Head, Turns};
+use crate::sqlite::db::row;
+use crate::sqlite::db::session::Session;
+use crate::sqlite::lifecycle::dependencies;
+use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
+
+/// The first job with the next lower priority.
+const NEXT_PRIORITY: &str = r#"
+SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2
+ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#;
+
+/// The first jobs of a priority.
+const OF_PRIORITY: &str = r#"
+SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2
+ORDER BY scheduled_at, seq LIMIT ?3"#;
+
+/// Deferred jobs that are due.
+const DEFERRED_DUE: &str = r#"
+SELECT seq FROM "jobs" INDEXED BY "jobs__deferred"
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1 AND scheduled_at <= ?2
+ORDER BY scheduled_at, seq LIMIT ?3"#;
+
+/// When the first deferred job is due.
+const NEXT_DEFERRED: &str = r#"
+SELECT scheduled_at FROM "jobs" INDEXED BY "jobs__deferred"
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1
+ORDER BY scheduled_at LIMIT 1"#;
+
+/// The row keeps its size, so SQLite overwrites it in place.
+const SET_DEFERRED: &str = r#"UPDATE "jobs" SET deferred = ?2 WHERE seq = ?1 AND status IN ('pending', 'failed')"#;
+
+/// The most jobs that one claim promotes or defers, earliest first: some milliseconds. If more are due at once, the order of
+/// claims holds among those promoted.
+const MAX_MOVED: usize = 1000;
+
+/// A claim defers jobs that are not due if the scan of a type meets more than this.
+const TOLERATED: usize = 16;
+
+const READ: &str = r#"
+SELECT lease, id, payload, attempts, max_attempts, timeout_ms, created_at, scheduled_at, has_steps, started_at, start_by, traceparent FROM "jobs"
+WHERE seq = ?1 AND lease < 9223372036854775807"#;
+
+/// Without RETURNING, which buffers in a temporary table and costs more than a read before.
+const LEASE: &str = r#"
+UPDATE "jobs"
+SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5,
+    progress_percent = NULL, progress_message = NULL
+WHERE seq = ?1 AND status IN ('pending', 'failed')"#;
+
+/// For a row that a foreign program gave the highest token: no later lease could be told from it.
+const CANCEL_EXHAUSTED: &str = r#"
+UPDATE "jobs"
+SET status = 'cancelled', completed_at = ?2, error = 'its fencing token cannot grow any further'
+WHERE seq = ?1 AND status IN ('pending', 'failed') AND lease = 9223372036854775807"#;
+
+pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
+    let mut present = Present::read(db)?;
+    if present.changed_parents {
+        dependencies::resolve(db)?;
+        present = Present::read(db)?;
+    }
+    let mut wanted = Wanted::of(db, claim, present)?;
+    if promote_due(db, &mut wanted.open)? {
+        present = Present::read(db)?;
+    }
+    let open = wanted.open.iter().map(|opening| TypeClaim::open(db, opening, claim.slots, present));
+    let open = open.collect::<Result<_>>()?;
+    let mut types = Wanted { open, closed: wanted.closed, limited: wanted.limited };
+    let mut free = claim.slots;
+    let mut jobs = Vec::new();
+    while let Some(found) = next_type(&mut types.open, free) {
+        jobs.extend(found.lease_first(db, claim, &mut free)?);
+    }
+    defer_not_due(db, &types.open)?;
+    types.open.iter().try_for_each(|found| found.store_usage(db))?;
+    let mut claims = types.answer(db, jobs, present)?;
+    if present.changed_parents {
+        claims.exhausted.clear();
+    }
+    Ok(claims)
+}
+
+/// The result if nothing is due and nothing is to be promoted or deferred. Stops at the first type for which that isn't so.
+pub(crate) fn look(db: &Session<'_>, claim: &Claim) -> Result<Option<Claims>> {
+    let present = Present::read(db)?;
+    if present.changed_parents {
+        return Ok(None);
+    }
+    let Wanted { open, closed, limited } = Wanted::of(db, claim, present)?;
+    let mut types = Wanted { open: Vec::with_capacity(open.len()), closed, limited };
+    for opening in open {
+        if opening.next_deferred.is_some_and(|instant| instant <= db.now()) {
+            return Ok(None);
+        }
+        let found = TypeClaim::open(db, &opening, claim.slots, present)?;
+        if found.first().is_some() || found.not_due().count() > TOLERATED {
+            return Ok(None);
+        }
+        types.open.push(found);
+    }
+    types.answer(db, Vec::new(), present).map(Some)
+}
+
+/// The wanted types: those that can take a job, in the form `T`, and what is known about the others.
+struct Wanted<T> {
+    open: Vec<T>,
+    closed: Vec<Exhausted>,
+    limited: Vec<JobType>,
+}
+
+/// A type that can take a job.
+struct Opening {
+    want: Want,
+    limited: Option<Limited>,
+    /// When its first deferred job is due.
+    next_deferred: Option<Timestamp>,
+}
+
+impl Opening {
+    fn new(db: &Session<'_>, want: Want, limited: Option<Limited>) -> Result<Self> {
+        let next_deferred = next_deferred(db, &want.job_type)?;
+        Ok(Self { want, limited, next_deferred })
+    }
+}
+
+impl Wanted<Opening> {
+    /// Looks at the pauses and the limits of each type.
+    fn of(db: &Session<'_>, claim: &Claim, present: Present) -> Result<Self> {
+        let mut wanted = Self { open: Vec::with_capacity(claim.wants.len()), closed: Vec::new(), limited: Vec::new() };
+        let gates = Gates::read(db, present.states)?;
+        for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
+            match gates.of(&want.job_type)? {
+                Access::Free => wanted.open.push(Opening::new(db, want.clone(), None)?),
+                Access::Paused(until) => wanted.closed.push(closed_until(db, &want.job_type, until, false)),
+                Access::Limited(limited) => wanted.add_limited(db, want, limited, claim.slots, present)?,
+            }
+        }
+        Ok(wanted)
+    }
+
+    /// A type with limits takes only jobs that start at once: one that waits for a slot would use up a limit in vain.
+    fn add_limited(
+        &mut self,
+        db: &Session<'_>,
+        want: &Want,
+        limited: Limited,
+        free: usize,
+        present: Present,
+    ) -> Result<()> {
+        self.limited.push(want.job_type.clone());
+        let want = Want { slots: want.slots.min(limited.room(db.now())), ahead: 0, ..want.clone() };
+        if want.is_open(free) {
+            self.open.push(Opening::new(db, want, Some(limited))?);
+        } else if let Gate::Closed(until) = limited.gate(db.now()) {
+            self.closed.push(limited_until(db, &want.job_type, until, present)?);
+        }
+        Ok(())
+    }
+}
+
+impl Wanted<TypeClaim> {
+    /// The result of the claim. Remembers whose turn is next.
+    fn answer(self, db: &Session<'_>, jobs: Vec<Claimed>, present: Present) -> Result<Claims> {
+        let mut exhausted = self.closed;
+        for found in self.open {
+            exhausted.extend(found.exhausted(db, present)?);
+            if let Some(job) = found.turns.as_ref().and_then(Turns::end) {
+                db.set_turn(found.want.job_type, job);
+            }
+        }
+        Ok(Claims { jobs, exhausted, limited: self.limited })
+    }
+}
+
+fn closed_until(db: &Session<'_>, job_type: &JobType, until: Option<Timestamp>, is_held: bool) -> Exhausted {
+    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(db.now())), is_held }
+}
+
+/// For a type at its limits. If it waits for its rate, looks whether a job is due.
+fn limited_until(db: &Session<'_>, name: &JobType, until: Option<Timestamp>, present: Present) -> Result<Exhausted> {
+    let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
+    let is_held = until.is_some() && {
+        let opening = Opening::new(db, want, None)?;
+        let is_deferred_due = opening.next_deferred.is_some_and(|instant| instant <= db.now());
+        is_deferred_due || TypeClaim::open(db, &opening, 1, present)?.first().is_some()
+    };
+    Ok(closed_until(db, name, until, is_held))
+}
+
+fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestamp>> {
+    db.first(NEXT_DEFERRED, [job_type.as_str()], |row| row::instant(row, 0))
+}
+
+/// Makes deferred jobs of the wanted types that are due now ready to be claimed. Returns whether there were any.
+fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
+    let most = i64::try_from(MAX_MOVED.div_ceil(wanted.len().max(1))).unwrap_or(i64::MAX);
+    let mut is_any_due = false;
+    for opening in wanted.iter_mut().filter(|it| it.next_deferred.is_some_and(|instant| instant <= db.now())) {
+        let (name, now) = (opening.want.job_type.as_str(), db.now().as_millis());
+        for seq in db.all(DEFERRED_DUE, params![name, now, most], |row| row.get::<_, i64>(0))? {
+            db.execute(SET_DEFERRED, (seq, false))?;
+        }
+        opening.next_deferred = next_deferred(db, &opening.want.job_type)?;
+        is_any_due = true;
+    }
+    Ok(is_any_due)
+}
+
+/// Defers the jobs that a scan met although they are not due, if there are many.
+fn defer_not_due(db: &Session<'_>, types: &[TypeClaim]) -> Result<()> {
+    let many = types.iter().filter(|found| found.not_due().count() > TOLERATED);
+    for seq in many.flat_map(|found| found.not_due()).take(MAX_MOVED) {
+        db.execute(SET_DEFERRED, (seq, true))?;
+    }
+    Ok(())
+}
+
+/// The type whose first job comes next, among those that may take one with this many free slots.
+fn next_type(types: &mut [TypeClaim], free: usize) -> Option<&mut TypeClaim> {
+    let open = types.iter_mut().filter(|found| found.want.is_open(free) && found.first().is_some());
+    open.min_by_key(|found| found.first())
+}
+
+/// A wanted type during a claim.
+struct TypeClaim {
+    /// How many may still be taken.
+    want: Want,
+    limited: Option<Limited>,
+    /// Its jobs without a group.
+    scan: TypeScan,
+    /// Its jobs with a group; `None` if no type has any.
+    turns: Option<Turns>,
+    /// Whether any group is held.
+    has_holds: bool,
+}
+
+impl TypeClaim {
+    /// Reads the first due jobs of the type.
+    fn open(db: &Session<'_>, opening: &Opening, free: usize, present: Present) -> Result<Self> {
+        let Opening { want, limited, next_deferred } = opening;
+        let scan = TypeScan::open(db, want, free, *next_deferred)?;
+        let mut found = Self { want: want.clone(), limited: *limited, scan, turns: None, has_holds: present.holds };
+        if present.groups {
+            let last = db.turn(&found.want.job_type);
+            found.turns = Some(Turns::begin(&found.groups(db), last, want.most(free), db.now())?);
+        }
+        Ok(found)
+    }
+
+    fn groups<'a, 'c>(&'a self, db: &'a Session<'c>) -> GroupsOfType<'a, 'c> {
+        let quota = self.limited.map_or_else(Quota::default, |limited| limited.limits.per_key);
+        GroupsOfType { db, job_type: &self.want.job_type, quota, has_holds: self.has_holds }
+    }
+
+    fn first(&self) -> Option<ClaimPosition> {
+        self.scan.first().into_iter().chain(self.first_of_groups()).min()
+    }
+
+    fn first_of_groups(&self) -> Option<ClaimPosition> {
+        self.turns.as_ref().and_then(Turns::first).map(ClaimPosition::of)
+    }
+
+    /// Jobs that were met although they are not due.
+    fn not_due(&self) -> impl Iterator<Item = i64> {
+        let grouped = self.turns.iter().flat_map(|turns| &turns.not_due).map(|head| head.job.seq());
+        self.scan.not_due.iter().copied().chain(grouped)
+    }
+
+    /// Leases the first job; `None` if it can never be leased.
+    fn lease_first(&mut self, db: &Session<'_>, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
+        let group =
+            if self.first() == self.first_of_groups() { self.turns.as_mut().and_then(Turns::take) } else { None };
+        let first = match group {
+            Some((head, _)) => Some(head.job.seq()),
+            None => self.scan.ready.pop_front().map(|position| position.seq),
+        };
+        let Some(seq) = first else { return Ok(None) };
+        let job = lease(db, claim, &self.want, seq)?;
+        match job {
+            Some(_) => self.count(db, group, free)?,
+            None => _ = db.execute(CANCEL_EXHAUSTED, params![seq, db.now().as_millis()])?,
+        }
+        if self.want.slots > 0 || self.want.ahead > 0 {
+            self.read_on(db, *free, group.is_some())?;
+        }
+        Ok(job)
+    }
+
+    /// Counts a job that was leased. `group`: what its group used of its limits before.
+    fn count(&mut self, db: &Session<'_>, group: Option<(Head, Usage)>, free: &mut usize) -> Result<()> {
+        self.want.take_one(free);
+        if let Some(limited) = &mut self.limited {
+            limited.start(db.now());
+        }
+        group.map_or(Ok(()), |(head, usage)| self.groups(db).start(head.job, usage))
+    }
+
+    fn read_on(&mut self, db: &Session<'_>, free: usize, is_grouped: bool) -> Result<()> {
+        if !is_grouped {
+            return self.scan.read_on(db, &self.want, free);
+        }
+        let Some(mut turns) = self.turns.take() else { return Ok(()) };
+        turns.advance(&self.groups(db), self.want.most(free))?;
+        self.turns = Some(turns);
+        Ok(())
+    }
+
+    fn store_usage(&self, db: &Session<'_>) -> Result<()> {
+        self.limited.map_or(Ok(()), |limited| limited.store(db, &self.want.job_type))
+    }
+
+    /// When the type has another job to claim; `None` if it may have one now: one that was not looked at, or more deferred jobs
+    /// that are due than one claim promotes.
+    fn exhausted(&self, db: &Session<'_>, present: Present) -> Result<Option<Exhausted>> {
+        let job_type = &self.want.job_type;
+        if let Some(Gate::Closed(until)) = self.limited.map(|limited| limited.gate(db.now())) {
+            return limited_until(db, job_type, until, present).map(Some);
+        }
+        let groups = self.turns.as_ref().map_or(Gate::Closed(None), Turns::gate);
+        let Gate::Closed(next_of_groups) = groups else { return Ok(None) };
+        let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
+        let has_none_now = self.scan.is_exhausted && next.is_none_or(|instant| instant > db.now());
+        let is_held = self.turns.as_ref().is_some_and(Turns::is_held);
+        Ok(has_none_now.then(|| closed_until(db, job_type, next, is_held)))
+    }
+}
+
+/// The position of a waiting job in the order of claims: highest priority first, then by time, then by insertion.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ClaimPosition {
+    inverse_priority: i64,
+    scheduled_at: Timestamp,
+    seq: i64,
+}
+
+impl ClaimPosition {
+    fn of(head: Head) -> Self {
+        Self { inverse_priority: -head.priority, scheduled_at: head.scheduled_at, seq: head.job.seq() }
+    }
+
+    fn read(row: &Row<'_>) -> Result<Self> {
+        Ok(Self {
+            inverse_priority: -row.get::<_, i64>(0)?,
+            scheduled_at: Timestamp::from_millis(row.get(1)?),
+            seq: row.get(2)?,
+        })
+    }
+}
+
+/// Reads the due jobs of one wanted type that have no group, in order and no further than needed.
+struct TypeScan {
+    ready: VecDeque<ClaimPosition>,
+    /// How many were read last. Doubles, so that little is read in vain.
+    stride: usize,
+    /// The priority being read. All higher ones are done.
+    priority: i64,
+    /// Whether `priority` may have more jobs.
+    open: bool,
+    /// When the earliest job that is not due, deferred or met, will be due.
+    next_due: Option<Timestamp>,
+    /// Jobs that were met although they are not due, up to `MAX_MOVED`.
+    not_due: Vec<i64>,
+    /// Whether every due job has been read.
+    is_exhausted: bool,
+}
+
+impl TypeScan {
+    fn open(db: &Session<'_>, want: &Want, free: usize, next_due: Option<Timestamp>) -> Result<Self> {
+        let above_all = i64::from(i16::MAX) + 1;
+        let mut scan = Self {
+            ready: VecDeque::new(),
+            stride: 1,
+            priority: above_all,
+            open: false,
+            next_due,
+            not_due: Vec::new(),
+            is_exhausted: false,
+        };
+        scan.read_on(db, want, free)?;
+        Ok(scan)
+    }
+
+    fn first(&self) -> Option<ClaimPosition> {
+        self.ready.front().copied()
+    }
+
+    /// Reads the next due jobs. Those read before are leased by now, and out of the index.
+    fn read_on(&mut self, db: &Session<'_>, want: &Want, free: usize) -> Result<()> {
+        while self.ready.is_empty() {
+            let job_type = want.job_type.as_str();
+            let found = if self.open {
+                self.stride = (self.stride * 2).min(want.most(free)).max(1);
+                let limit = i64::try_from(self.stride).unwrap_or(i64::MAX);
+                db.all(OF_PRIORITY, params![job_type, self.priority, limit], ClaimPosition::read)?
+            } else {
+                self.stride = 1;
+                db.all(NEXT_PRIORITY, params![job_type, self.priority], ClaimPosition::read)?
+            };
+            if found.is_empty() && !self.open {
+                self.is_exhausted = true;
+                return Ok(());
+            }
+            self.open = found.len() == self.stride;
+            for job in found {
+                self.priority = -job.inverse_priority;
+                if job.scheduled_at <= db.now() {
+                    self.ready.push_back(job);
+                } else {
+                    self.next_due = Some(self.next_due.map_or(job.scheduled_at, |known| known.min(job.scheduled_at)));
+                    if self.not_due.len() < MAX_MOVED {
+                        self.not_due.push(job.seq);
+                    }
+                    self.open = false;
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Option<Claimed>> {
+    let job = db.first(READ, [seq], |row| {
+        Ok(Claimed {
+            lease: Lease {
+                job: JobRef::from_seq(seq),
+                token: row.get::<_, i64>(0)?.saturating_add(1),
+                worker: claim.worker.clone(),
+            },
+            id: row::id(row, 1)?,
+            job_type: want.job_type.clone(),
+            payload: std::str::from_utf8(row.get_ref(2)?.as_bytes()?).map(str::to_owned),
+            attempt: row::small(row, 3)?.saturating_add(1),
+            max_attempts: row::optional_small(row, 4)?,
+            timeout: row::optional_duration(row, 5)?,
+            created_at: Timestamp::from_millis(row.get(6)?),
+            scheduled_at: Timestamp::from_millis(row.get(7)?),
+            has_steps: row.get(8)?,
+            has_started: row::optional_instant(row, 9)?.is_some(),
+            start_by: row::optional_instant(row, 10)?,
+            trace_parent: row::trace_parent(row, 11)?,
+        })
+    })?;
+    let Some(job) = job else { return Ok(None) };
+    let now = db.now();
+    let until = now.after(claim.lease).as_millis();
+    let leased = db.execute(LEASE, params![seq, job.lease.token, until, claim.worker.as_str(), now.as_millis()])?;
+    Ok((leased > 0).then_some(job))
+}

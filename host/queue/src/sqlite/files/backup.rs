@@ -1,0 +1,72 @@
+//! A consistent copy of the database, made while others use it.
+
+use std::fs::{self, File, OpenOptions};
+use std::io;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use thiserror::Error;
+
+use crate::sqlite::db::open;
+
+/// Why there is no copy.
+#[derive(Debug, Error)]
+pub enum BackupError {
+    /// The file is there already.
+    #[error("`{}` exists already\nhint: a backup never replaces a file; name another one", _0.display())]
+    Exists(PathBuf),
+    /// The copy can't be written.
+    #[error("cannot write `{}`: {source}", path.display())]
+    Unwritable {
+        /// The file.
+        path: PathBuf,
+        /// Why not.
+        source: io::Error,
+    },
+    /// The database can't be read, or the disk is full.
+    #[error("cannot copy the database: {0}")]
+    Failed(#[from] rusqlite::Error),
+}
+
+/// Copies the whole database, with the tables of others, into the file `to`, which only this user can read. Returns its size in
+/// bytes. Nobody has to wait meanwhile, but the write-ahead log grows. Blocks.
+///
+/// # Errors
+/// When `to` exists or can't be written, or the database can't be read.
+pub fn backup(database: &Path, to: &Path) -> Result<u64, BackupError> {
+    if to.exists() {
+        return Err(BackupError::Exists(to.to_owned()));
+    }
+    let connection = open::read_only(database)?;
+    let mut partial = to.as_os_str().to_owned();
+    partial.push(".partial");
+    let partial = PathBuf::from(partial);
+    let copied = copy(&connection, &partial).and_then(|len| publish(&partial, to).map(|()| len));
+    if copied.is_err() {
+        _ = fs::remove_file(&partial);
+    }
+    copied
+}
+
+fn copy(connection: &rusqlite::Connection, partial: &Path) -> Result<u64, BackupError> {
+    let unwritable = |source| BackupError::Unwritable { path: partial.to_owned(), source };
+    // What a backup that was killed has left.
+    _ = fs::remove_file(partial);
+    // SQLite takes an empty file as it is, so it keeps this mode.
+    OpenOptions::new().write(true).create_new(true).mode(0o600).open(partial).map_err(unwritable)?;
+    connection.execute("VACUUM INTO ?1", [partial.to_string_lossy()])?;
+    let file = File::open(partial).map_err(unwritable)?;
+    file.sync_all().and_then(|()| file.metadata()).map(|found| found.len()).map_err(unwritable)
+}
+
+/// Gives the complete copy its name, unless another file has taken it.
+fn publish(partial: &Path, to: &Path) -> Result<(), BackupError> {
+    renameat_with(CWD, partial, CWD, to, RenameFlags::NOREPLACE).map_err(|error| match error {
+        rustix::io::Errno::EXIST => BackupError::Exists(to.to_owned()),
+        error => BackupError::Unwritable { path: to.to_owned(), source: error.into() },
+    })?;
+    let directory = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let synced = File::open(directory).and_then(|directory| directory.sync_all());
+    synced.map_err(|source| BackupError::Unwritable { path: directory.to_owned(), source })
+}

@@ -1,0 +1,160 @@
+//! The three files of an open database: whether they are still the ones that were opened, and how large the log is.
+//! Opens only the log: SQLite's locks are on the other two, and closing a descriptor of theirs would drop them.
+
+use std::ffi::OsString;
+use std::fs::{File, Metadata};
+use std::io;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use bytesize::ByteSize;
+use rusqlite::Connection;
+use rustix::fs::statvfs;
+
+use super::file_change::{FileLook, FileStamp};
+use super::wal::{LogState, MEASURE, WalSize};
+use crate::{Storage, StoreError};
+
+/// A larger log means that checkpoints cannot keep up.
+const LARGE_LOG: u64 = 256 << 20;
+
+/// Where the first salt is in the header of the log (fileformat2.html, "WAL Header Format").
+const SALT: u64 = 16;
+
+/// Device and inode.
+type Identity = (u64, u64);
+
+/// The files as they were when the database was opened, and the first fatal error.
+pub(crate) struct DbFiles {
+    /// The database as it was named, which may be a link.
+    named: PathBuf,
+    database: OpenedFile,
+    log: OpenedFile,
+    /// The log, to read its header.
+    log_header: File,
+    index: OpenedFile,
+    /// Set by the first fatal error. Nothing is written after it.
+    fatal: OnceLock<StoreError>,
+}
+
+/// A file under its real name.
+struct OpenedFile {
+    path: PathBuf,
+    identity: Identity,
+}
+
+impl OpenedFile {
+    fn of(path: PathBuf) -> io::Result<Self> {
+        let identity = identity(&path.metadata()?);
+        Ok(Self { path, identity })
+    }
+}
+
+impl DbFiles {
+    /// The files of a database that a connection has open, so that its log and shared memory exist.
+    pub(crate) fn of(named: &Path) -> io::Result<Self> {
+        let database = named.canonicalize()?;
+        let beside = |suffix: &str| {
+            let mut name = OsString::from(&database);
+            name.push(suffix);
+            OpenedFile::of(PathBuf::from(name))
+        };
+        let (log, index) = (beside("-wal")?, beside("-shm")?);
+        let log_header = File::open(&log.path)?;
+        let database = OpenedFile::of(database)?;
+        Ok(Self { named: named.to_owned(), database, log, log_header, index, fatal: OnceLock::new() })
+    }
+
+    /// The database's real name.
+    pub(crate) fn database(&self) -> &Path {
+        &self.database.path
+    }
+
+    /// The write-ahead log.
+    pub(crate) fn log(&self) -> &Path {
+        &self.log.path
+    }
+
+    /// The log's index in shared memory.
+    pub(crate) fn index(&self) -> &Path {
+        &self.index.path
+    }
+
+    /// Checks that every file is still the one that was opened. Three `stat` calls, some 3 µs.
+    ///
+    /// # Errors
+    /// [`StoreError::Gone`] when a file is missing or was replaced; otherwise the first fatal error, if there was one.
+    pub(crate) fn check(&self) -> Result<(), StoreError> {
+        if let Some(fatal) = self.fatal.get() {
+            return Err(fatal.clone());
+        }
+        let files = [(&self.named, &self.database), (&self.log.path, &self.log), (&self.index.path, &self.index)];
+        for (path, file) in files {
+            if path.metadata().ok().is_none_or(|found| identity(&found) != file.identity) {
+                return Err(self.note_error(StoreError::Gone(file.path.display().to_string())));
+            }
+        }
+        Ok(())
+    }
+
+    /// The modification time and size of the database.
+    pub(crate) fn stamp(&self) -> Option<FileStamp> {
+        let file = self.database.path.metadata().ok()?;
+        Some(FileStamp { modified: (file.mtime(), file.mtime_nsec()), size: file.len() })
+    }
+
+    /// The size of the log and its salt, as `connection` sees them.
+    pub(crate) fn log_state(&self, connection: &Connection) -> rusqlite::Result<LogState> {
+        let size = connection.prepare_cached(MEASURE)?.query_row([], WalSize::read)?;
+        let mut salt = [0; 4];
+        let salt = self.log_header.read_exact_at(&mut salt, SALT).ok().map(|()| u32::from_be_bytes(salt));
+        Ok(LogState { size, salt })
+    }
+
+    /// The database file, and the log before and after. `None` if the file is missing.
+    pub(crate) fn look(&self, connection: &Connection) -> rusqlite::Result<Option<FileLook>> {
+        let before = self.log_state(connection)?;
+        let Some(file) = self.stamp() else { return Ok(None) };
+        Ok(Some(FileLook { before, file, after: self.log_state(connection)? }))
+    }
+
+    /// Keeps a fatal error, after which nothing is written, and returns the first one. Names the database if its disk is full.
+    pub(crate) fn note_error(&self, error: StoreError) -> StoreError {
+        match error {
+            StoreError::Full(_) => StoreError::Full(format!("`{}`", self.database.path.display())),
+            error if error.is_fatal() => self.fatal.get_or_init(|| error).clone(),
+            error => error,
+        }
+    }
+
+    /// Sizes of the files, and bytes that are free beside them.
+    pub(crate) fn sizes(&self) -> Storage {
+        let size = |file: &OpenedFile| file.path.metadata().map(|file| file.len()).unwrap_or_default();
+        let free = statvfs(&self.database.path).map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+        Storage { database: size(&self.database), log: size(&self.log), free: free.ok(), ..Storage::default() }
+    }
+
+    /// A warning for the operator, if there is one.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let size = self.log.path.metadata().map_or(0, |log| log.len());
+        if size > LARGE_LOG {
+            let size = ByteSize::b(size);
+            return Some(format!(
+                "the write-ahead log has grown to {size}: a program keeps a read transaction open on the database, \
+                 or writes faster than the disk can store"
+            ));
+        }
+        let links = self.database.path.metadata().map_or(1, |database| database.nlink());
+        (links > 1).then(|| {
+            format!(
+                "`{}` has {links} names (hard links): a program that opens it by another name damages it",
+                self.database.path.display()
+            )
+        })
+    }
+}
+
+fn identity(file: &Metadata) -> Identity {
+    (file.dev(), file.ino())
+}

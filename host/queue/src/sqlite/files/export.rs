@@ -1,0 +1,82 @@
+//! Reads all rows of a queue, for another backend to take over.
+
+use rusqlite::types::ValueRef;
+use rusqlite::{Connection, Statement};
+
+use crate::sqlite::TableName;
+use crate::sqlite::db::open;
+use crate::sqlite::open_error::OpenError;
+use crate::sqlite::options::{OpenMode, QueueOptions};
+
+type Result<T> = std::result::Result<T, OpenError>;
+
+/// A value of a column.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Value {
+    Null,
+    Integer(i64),
+    Text(String),
+    Bytes(Vec<u8>),
+}
+
+/// A queue that nobody else can write while this exists.
+pub(crate) struct Export {
+    connection: Connection,
+    table: TableName,
+}
+
+impl Export {
+    /// Opens an existing queue, brings its tables to the newest version and locks the file for writers. Blocks.
+    pub(crate) fn begin(options: &QueueOptions) -> Result<Self> {
+        let connection = open::writer(options, OpenMode::Existing)?;
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        Ok(Self { connection, table: options.table.clone() })
+    }
+
+    /// The number of rows of a table, which is given as for a queue named `jobs`.
+    pub(crate) fn count(&self, table: &str) -> Result<i64> {
+        let count = self.table.put_into(&format!(r#"SELECT count(*) FROM "{table}""#));
+        Ok(self.connection.query_row(&count, [], |row| row.get(0))?)
+    }
+
+    pub(crate) fn columns(&self, table: &str) -> Result<Vec<String>> {
+        let sql = self.table.put_into(&format!(r#"SELECT * FROM "{table}" LIMIT 0"#));
+        Ok(self.connection.prepare(&sql)?.column_names().map(str::to_owned).collect())
+    }
+
+    /// Prepares to read these columns of all rows.
+    pub(crate) fn select(&self, table: &str, columns: &[String]) -> Result<Selection<'_>> {
+        let columns = columns.iter().map(|column| format!("\"{column}\"")).collect::<Vec<_>>().join(", ");
+        Ok(Selection(self.connection.prepare(&self.table.put_into(&format!(r#"SELECT {columns} FROM "{table}""#)))?))
+    }
+}
+
+pub(crate) struct Selection<'a>(Statement<'a>);
+
+impl Selection<'_> {
+    pub(crate) fn rows(&mut self) -> Result<Rows<'_>> {
+        let columns = self.0.column_count();
+        Ok(Rows { rows: self.0.query([])?, columns })
+    }
+}
+
+pub(crate) struct Rows<'a> {
+    rows: rusqlite::Rows<'a>,
+    columns: usize,
+}
+
+impl Rows<'_> {
+    pub(crate) fn next(&mut self) -> Result<Option<Vec<Value>>> {
+        let Some(row) = self.rows.next()? else { return Ok(None) };
+        let value = |column| {
+            Ok(match row.get_ref(column)? {
+                ValueRef::Null => Value::Null,
+                ValueRef::Integer(number) => Value::Integer(number),
+                ValueRef::Real(number) => Value::Text(number.to_string()),
+                ValueRef::Text(text) => Value::Text(String::from_utf8_lossy(text).into_owned()),
+                ValueRef::Blob(bytes) => Value::Bytes(bytes.to_owned()),
+            })
+        };
+        (0..self.columns).map(value).collect::<Result<_>>().map(Some)
+    }
+}

@@ -1,0 +1,159 @@
+//! Detects that something other than SQLite writes to the database file. Decides, does nothing.
+//!
+//! In WAL mode only a checkpoint changes the file, and every checkpoint that ends leaves a trace in the log. A change without
+//! a trace comes from a checkpoint that is still running or was killed, or from a program that writes to the file itself.
+
+use super::wal::LogState;
+
+/// When a file was modified, and its size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FileStamp {
+    pub(crate) modified: (i64, i64),
+    pub(crate) size: u64,
+}
+
+/// One look at the file, and at the log before and after it.
+///
+/// The order matters. A checkpoint that wrote to the file before this look and after an earlier one ended either before
+/// `after` was read, and shows, or is still running.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FileLook {
+    pub(crate) before: LogState,
+    pub(crate) file: FileStamp,
+    pub(crate) after: LogState,
+}
+
+/// Compares each look with the one before.
+#[derive(Debug, Default)]
+pub(crate) struct FileChangeDetector {
+    last: Option<FileLook>,
+}
+
+impl FileChangeDetector {
+    /// Whether the file has changed since the last look, and no checkpoint that has ended explains it.
+    pub(crate) fn is_unexplained(&mut self, look: FileLook) -> bool {
+        self.last
+            .replace(look)
+            .is_some_and(|last| last.file != look.file && !look.after.shows_a_checkpoint_since(last.before))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::{Path, PathBuf};
+
+    use rusqlite::Connection;
+
+    use super::*;
+    use crate::sqlite::db::open;
+    use crate::sqlite::files::db_files::DbFiles;
+    use crate::sqlite::options::{OpenMode, QueueOptions};
+
+    /// A database with a connection of ours and one of another program, which checkpoints only when told to.
+    struct Setup {
+        directory: tempfile::TempDir,
+        ours: Connection,
+        foreign: Connection,
+        files: DbFiles,
+        detector: FileChangeDetector,
+    }
+
+    impl Setup {
+        fn new() -> Self {
+            let directory = tempfile::tempdir().unwrap();
+            let options = QueueOptions::new(directory.path().join("queue.db"));
+            let ours = open::writer(&options, OpenMode::Create).unwrap();
+            let foreign = Connection::open(&options.database).unwrap();
+            foreign.execute_batch("PRAGMA wal_autocheckpoint = 0; PRAGMA synchronous = off").unwrap();
+            ours.execute_batch("PRAGMA synchronous = off; CREATE TABLE ours (text); CREATE TABLE theirs (text)")
+                .unwrap();
+            let files = DbFiles::of(&options.database).unwrap();
+            Self { directory, ours, foreign, files, detector: FileChangeDetector::default() }
+        }
+
+        fn database(&self) -> PathBuf {
+            self.directory.path().join("queue.db")
+        }
+
+        /// A commit of ours that writes `pages` pages, and the look after it.
+        fn commit_and_look(&mut self, pages: i64) -> bool {
+            let row = "x".repeat(4000);
+            self.ours.execute("DELETE FROM ours", []).unwrap();
+            let insert = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
+                INSERT INTO ours SELECT ?2 FROM n";
+            self.ours.execute(insert, (pages, row)).unwrap();
+            self.look()
+        }
+
+        fn look(&mut self) -> bool {
+            let look = self.files.look(&self.ours).unwrap().unwrap();
+            self.detector.is_unexplained(look)
+        }
+    }
+
+    fn overwrite(database: &Path, backup: &Path) {
+        // In another process, because closing a descriptor of the file drops this process's locks.
+        assert!(std::process::Command::new("cp").args([backup, database]).status().unwrap().success());
+    }
+
+    /// What another program may do between two looks: write, give pages back, checkpoint in every way.
+    const FOREIGN: [&str; 9] = [
+        "PRAGMA wal_checkpoint(PASSIVE)",
+        "PRAGMA wal_checkpoint(FULL)",
+        "PRAGMA wal_checkpoint(RESTART)",
+        "PRAGMA wal_checkpoint(TRUNCATE)",
+        "INSERT INTO theirs VALUES (zeroblob(300000)); PRAGMA wal_checkpoint(TRUNCATE)",
+        "INSERT INTO theirs VALUES (zeroblob(300000)); PRAGMA wal_checkpoint(PASSIVE)",
+        "DELETE FROM theirs; PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(PASSIVE)",
+        "DELETE FROM theirs; PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(TRUNCATE)",
+        "VACUUM; PRAGMA wal_checkpoint(TRUNCATE)",
+    ];
+
+    #[test]
+    fn checkpoints_by_another_program_explain_every_change() {
+        let mut setup = Setup::new();
+        setup.look();
+        // Each pair, with few and with many pages of ours behind it: the log may be longer than before, and not checkpointed.
+        for (first, second) in FOREIGN.iter().flat_map(|first| FOREIGN.map(|second| (first, second))) {
+            for pages in [1, 40] {
+                assert!(!setup.commit_and_look(pages), "{first}");
+                let size = setup.files.stamp();
+                setup.foreign.execute_batch(first).unwrap();
+                assert!(!setup.look(), "{first}");
+                assert!(!setup.commit_and_look(2 * pages), "{first}: {size:?}");
+                setup.foreign.execute_batch(first).unwrap();
+                setup.foreign.execute_batch(second).unwrap();
+                assert!(!setup.commit_and_look(3 * pages), "{first}, {second}: {size:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_copy_over_the_file_is_unexplained() {
+        let mut setup = Setup::new();
+        let backup = setup.directory.path().join("backup.db");
+        setup.ours.execute("VACUUM INTO ?1", [backup.to_str().unwrap()]).unwrap();
+        for checkpoint in ["", "PRAGMA wal_checkpoint(PASSIVE)", "PRAGMA wal_checkpoint(TRUNCATE)"] {
+            setup.ours.execute_batch("INSERT INTO ours VALUES (1)").unwrap();
+            setup.ours.execute_batch(checkpoint).unwrap();
+            setup.look();
+            overwrite(&setup.database(), &backup);
+            assert!(setup.look(), "after `{checkpoint}`");
+            assert!(!setup.look(), "reported once");
+        }
+    }
+
+    #[test]
+    fn a_commit_that_restarts_a_complete_log_does_not_hide_a_copy() {
+        let mut setup = Setup::new();
+        let backup = setup.directory.path().join("backup.db");
+        fs::write(&backup, [0; 4096]).unwrap();
+        setup.ours.execute_batch("PRAGMA wal_checkpoint(RESTART); INSERT INTO ours VALUES (1)").unwrap();
+        setup.ours.execute_batch("PRAGMA wal_checkpoint(PASSIVE)").unwrap();
+        setup.look();
+        overwrite(&setup.database(), &backup);
+        setup.ours.execute_batch("INSERT INTO ours VALUES (1)").unwrap();
+        assert!(setup.look());
+    }
+}

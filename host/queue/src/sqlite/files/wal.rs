@@ -1,0 +1,134 @@
+//! How large the write-ahead log is, what its checkpoints leave in it, and whether one is worth its cost. Decides, does nothing.
+
+use std::fmt;
+
+use rusqlite::{Result, Row};
+
+/// Measures the log without touching it, in some 2 µs.
+pub(crate) const MEASURE: &str = "PRAGMA wal_checkpoint(NOOP)";
+
+/// Checkpoints what no reader needs, and waits for nobody.
+pub(crate) const CHECKPOINT: &str = "PRAGMA wal_checkpoint(PASSIVE)";
+
+/// Checkpoints everything and empties the log. Returns without doing so if a reader or a writer uses it.
+pub(crate) const TRUNCATE: &str = "PRAGMA wal_checkpoint(TRUNCATE)";
+
+/// A checkpoint pays from here on: 4 MB, SQLite's default.
+const WORTH_IT: u32 = 1000;
+
+/// A log of this length has not been reset for a while. A smaller checkpoint pays then, because it allows the reset.
+const OVERDUE: u32 = 4 * WORTH_IT;
+
+/// The writer leaves more than this to the checkpoint thread: 16 MB take a busy disk a tenth of a second.
+const LARGE: u32 = 4 * WORTH_IT;
+
+/// The size of the log, in pages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct WalSize {
+    length: u32,
+    checkpointed: u32,
+}
+
+/// What to do about the log after a commit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckpointAdvice {
+    /// Nothing yet.
+    Wait,
+    /// The writer checkpoints.
+    Checkpoint,
+    /// The checkpoint thread does it.
+    Delegate,
+}
+
+impl WalSize {
+    /// Reads the row that `PRAGMA wal_checkpoint` returns.
+    pub(crate) fn read(row: &Row<'_>) -> Result<Self> {
+        let pages = |column| row.get(column).map(|pages: i64| u32::try_from(pages).unwrap_or(0));
+        Ok(Self { length: pages(1)?, checkpointed: pages(2)? })
+    }
+
+    #[cfg(test)]
+    pub(crate) const fn new(length: u32, checkpointed: u32) -> Self {
+        Self { length, checkpointed }
+    }
+
+    /// Whether the log is empty.
+    pub(crate) const fn is_empty(self) -> bool {
+        self.length == 0
+    }
+
+    /// Whether more pages are checkpointed than in `before`.
+    pub(crate) const fn is_further_than(self, before: Self) -> bool {
+        self.checkpointed > before.checkpointed
+    }
+
+    /// Whether all of it is checkpointed.
+    const fn is_complete(self) -> bool {
+        self.left() == 0
+    }
+
+    /// Pages that are not in the database yet.
+    const fn left(self) -> u32 {
+        self.length.saturating_sub(self.checkpointed)
+    }
+
+    pub(crate) const fn is_large(self) -> bool {
+        self.left() > LARGE
+    }
+
+    /// What to do after a commit.
+    pub(crate) const fn advice(self) -> CheckpointAdvice {
+        let worth_it = if self.length >= OVERDUE { WORTH_IT / 10 } else { WORTH_IT };
+        match self.left() {
+            left if left > LARGE => CheckpointAdvice::Delegate,
+            left if left >= worth_it => CheckpointAdvice::Checkpoint,
+            _ => CheckpointAdvice::Wait,
+        }
+    }
+}
+
+impl fmt::Display for WalSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} pages left", self.left(), self.length)
+    }
+}
+
+/// What a checkpoint changes when it ends: the size of the log, and its first salt when the log is restarted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LogState {
+    pub(crate) size: WalSize,
+    /// `None` while the log has no header. Grows by one with each restart, or becomes a random number.
+    pub(crate) salt: Option<u32>,
+}
+
+impl LogState {
+    /// Whether a checkpoint may have written to the database between `before` and now. Never `false` if one has ended since.
+    pub(crate) fn shows_a_checkpoint_since(self, before: Self) -> bool {
+        let (Some(salt_before), Some(salt)) = (before.salt, self.salt) else { return before != self };
+        // The header is written a moment after the log is restarted.
+        let is_restarted = salt == salt_before.wrapping_add(1) || self.size.length < before.size.length;
+        match is_restarted {
+            // Only a complete log is restarted. If it was complete before, nothing had to be written.
+            true if before.size.is_complete() => self.size.checkpointed != 0,
+            true => true,
+            false => salt != salt_before || self.size.checkpointed != before.size.checkpointed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_writer_checkpoints_what_is_worth_it_and_delegates_what_is_large() {
+        let advice = |length, checkpointed| WalSize::new(length, checkpointed).advice();
+        assert_eq!(advice(999, 0), CheckpointAdvice::Wait);
+        assert_eq!(advice(1000, 0), CheckpointAdvice::Checkpoint);
+        assert_eq!(advice(1999, 1000), CheckpointAdvice::Wait, "a reader kept the log from being reset");
+        assert_eq!(advice(4100, 4000), CheckpointAdvice::Checkpoint, "overdue");
+        assert_eq!(advice(4000, 0), CheckpointAdvice::Checkpoint);
+        assert_eq!(advice(4001, 0), CheckpointAdvice::Delegate);
+        assert_eq!(advice(1_000_000, 998_000), CheckpointAdvice::Checkpoint, "the thread has done most of it");
+    }
+}

@@ -1,0 +1,54 @@
+//! The queue in a SQLite file.
+//!
+//! Each family of verbs of [`Store`] has a file with its SQL on top and one function for each verb, which takes a `session`.
+//! `writer` runs the verbs that write, many in one transaction; `readers` run the others; `watch` notices commits.
+
+mod db;
+mod dispatch;
+pub(crate) mod files;
+mod fleet;
+mod lifecycle;
+mod migrations;
+mod open_error;
+mod options;
+#[cfg(test)]
+mod plans;
+mod query;
+mod readers;
+mod retention;
+mod stats;
+mod store;
+mod watch;
+mod writer;
+
+/// The SQLite that [`enqueue_in`] works with.
+pub use rusqlite;
+
+use self::db::session::Session;
+pub use self::files::backup::{BackupError, backup};
+use self::lifecycle::enqueue;
+pub use self::migrations::schema;
+pub use self::open_error::OpenError;
+pub use self::options::{Durability, OpenMode, QueueOptions};
+pub use self::store::SqliteStore;
+pub use crate::model::value::table_name::{TableName, TableNameError};
+use crate::{Enqueued, NewJob, StoreError};
+
+/// Adds jobs in a transaction of the application: they exist if and only if it commits.
+///
+/// The queue must exist in the same database ([`SqliteStore::open`]). A daemon notices the jobs within its `poll_interval`.
+///
+/// # Errors
+/// When the table refuses a job or the database fails. The caller should then roll the transaction back.
+pub fn enqueue_in(
+    transaction: &rusqlite::Transaction<'_>,
+    table: &TableName,
+    jobs: &[NewJob],
+) -> Result<Vec<Enqueued>, StoreError> {
+    Ok(enqueue::enqueue(&Session::new(transaction, table), jobs)?)
+}
+
+/// The version of the bundled SQLite.
+pub fn version() -> &'static str {
+    rusqlite::version()
+}

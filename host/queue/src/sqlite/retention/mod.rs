@@ -1,0 +1,7 @@
+//! Deletes jobs and everything that belongs to them.
+
+pub(crate) mod delete;
+pub(crate) mod foreign_keys;
+pub(crate) mod orphans;
+pub(crate) mod prune;
+pub(crate) mod vacuum;

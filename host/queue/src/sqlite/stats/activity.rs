@@ -1,0 +1,202 @@
+//! The activity table: what happened to the jobs of each type, by period.
+//!
+//! The transaction that ends attempts counts them too, so that the counts are exact whatever crashes. They cost a read and a
+//! write for each type and transaction, not for each attempt. Jobs are counted as enqueued later, from their rows.
+
+use std::time::Duration;
+
+use rusqlite::{Result, params};
+
+use super::new_jobs;
+use crate::model::stats::activity::{LEVELS, Tally};
+use crate::model::stats::activity_bytes;
+use crate::sqlite::db::row;
+use crate::sqlite::db::session::Session;
+use crate::{Activities, Activity, ActivityPeriod};
+
+const COUNTS: &str = r#"SELECT counts FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#;
+
+const STORE: &str = r#"
+INSERT INTO "jobs__activity" (length, start, type, counts) VALUES (?1, ?2, ?3, ?4)
+ON CONFLICT (length, start, type) DO UPDATE SET counts = excluded.counts"#;
+
+const DELETE: &str = r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#;
+
+/// Each type with counts of its own has a row for the time before all other periods.
+const KNOWN_TYPES: &str = r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#;
+
+/// Types that were idle for a week.
+const FORGET_TYPES: &str = r#"
+DELETE FROM "jobs__activity"
+WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
+
+const OLD: &str = r#"
+SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start < ?2 ORDER BY start LIMIT ?3"#;
+
+const SINCE: &str = r#"SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start >= ?2"#;
+
+/// The most periods of each length that one call folds: some milliseconds.
+const MAX_FOLDED: i64 = 500;
+
+/// New jobs that a read counts. There are more only if another program has just inserted very many.
+const MAX_READ: i64 = 100_000;
+
+/// Adds the attempts that this transaction has ended.
+pub(crate) fn write(db: &Session<'_>) -> Result<()> {
+    add(db, db.take_tally())
+}
+
+/// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
+pub(crate) fn note_oldest_due(db: &Session<'_>, ages: &[(String, Duration)]) -> Result<()> {
+    ages.iter().for_each(|(job_type, age)| db.tally().note_oldest_due(job_type, *age, db.now()));
+    Ok(())
+}
+
+pub(crate) fn read(db: &Session<'_>, last: Duration) -> Result<Activities> {
+    let since = db.now().before(last);
+    let mut periods: Vec<ActivityPeriod> = new_jobs::read(db, MAX_READ)?.tally.into_periods().collect();
+    periods.retain(|period| period.start >= since.floor(Activities::PERIOD));
+    for length in LEVELS.map(|(length, _)| length).into_iter().chain([Duration::ZERO]) {
+        let first = since.floor(length).as_millis();
+        periods.extend(db.all(SINCE, [row::millis(length), first], |row| {
+            let activity = activity_bytes::decode(row.get_ref(2)?.as_blob()?);
+            Ok(ActivityPeriod { start: row::instant(row, 0)?, job_type: row::text(row, 1)?, activity })
+        })?);
+    }
+    Ok(Activities { now: db.now(), periods })
+}
+
+/// Adds counts.
+pub(crate) fn add(db: &Session<'_>, tally: Tally) -> Result<()> {
+    let [(length, _), ..] = LEVELS;
+    tally.into_periods().try_for_each(|period| add_to_row(db, length, period))
+}
+
+fn add_to_row(db: &Session<'_>, length: Duration, period: ActivityPeriod) -> Result<()> {
+    let ActivityPeriod { start, job_type, mut activity } = period;
+    let key = (row::millis(length), start.as_millis());
+    let counts = |job_type: &str| {
+        db.first(COUNTS, params![key.0, key.1, job_type], |row| Ok(activity_bytes::decode(row.get_ref(0)?.as_blob()?)))
+    };
+    if let Some(before) = counts(&job_type)? {
+        activity.merge(&before);
+        return store(db, key, &job_type, &activity);
+    }
+    if has_counts(db, &job_type)? {
+        return store(db, key, &job_type, &activity);
+    }
+    activity.merge(&counts(Activity::OTHER_TYPES)?.unwrap_or_default());
+    store(db, key, Activity::OTHER_TYPES, &activity)
+}
+
+fn store(db: &Session<'_>, (length, start): (i64, i64), job_type: &str, activity: &Activity) -> Result<()> {
+    db.execute(STORE, params![length, start, job_type, activity_bytes::encode(activity)]).map(drop)
+}
+
+/// Whether a type has counts of its own. A new one gets them if there is room.
+fn has_counts(db: &Session<'_>, job_type: &str) -> Result<bool> {
+    let always = (0, Activities::BEGINNING.as_millis());
+    let is_known = db.first(COUNTS, params![always.0, always.1, job_type], |_| Ok(()))?.is_some();
+    if is_known {
+        return Ok(true);
+    }
+    let has_room = known_types(db)? < Activity::MAX_TYPES;
+    if has_room {
+        store(db, always, job_type, &Activity::default())?;
+    }
+    Ok(has_room)
+}
+
+fn known_types(db: &Session<'_>) -> Result<u64> {
+    Ok(db.first(KNOWN_TYPES, [], |row| row::big(row, 0))?.unwrap_or_default())
+}
+
+/// Adds some of the old periods to the longer ones that follow them.
+pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
+    for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
+        let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
+        let horizon = db.now().before(kept).as_millis();
+        let old = db.all(OLD, [row::millis(length), horizon, MAX_FOLDED], |row| {
+            let activity = activity_bytes::decode(row.get_ref(2)?.as_blob()?);
+            Ok(ActivityPeriod { start: row::instant(row, 0)?, job_type: row::text(row, 1)?, activity })
+        })?;
+        let has_folded = !old.is_empty();
+        for period in old {
+            db.execute(DELETE, params![row::millis(length), period.start.as_millis(), period.job_type])?;
+            let start = if longer.is_zero() { Activities::BEGINNING } else { period.start.floor(longer) };
+            add_to_row(db, longer, ActivityPeriod { start, ..period })?;
+        }
+        if longer.is_zero() && has_folded && known_types(db)? >= Activity::MAX_TYPES {
+            db.execute(FORGET_TYPES, [])?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use rusqlite::Connection;
+
+    use super::*;
+    use crate::model::value::table_name::TableName;
+    use crate::sqlite::db::open;
+    use crate::sqlite::options::{OpenMode, QueueOptions};
+
+    const DAY: Duration = Duration::from_secs(86_400);
+
+    fn fresh(directory: &tempfile::TempDir) -> Connection {
+        open::writer(&QueueOptions::new(directory.path().join("queue.db")), OpenMode::Create).unwrap()
+    }
+
+    fn enqueued(db: &Session<'_>, last: Duration) -> u64 {
+        read(db, last).unwrap().periods.iter().map(|period| period.activity.enqueued).sum()
+    }
+
+    /// A job a minute for ten days.
+    #[test]
+    fn old_periods_are_folded_and_nothing_is_lost() {
+        let directory = tempfile::tempdir().unwrap();
+        let (connection, table) = (fresh(&directory), TableName::default());
+        let db = Session::new(&connection, &table);
+        db.execute("BEGIN", []).unwrap();
+        let minutes = 10 * 24 * 60;
+        for minute in 0..minutes {
+            db.tally().count(db.now().before(Duration::from_secs(60 * minute)), "work", |sum| sum.enqueued += 1);
+        }
+        write(&db).unwrap();
+        let rows = || read(&db, Duration::MAX).unwrap().periods.len();
+        while rows() > 500 {
+            let before = rows();
+            fold(&db).unwrap();
+            assert!(rows() < before, "{before} rows remain");
+        }
+        assert_eq!(enqueued(&db, Duration::MAX), minutes);
+        for (last, expected) in [(Duration::from_secs(600), 10), (DAY, 24 * 60), (7 * DAY, 7 * 24 * 60)] {
+            let found = enqueued(&db, last);
+            assert!((expected..=expected + 60).contains(&found), "{found} instead of {expected}");
+        }
+    }
+
+    #[test]
+    fn a_type_that_was_idle_for_a_week_makes_room_for_another() {
+        let directory = tempfile::tempdir().unwrap();
+        let (connection, table) = (fresh(&directory), TableName::default());
+        let db = Session::new(&connection, &table);
+        db.execute("BEGIN", []).unwrap();
+        let count = |job_type: &str, at| {
+            db.tally().count(at, job_type, |sum| sum.enqueued += 1);
+            write(&db).unwrap();
+        };
+        (0..Activity::MAX_TYPES).for_each(|number| count(&format!("old-{number}"), db.now().before(9 * DAY)));
+        count("new", db.now());
+        while !db.all(OLD, [15_000, db.now().before(DAY).as_millis(), 1], |_| Ok(())).unwrap().is_empty() {
+            fold(&db).unwrap();
+        }
+        count("new", db.now());
+        let types: BTreeSet<String> =
+            read(&db, DAY).unwrap().periods.into_iter().map(|period| period.job_type).collect();
+        assert_eq!(types, ["(other)".to_owned(), "new".to_owned()].into());
+    }
+}

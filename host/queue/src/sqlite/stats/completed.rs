@@ -1,0 +1,127 @@
+//! The number of completed jobs, of which there may be millions: SQLite would read an index entry for each.
+//!
+//! Jobs complete in the order of the index `jobs__done`. Those up to some place in it are counted in `jobs__counted`, and a
+//! reader counts only the few after that place. The place moves on once a second. A trigger subtracts jobs that are deleted,
+//! by whatever program. If another program takes a job out of `completed`, or puts one there with an old `completed_at`, the
+//! number is wrong until the next [`recount`].
+
+use std::time::Duration;
+
+use rusqlite::{Result, Row};
+
+use super::new_jobs;
+use crate::sqlite::db::session::Session;
+
+const COUNTED: &str = r#"SELECT completed, completed_at, completed_seq, corrections FROM "jobs__counted""#;
+
+/// A query of the completed jobs, in the order of the index.
+macro_rules! completed {
+    ($what:literal, $which:literal) => {
+        concat!(
+            "SELECT ",
+            $what,
+            r#" FROM "jobs" INDEXED BY "jobs__done" "#,
+            "WHERE (status = 'completed' OR status = 'dead' OR status = 'cancelled') AND status = 'completed' ",
+            $which
+        )
+    };
+}
+
+const NEXT: &str = completed!(
+    r#"completed_at, seq, seq <= (SELECT seq FROM "jobs__counted")"#,
+    "AND (completed_at, seq) > (?1, ?2) AND completed_at <= ?3 ORDER BY completed_at, seq LIMIT ?4"
+);
+
+const AFTER: &str = completed!("count(*)", "AND (completed_at, seq) > (?1, ?2)");
+
+const ALL: &str = completed!("count(*)", "");
+
+const UP_TO: &str =
+    completed!("count(*)", r#"AND (completed_at, seq) <= (?1, ?2) AND seq <= (SELECT seq FROM "jobs__counted")"#);
+
+const MOVE_ON: &str = r#"
+UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, completed_seq = ?3"#;
+
+const CORRECT: &str = r#"
+UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#;
+
+/// The place stays this far behind the clock, so that no job completes before it if the clock is set back a little.
+const MARGIN: Duration = Duration::from_secs(10);
+
+/// The most jobs that one call counts: some milliseconds.
+const MAX_COUNTED: i64 = 20_000;
+
+/// A place in the index: `completed_at` and `seq`.
+type Place = (i64, i64);
+
+/// Moves the place on. Returns whether there is more to count.
+pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
+    let jobs = next(db, counted(db)?.place, MAX_COUNTED)?;
+    if let Some((_, (completed_at, seq))) = jobs.last() {
+        let counted = jobs.iter().filter(|(is_counted, _)| *is_counted).count() as i64;
+        db.execute(MOVE_ON, [counted, *completed_at, *seq])?;
+    }
+    Ok(jobs.len() as i64 == MAX_COUNTED)
+}
+
+/// Whether the place can move on.
+pub(crate) fn is_behind(db: &Session<'_>) -> Result<bool> {
+    Ok(!next(db, counted(db)?.place, 1)?.is_empty())
+}
+
+/// The number of completed jobs.
+pub(crate) fn completed(db: &Session<'_>) -> Result<u64> {
+    let new = new_jobs::read(db, MAX_COUNTED)?;
+    let completed = if new.count == MAX_COUNTED {
+        number(db, ALL, [])?
+    } else {
+        let counted = counted(db)?;
+        counted.completed + number(db, AFTER, counted.place)? + new.completed
+    };
+    Ok(u64::try_from(completed).unwrap_or_default())
+}
+
+/// What has to be added to the number to make it right.
+pub(crate) struct Correction {
+    difference: i64,
+    /// How many corrections there were before.
+    earlier: i64,
+}
+
+/// Counts every completed job, and returns how to correct the number if it is wrong.
+pub(crate) fn recount(db: &Session<'_>) -> Result<Option<Correction>> {
+    let Counted { completed, place, corrections } = counted(db)?;
+    let difference = number(db, UP_TO, place)? - completed;
+    Ok((difference != 0).then_some(Correction { difference, earlier: corrections }))
+}
+
+/// Corrects the number, unless another process has done so since the [`recount`]. Other changes since then don't matter.
+pub(crate) fn correct(db: &Session<'_>, correction: &Correction) -> Result<()> {
+    db.execute(CORRECT, [correction.difference, correction.earlier]).map(drop)
+}
+
+/// The row of `jobs__counted`.
+#[derive(Default)]
+struct Counted {
+    completed: i64,
+    place: Place,
+    corrections: i64,
+}
+
+fn counted(db: &Session<'_>) -> Result<Counted> {
+    let read = |row: &Row<'_>| {
+        Ok(Counted { completed: row.get(0)?, place: (row.get(1)?, row.get(2)?), corrections: row.get(3)? })
+    };
+    Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
+}
+
+/// The jobs after a place, and whether each is counted as enqueued.
+fn next(db: &Session<'_>, (completed_at, seq): Place, most: i64) -> Result<Vec<(bool, Place)>> {
+    let until = db.now().before(MARGIN).as_millis();
+    let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));
+    db.all(NEXT, [completed_at, seq, until, most], read)
+}
+
+fn number(db: &Session<'_>, sql: &'static str, place: impl rusqlite::Params) -> Result<i64> {
+    Ok(db.first(sql, place, |row| row.get(0))?.unwrap_or_default())
+}

@@ -1,0 +1,7 @@
+//! Counts and activity, maintained incrementally where a scan would be slow.
+
+pub(crate) mod activity;
+pub(crate) mod completed;
+pub(crate) mod counts;
+pub(crate) mod new_jobs;
+pub(crate) mod upkeep;

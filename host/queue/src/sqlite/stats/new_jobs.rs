@@ -1,0 +1,47 @@
+//! Counts jobs as enqueued from their rows, whatever program inserted them. A trigger would slow down every insert.
+
+use rusqlite::Result;
+
+use crate::model::stats::activity::Tally;
+use crate::sqlite::db::session::Session;
+use crate::{Activities, Timestamp};
+
+/// Jobs that were not counted yet, in order of insertion, and whether the place up to which completed jobs are counted includes
+/// them: another program may insert a job that has long been completed.
+const NEW: &str = r#"
+SELECT seq, type, created_at,
+  status = 'completed' AND (completed_at, seq) <= (SELECT completed_at, completed_seq FROM "jobs__counted")
+FROM "jobs" WHERE seq > (SELECT seq FROM "jobs__counted") ORDER BY seq LIMIT ?1"#;
+
+const SET_COUNTED: &str = r#"UPDATE "jobs__counted" SET seq = ?1, completed = completed + ?2"#;
+
+/// New jobs.
+pub(crate) struct NewJobs {
+    pub(crate) tally: Tally,
+    pub(crate) count: i64,
+    /// Those among them that belong to the completed jobs that are counted.
+    pub(crate) completed: i64,
+    last: Option<i64>,
+}
+
+/// Reads at most `limit` new jobs.
+pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
+    let (mut tally, mut completed) = (Tally::default(), 0);
+    let oldest = db.now().before(Activities::KEPT);
+    let rows = db.all(NEW, [limit], |row| {
+        let job_type = String::from_utf8_lossy(row.get_ref(1)?.as_bytes()?);
+        // Another program may have set any instant.
+        let created_at = Timestamp::from_millis(row.get(2)?).clamp(oldest, db.now());
+        tally.count(created_at, &job_type, |activity| activity.enqueued += 1);
+        completed += row.get::<_, Option<i64>>(3)?.unwrap_or_default();
+        row.get::<_, i64>(0)
+    })?;
+    Ok(NewJobs { tally, count: rows.len() as i64, completed, last: rows.last().copied() })
+}
+
+impl NewJobs {
+    /// Notes that they are counted.
+    pub(crate) fn set_counted(&self, db: &Session<'_>) -> Result<()> {
+        self.last.map_or(Ok(()), |last| db.execute(SET_COUNTED, [last, self.completed]).map(drop))
+    }
+}

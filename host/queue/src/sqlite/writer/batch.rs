@@ -1,0 +1,187 @@
+//! What the writer runs in one transaction: commands of several callers, with their order, their errors and their replies.
+
+use std::sync::Arc;
+
+use rusqlite::Result;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+
+use crate::StoreError;
+use crate::model::author::author;
+use crate::sqlite::db::error;
+use crate::sqlite::db::session::Session;
+use crate::sqlite::stats::activity;
+
+/// More replies than this are sent from the runtime: waking a task from another thread costs several times as much.
+const MAX_DIRECT_REPLIES: usize = 4;
+
+/// The order of the commands in a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum BatchOrder {
+    /// Adds jobs. A parked claim runs in the same transaction.
+    Enqueue,
+    /// Before the commands about one job.
+    First,
+    /// By the row of the job, so that neighbouring pages are written together.
+    Row(i64),
+    /// After everything that may add to the result.
+    Last,
+}
+
+/// A verb that runs in a transaction.
+pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
+
+/// Returns the result of a verb if it has nothing to write, `None` otherwise.
+pub(crate) type Look<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
+
+/// A verb with its arguments.
+pub(crate) struct Command<R, T> {
+    order: BatchOrder,
+    request: R,
+    look: Option<Look<R, T>>,
+    write: Write<R, T>,
+    author: Arc<str>,
+    result: Option<Result<T>>,
+    reply: oneshot::Sender<Result<T, StoreError>>,
+}
+
+impl<R, T> Command<R, T> {
+    /// A command by whoever acts in this task.
+    pub(crate) fn new(
+        order: BatchOrder,
+        request: R,
+        look: Option<Look<R, T>>,
+        write: Write<R, T>,
+        reply: oneshot::Sender<Result<T, StoreError>>,
+    ) -> Self {
+        Self { order, request, look, write, author: author(), result: None, reply }
+    }
+}
+
+/// A command, with its types erased.
+pub(crate) trait Step: Send {
+    fn order(&self) -> BatchOrder;
+    /// Whether the receiver was dropped.
+    fn is_abandoned(&self) -> bool;
+    fn can_look(&self) -> bool;
+    /// Returns whether no write is needed.
+    fn look(&mut self, session: &Session<'_>) -> bool;
+    fn write(&mut self, session: &Session<'_>) -> Result<()>;
+    /// Makes the error the result.
+    fn refuse(&mut self, error: rusqlite::Error);
+    fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
+}
+
+impl<R: Send, T: Send> Step for Command<R, T> {
+    fn order(&self) -> BatchOrder {
+        self.order
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.reply.is_closed()
+    }
+
+    fn can_look(&self) -> bool {
+        self.look.is_some()
+    }
+
+    fn look(&mut self, session: &Session<'_>) -> bool {
+        self.result = self.look.and_then(|look| look(session, &self.request).transpose());
+        self.result.is_some()
+    }
+
+    fn write(&mut self, session: &Session<'_>) -> Result<()> {
+        session.set_author(self.author.clone());
+        self.result = Some(Ok((self.write)(session, &self.request)?));
+        Ok(())
+    }
+
+    fn refuse(&mut self, error: rusqlite::Error) {
+        self.result = Some(Err(error));
+    }
+
+    fn reply(self: Box<Self>, committed: &Result<(), StoreError>) {
+        let reply = match (committed, self.result) {
+            (Err(error), _) => Err(error.clone()),
+            (Ok(()), Some(result)) => result.map_err(StoreError::from),
+            (Ok(()), None) => Err(StoreError::Closed),
+        };
+        // Receiver dropped.
+        let _ = self.reply.send(reply);
+    }
+}
+
+pub(crate) type Batch = Vec<Box<dyn Step>>;
+
+/// The replies of a finished batch. Dropping it sends them.
+pub(crate) struct Replies {
+    pub(crate) batch: Batch,
+    pub(crate) committed: Result<(), StoreError>,
+}
+
+impl Replies {
+    /// Sends many replies from the runtime, few from this thread.
+    pub(crate) fn send(self, runtime: Option<&Handle>) {
+        if let Some(runtime) = runtime.filter(|_| self.batch.len() > MAX_DIRECT_REPLIES) {
+            runtime.spawn(async move { drop(self) });
+        }
+    }
+}
+
+impl Drop for Replies {
+    fn drop(&mut self) {
+        self.batch.drain(..).for_each(|step| step.reply(&self.committed));
+    }
+}
+
+/// Why a batch was not committed.
+pub(crate) enum BatchError {
+    /// The table refused the rows of one command. The others may succeed.
+    Rows,
+    /// The database failed; no command can succeed.
+    Database(StoreError),
+}
+
+impl BatchError {
+    pub(crate) fn into_store_error(self) -> StoreError {
+        match self {
+            Self::Rows => StoreError::Refused("a row violates a constraint".to_owned()),
+            Self::Database(error) => error,
+        }
+    }
+}
+
+impl From<StoreError> for BatchError {
+    fn from(error: StoreError) -> Self {
+        Self::Database(error)
+    }
+}
+
+impl From<rusqlite::Error> for BatchError {
+    fn from(error: rusqlite::Error) -> Self {
+        if error::is_about_the_rows(&error) { Self::Rows } else { Self::Database(error.into()) }
+    }
+}
+
+/// Runs the commands until one fails.
+pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
+    batch.iter_mut().try_for_each(|step| step.write(session))
+}
+
+/// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
+pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
+    for step in batch {
+        session.execute("SAVEPOINT one", [])?;
+        match step.write(session).and_then(|()| activity::write(session)) {
+            Ok(()) => {}
+            Err(error) if error::is_about_the_rows(&error) => {
+                session.execute("ROLLBACK TO one", [])?;
+                session.take_tally();
+                step.refuse(error);
+            }
+            Err(error) => return Err(error),
+        }
+        session.execute("RELEASE one", [])?;
+    }
+    Ok(())
+}

@@ -1,0 +1,250 @@
+//! The checkpoint thread: writes a large write-ahead log back into the database, and checks the integrity of a database that
+//! something other than SQLite may have written to.
+//!
+//! The writer checkpoints a small log itself, between two transactions: SQLite resets the log only once all of it is
+//! checkpointed. What piled up behind a long read transaction is left to this thread, which has a connection of its own
+//! and slows others down only by its use of the disk.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender, TryRecvError};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use rusqlite::{Connection, InterruptHandle, OptionalExtension, Result};
+use tokio::sync::oneshot;
+
+use crate::StoreError;
+use crate::sqlite::db::open;
+use crate::sqlite::files::db_files::DbFiles;
+use crate::sqlite::files::wal::{CHECKPOINT, LogState, MEASURE, TRUNCATE, WalSize};
+
+/// The first inconsistency, or `ok`. Reads the whole file. Values that violate a constraint or the type of their column are no
+/// damage: they may be older than it.
+const INTEGRITY_CHECK: &str = "SELECT integrity_check FROM pragma_integrity_check
+WHERE integrity_check NOT LIKE '% value in %' LIMIT 1";
+
+/// The next integrity check is this many times as far away as the last one took.
+const REST: u32 = 100;
+
+/// The pause while a reader needs everything that is left.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The tries to empty the log, and the pause between them: short read transactions are waited for.
+const TRUNCATE_TRIES: u32 = 20;
+const TRUNCATE_PAUSE: Duration = Duration::from_millis(50);
+
+/// What the thread is asked to do.
+#[derive(Debug)]
+pub(crate) enum CheckpointTask {
+    /// Checkpoint a large log.
+    Checkpoint,
+    /// Empty the log, and reply.
+    Truncate(oneshot::Sender<()>),
+    /// Check the integrity of a file that changed although the log, in this state then, shows no checkpoint.
+    CheckIntegrity(LogState),
+}
+
+impl CheckpointTask {
+    /// For the message of an error.
+    const fn what(&self) -> &'static str {
+        match self {
+            Self::Checkpoint | Self::Truncate(_) => "checkpoint the write-ahead log",
+            Self::CheckIntegrity(_) => "check the integrity of the database",
+        }
+    }
+}
+
+/// The handle to the thread.
+pub(crate) struct Checkpointer {
+    /// `None` once it is closed.
+    tasks: Mutex<Option<Sender<CheckpointTask>>>,
+    /// Of the connection, while there is one.
+    interrupt: Arc<Mutex<Option<InterruptHandle>>>,
+    thread: Mutex<Option<JoinHandle<()>>>,
+    rests_until: Arc<Mutex<Option<Instant>>>,
+}
+
+impl Checkpointer {
+    pub(crate) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
+        let (tasks, inbox) = mpsc::channel();
+        let interrupt = Arc::<Mutex<Option<InterruptHandle>>>::default();
+        let rests_until = Arc::<Mutex<Option<Instant>>>::default();
+        let checkpoints = CheckpointLoop {
+            inbox,
+            postponed: RefCell::default(),
+            files,
+            interrupt: interrupt.clone(),
+            rests_until: rests_until.clone(),
+        };
+        let thread = thread::Builder::new().name("jobq-checkpoint".to_owned()).spawn(move || checkpoints.run())?;
+        Ok(Self { tasks: Mutex::new(Some(tasks)), interrupt, thread: Mutex::new(Some(thread)), rests_until })
+    }
+
+    /// Hands the thread a task, without waiting for it.
+    pub(crate) fn submit(&self, task: CheckpointTask) {
+        if let Some(tasks) = &*self.tasks.lock() {
+            // The thread logged an error before it ended.
+            let _ = tasks.send(task);
+        }
+    }
+
+    /// Empties the log, so that deleted text is gone from it. Gives up after a second if read transactions stay open.
+    pub(crate) async fn truncate(&self) {
+        let (reply, done) = oneshot::channel();
+        self.submit(CheckpointTask::Truncate(reply));
+        // The sender is dropped without a reply if the thread ends or fails.
+        let _ = done.await;
+    }
+
+    /// Whether an integrity check would be too early after the last one.
+    pub(crate) fn is_resting(&self, now: Instant) -> bool {
+        self.rests_until.lock().is_some_and(|until| now < until)
+    }
+
+    /// Stops the thread, in the middle of a task if need be. The next process that opens the file does the rest.
+    pub(crate) fn close(&self) {
+        self.tasks.lock().take();
+        if let Some(interrupt) = &*self.interrupt.lock() {
+            interrupt.interrupt();
+        }
+        let thread = self.thread.lock().take();
+        if thread.is_some_and(|thread| thread.join().is_err()) {
+            tracing::error!("the checkpoint thread panicked");
+        }
+    }
+}
+
+/// The thread's side.
+struct CheckpointLoop {
+    inbox: Receiver<CheckpointTask>,
+    /// Tasks that arrived during a pause of another one.
+    postponed: RefCell<VecDeque<CheckpointTask>>,
+    files: Arc<DbFiles>,
+    interrupt: Arc<Mutex<Option<InterruptHandle>>>,
+    rests_until: Arc<Mutex<Option<Instant>>>,
+}
+
+impl CheckpointLoop {
+    /// Runs tasks until the handle is closed.
+    fn run(self) {
+        while let Some(task) = self.next() {
+            let what = task.what();
+            match self.perform(task) {
+                Ok(()) | Err(StoreError::Closed) => {}
+                Err(error) => {
+                    let error = self.files.note_error(error);
+                    tracing::warn!("cannot {what}: {error}");
+                }
+            }
+        }
+    }
+
+    /// The next task; `None` when the handle is closed and nothing is left in the inbox.
+    fn next(&self) -> Option<CheckpointTask> {
+        match self.inbox.try_recv() {
+            Ok(task) => self.postponed.borrow_mut().push_back(task),
+            Err(TryRecvError::Empty) => {}
+            Err(TryRecvError::Disconnected) => return None,
+        }
+        let postponed = self.postponed.borrow_mut().pop_front();
+        postponed.or_else(|| self.inbox.recv().ok())
+    }
+
+    fn perform(&self, task: CheckpointTask) -> Result<(), StoreError> {
+        let connection = open::checkpointer(self.files.database())?;
+        *self.interrupt.lock() = Some(connection.get_interrupt_handle());
+        let done = match task {
+            CheckpointTask::Checkpoint => self.checkpoint(&connection),
+            CheckpointTask::Truncate(reply) => {
+                let done = self.truncate(&connection);
+                // Receiver dropped.
+                let _ = reply.send(());
+                done
+            }
+            CheckpointTask::CheckIntegrity(log) => self.check_integrity(&connection, log),
+        };
+        self.interrupt.lock().take();
+        done
+    }
+
+    /// Checkpoints until the writer can do the rest.
+    fn checkpoint(&self, connection: &Connection) -> Result<(), StoreError> {
+        let mut before = measure(connection, MEASURE)?;
+        while before.is_large() {
+            self.files.check()?;
+            let after = measure(connection, CHECKPOINT)?;
+            tracing::debug!(%before, %after, "checkpointed the write-ahead log");
+            let stuck = !after.is_further_than(before);
+            before = after;
+            if stuck && self.is_closed_within(PAUSE) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Empties the log. That takes the write lock, so most of the log is checkpointed before, and nothing is waited for with
+    /// the lock held.
+    fn truncate(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.busy_timeout(Duration::ZERO)?;
+        for _ in 0..TRUNCATE_TRIES {
+            self.files.check()?;
+            measure(connection, CHECKPOINT)?;
+            if measure(connection, TRUNCATE)?.is_empty() || self.is_closed_within(TRUNCATE_PAUSE) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the database, unless a checkpoint by another process explains why the file has changed since `log`.
+    fn check_integrity(&self, connection: &Connection, log: LogState) -> Result<(), StoreError> {
+        loop {
+            if self.files.log_state(connection)?.shows_a_checkpoint_since(log) {
+                return Ok(());
+            }
+            // Only one process checkpoints at a time. If this one may, no other is at it.
+            let is_busy: bool = connection.query_row(CHECKPOINT, [], |row| row.get(0))?;
+            if !is_busy {
+                break;
+            }
+            if self.is_closed_within(TRUNCATE_PAUSE) {
+                return Ok(());
+            }
+        }
+        tracing::info!("the database file changed without a checkpoint: checking its integrity");
+        let begun = Instant::now();
+        let found: Option<String> = connection.query_row(INTEGRITY_CHECK, [], |row| row.get(0)).optional()?;
+        let ended = Instant::now();
+        *self.rests_until.lock() = Some(ended + REST * (ended - begun));
+        match found.filter(|found| found != "ok") {
+            Some(found) => Err(StoreError::Corrupt(format!("something other than SQLite wrote to it: {found}"))),
+            None => {
+                tracing::info!("the database is intact");
+                Ok(())
+            }
+        }
+    }
+
+    /// Sleeps for `pause`. Returns early, with `true`, when the handle is closed.
+    fn is_closed_within(&self, pause: Duration) -> bool {
+        let end = Instant::now() + pause;
+        loop {
+            match self.inbox.recv_timeout(end.saturating_duration_since(Instant::now())) {
+                // If the log is still large, the writer asks again.
+                Ok(CheckpointTask::Checkpoint) => {}
+                Ok(task) => self.postponed.borrow_mut().push_back(task),
+                Err(RecvTimeoutError::Timeout) => return false,
+                Err(RecvTimeoutError::Disconnected) => return true,
+            }
+        }
+    }
+}
+
+fn measure(connection: &Connection, sql: &str) -> Result<WalSize> {
+    connection.prepare_cached(sql)?.query_row([], WalSize::read)
+}

@@ -1,0 +1,115 @@
+//! What the writer does about the files between two transactions: it checkpoints a small log, leaves a large one to the
+//! checkpoint thread, and detects writes to the database that SQLite did not make.
+
+use std::cell::{Cell, RefCell};
+use std::time::{Duration, Instant};
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, Result};
+
+use super::checkpoint::{CheckpointTask, Checkpointer};
+use crate::StoreError;
+use crate::sqlite::db::open;
+use crate::sqlite::db::session::Session;
+use crate::sqlite::files::db_files::DbFiles;
+use crate::sqlite::files::file_change::FileChangeDetector;
+use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
+
+/// What the first page says about the file: its pages, how many of them are free, and the version of the schema.
+const HEADER: &str = "SELECT page_count, freelist_count, schema_version
+FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
+
+/// The log grows by a few megabytes at most in this time.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The state between two calls.
+pub(crate) struct Maintenance<'c> {
+    files: &'c DbFiles,
+    checkpointer: &'c Checkpointer,
+    file_changes: RefCell<FileChangeDetector>,
+    /// When the log was last measured.
+    measured: Cell<Option<Instant>>,
+}
+
+impl<'c> Maintenance<'c> {
+    pub(crate) fn new(files: &'c DbFiles, checkpointer: &'c Checkpointer) -> Self {
+        Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None) }
+    }
+
+    /// Does what is due. `session` has no open transaction.
+    pub(crate) fn run(&self, session: &Session<'_>) {
+        let now = Instant::now();
+        if self.measured.get().is_some_and(|measured| now - measured < MEASURE_INTERVAL) {
+            return;
+        }
+        self.measured.set(Some(now));
+        if self.files.check().is_err() {
+            return;
+        }
+        let done = self.check_file(session, now).and_then(|()| self.checkpoint(session, now));
+        if let Err(error) = done {
+            let error = self.files.note_error(error.into());
+            tracing::warn!("cannot checkpoint the write-ahead log: {error}");
+        }
+    }
+
+    fn checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
+        match session.first(MEASURE, [], WalSize::read)?.map(WalSize::advice) {
+            None | Some(CheckpointAdvice::Wait) => Ok(()),
+            Some(CheckpointAdvice::Delegate) => {
+                self.checkpointer.submit(CheckpointTask::Checkpoint);
+                Ok(())
+            }
+            Some(CheckpointAdvice::Checkpoint) => {
+                session.first(CHECKPOINT, [], WalSize::read)?;
+                self.check_file(session, now)
+            }
+        }
+    }
+
+    /// Detects changes of the database file that SQLite did not make.
+    fn check_file(&self, session: &Session<'_>, now: Instant) -> Result<()> {
+        if self.checkpointer.is_resting(now) {
+            return Ok(());
+        }
+        let Some(look) = self.files.look(session.connection())? else { return Ok(()) };
+        if self.file_changes.borrow_mut().is_unexplained(look) {
+            self.compare_headers(session)?;
+            self.checkpointer.submit(CheckpointTask::CheckIntegrity(look.after));
+        }
+        Ok(())
+    }
+
+    /// A file that was copied over may be intact. If this connection, which has the first page in its cache, and a new one
+    /// disagree about the same commit, it is another file.
+    fn compare_headers(&self, session: &Session<'_>) -> Result<()> {
+        let read = |connection: &Connection| {
+            connection.query_row(HEADER, [], |row| Ok([row.get::<_, i64>(0)?, row.get(1)?, row.get(2)?]))
+        };
+        if session.execute("BEGIN IMMEDIATE", []).is_err() {
+            // Another process writes. The integrity check has to do.
+            return Ok(());
+        }
+        let compared =
+            read(session.connection()).and_then(|cached| Ok(cached == read(&open::read_only(self.files.database())?)?));
+        session.roll_back();
+        if !compared? {
+            self.files.note_error(StoreError::Gone(self.files.database().display().to_string()));
+        }
+        Ok(())
+    }
+}
+
+/// Checkpoints what no reader needs, unless the log is large, and closes the connection.
+/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones.
+pub(crate) fn close(connection: Connection, files: &DbFiles) {
+    let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
+    let closed = if files.check().is_ok() && is_small() {
+        connection.query_row(CHECKPOINT, [], |_| Ok(()))
+    } else {
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop)
+    };
+    if let Err(error) = closed.and_then(|()| connection.close().map_err(|(_, error)| error)) {
+        tracing::warn!(%error, "the queue's database was not closed cleanly; nothing is lost");
+    }
+}

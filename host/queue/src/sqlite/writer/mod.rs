@@ -1,0 +1,451 @@
+//! The writer thread: runs all waiting commands in one transaction and replies after the commit (group commit).
+//!
+//! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a commit,
+//! because a durable commit costs as much as a hundred of them. Nothing is delayed to fill a batch: the next batch gathers
+//! while one commits.
+
+pub(crate) mod batch;
+pub(crate) mod checkpoint;
+pub(crate) mod maintenance;
+pub(crate) mod pacer;
+
+use std::cell::{Cell, RefCell};
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Arc, OnceLock};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use parking_lot::{Mutex, MutexGuard};
+use rusqlite::{Connection, Result};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+
+use self::batch::{
+    Batch, BatchError, BatchOrder, Command, Look, Replies, Step, Write, all_or_none, each_on_a_savepoint,
+};
+use self::checkpoint::Checkpointer;
+use self::maintenance::Maintenance;
+use self::pacer::Pacer;
+use super::db::lock_wait::{LockWait, LockWaitError};
+use super::db::session::Session;
+use super::dispatch::claim;
+use super::files::db_files::DbFiles;
+use super::stats::{activity, upkeep};
+use crate::model::value::table_name::TableName;
+use crate::{Claim, Claims, ParkedClaim, StoreError, WriteTimes};
+
+/// The most commands in one transaction.
+const MAX_BATCH: usize = 1024;
+
+/// Changes whenever another connection commits.
+const DATA_VERSION: &str = "PRAGMA data_version";
+
+/// The rows that this connection has changed.
+const TOTAL_CHANGES: &str = "SELECT total_changes()";
+
+/// The handle to the thread.
+pub(super) struct WriterThread {
+    inbox: Sender<Message>,
+    thread: Mutex<Option<JoinHandle<()>>>,
+    shared: Arc<Shared>,
+    checkpointer: Arc<Checkpointer>,
+}
+
+/// What the handle and the thread share.
+#[derive(Default)]
+struct Shared {
+    /// The runtime of the first command.
+    runtime: OnceLock<Handle>,
+    parked: Mutex<Option<ParkedClaim>>,
+    times: Mutex<WriteTimes>,
+    failures: Mutex<WriteFailures>,
+}
+
+impl Shared {
+    fn parked(&self) -> MutexGuard<'_, Option<ParkedClaim>> {
+        self.parked.lock()
+    }
+}
+
+/// Transactions that failed because of the disk or the file.
+#[derive(Default)]
+struct WriteFailures {
+    count: u64,
+    /// Of the last transaction that had something to write, if it failed.
+    last: Option<StoreError>,
+}
+
+enum Message {
+    Do(Box<dyn Step>),
+    Close,
+}
+
+impl WriterThread {
+    pub(super) fn start(
+        connection: Connection,
+        table: TableName,
+        busy_timeout: Option<Duration>,
+        files: Arc<DbFiles>,
+    ) -> io::Result<Self> {
+        let (inbox, inbox_end) = mpsc::channel();
+        let shared = Arc::<Shared>::default();
+        let of_thread = shared.clone();
+        let checkpointer = Arc::new(Checkpointer::start(files.clone())?);
+        let checkpoints = checkpointer.clone();
+        let run = move || {
+            WriterLoop::new(&connection, &table, inbox_end, busy_timeout, of_thread, &files, &checkpoints).run();
+            checkpoints.close();
+            maintenance::close(connection, &files);
+        };
+        let thread = thread::Builder::new().name("jobq-writer".to_owned()).spawn(run)?;
+        Ok(Self { inbox, thread: Mutex::new(Some(thread)), shared, checkpointer })
+    }
+
+    /// Empties the write-ahead log, so that deleted text is gone from it.
+    pub(super) async fn truncate_log(&self) {
+        self.checkpointer.truncate().await;
+    }
+
+    /// How long the transactions took.
+    pub(super) fn times(&self) -> WriteTimes {
+        self.shared.times.lock().clone()
+    }
+
+    /// Returns the error of the last transaction that had something to write.
+    pub(super) fn check(&self) -> Result<(), StoreError> {
+        self.shared.failures.lock().last.clone().map_or(Ok(()), Err)
+    }
+
+    /// How many transactions have failed because of the disk or the file.
+    pub(super) fn failed_writes(&self) -> u64 {
+        self.shared.failures.lock().count
+    }
+
+    /// Runs `claim` in the next transaction that adds jobs.
+    pub(super) fn park_claim(&self, claim: ParkedClaim) {
+        *self.shared.parked() = Some(claim);
+    }
+
+    /// Runs `write` in the next transaction.
+    ///
+    /// It may run twice: a batch in which a command fails is rolled back and repeated, with a savepoint for each command.
+    pub(super) async fn write<R, T>(&self, order: BatchOrder, request: R, write: Write<R, T>) -> Result<T, StoreError>
+    where
+        R: Send + 'static,
+        T: Send + 'static,
+    {
+        self.send(order, request, None, write).await
+    }
+
+    /// Runs `write` in the next transaction, unless nothing else is to be written and `look` returns the result.
+    pub(super) async fn look_then_write<R, T>(
+        &self,
+        order: BatchOrder,
+        request: R,
+        look: Look<R, T>,
+        write: Write<R, T>,
+    ) -> Result<T, StoreError>
+    where
+        R: Send + 'static,
+        T: Send + 'static,
+    {
+        self.send(order, request, Some(look), write).await
+    }
+
+    async fn send<R, T>(
+        &self,
+        order: BatchOrder,
+        request: R,
+        look: Option<Look<R, T>>,
+        write: Write<R, T>,
+    ) -> Result<T, StoreError>
+    where
+        R: Send + 'static,
+        T: Send + 'static,
+    {
+        self.shared.runtime.get_or_init(Handle::current);
+        let (reply, received) = oneshot::channel();
+        let command = Command::new(order, request, look, write, reply);
+        self.inbox.send(Message::Do(Box::new(command))).map_err(|_| StoreError::Closed)?;
+        received.await.unwrap_or(Err(StoreError::Closed))
+    }
+
+    /// Runs the commands that wait, checkpoints and ends the thread.
+    pub(super) async fn close(&self) {
+        // Fails if the thread has already ended.
+        let _ = self.inbox.send(Message::Close);
+        let thread = self.thread.lock().take();
+        let Some(thread) = thread else { return };
+        if !matches!(tokio::task::spawn_blocking(|| thread.join()).await, Ok(Ok(()))) {
+            tracing::error!("the writer thread panicked");
+        }
+    }
+}
+
+/// The thread's side.
+struct WriterLoop<'c> {
+    session: Session<'c>,
+    inbox: Receiver<Message>,
+    lock_wait: LockWait,
+    shared: Arc<Shared>,
+    files: &'c DbFiles,
+    maintenance: Maintenance<'c>,
+    pacer: RefCell<Pacer>,
+    /// The last value of `PRAGMA data_version`.
+    data_version: Cell<Option<i64>>,
+}
+
+impl<'c> WriterLoop<'c> {
+    fn new(
+        connection: &'c Connection,
+        table: &'c TableName,
+        inbox: Receiver<Message>,
+        busy_timeout: Option<Duration>,
+        shared: Arc<Shared>,
+        files: &'c DbFiles,
+        checkpointer: &'c Checkpointer,
+    ) -> Self {
+        Self {
+            session: Session::new(connection, table),
+            inbox,
+            lock_wait: LockWait::to_write(busy_timeout),
+            shared,
+            files,
+            maintenance: Maintenance::new(files, checkpointer),
+            pacer: RefCell::default(),
+            data_version: Cell::new(None),
+        }
+    }
+
+    fn run(&self) {
+        while let Ok(message) = self.inbox.recv() {
+            let (batch, mut closing) = self.gather(Batch::new(), Some(message));
+            let mut batch = self.look(batch);
+            if !batch.is_empty() {
+                if !closing {
+                    (batch, closing) = self.yield_to_other_writers(batch);
+                }
+                self.write(batch);
+            }
+            self.maintenance.run(&self.session);
+            if closing {
+                return;
+            }
+        }
+    }
+
+    /// Leaves the lock free for as long as the pacer says, and adds the commands that arrive meanwhile to the batch.
+    fn yield_to_other_writers(&self, batch: Batch) -> (Batch, bool) {
+        match self.pacer.borrow().pause(Instant::now()) {
+            Some(pause) => thread::sleep(pause),
+            None => return (batch, false),
+        }
+        self.gather(batch, self.inbox.try_recv().ok())
+    }
+
+    /// Adds the commands that wait, in the order to run them. Returns whether to stop after this batch.
+    fn gather(&self, mut batch: Batch, mut next: Option<Message>) -> (Batch, bool) {
+        while let Some(Message::Do(step)) = next {
+            if !step.is_abandoned() {
+                batch.push(step);
+            }
+            if batch.len() >= MAX_BATCH {
+                next = None;
+                break;
+            }
+            next = self.inbox.try_recv().ok();
+        }
+        if batch.iter().any(|step| step.order() == BatchOrder::Enqueue) {
+            batch.extend(self.parked_claim());
+        }
+        batch.sort_by_key(|step| step.order());
+        (batch, matches!(next, Some(Message::Close)))
+    }
+
+    /// The parked claim, as a command.
+    fn parked_claim(&self) -> Option<Box<dyn Step>> {
+        let (request, reply) = self.shared.parked().take()?.take()?;
+        let write: Write<Claim, Claims> = claim::claim;
+        Some(Box::new(Command::new(BatchOrder::Last, request, None, write, reply)))
+    }
+
+    /// If every command can be read-only: replies to those that have nothing to write, and returns the rest.
+    fn look(&self, batch: Batch) -> Batch {
+        if batch.is_empty() || !batch.iter().all(|step| step.can_look()) {
+            return batch;
+        }
+        let begun =
+            self.files.check().and_then(|()| self.session.execute("BEGIN", []).map_err(|error| self.failed(error)));
+        if let Err(error) = begun {
+            Replies { batch, committed: Err(error) }.send(self.shared.runtime.get());
+            return Batch::new();
+        }
+        self.session.tick();
+        let mut rest = Batch::new();
+        for mut step in batch {
+            if step.look(&self.session) {
+                step.reply(&Ok(()));
+            } else {
+                rest.push(step);
+            }
+        }
+        self.session.roll_back();
+        rest
+    }
+
+    fn write(&self, mut batch: Batch) {
+        let changes = self.changes_if_failing();
+        let committed = self.transact(&mut batch, all_or_none).or_else(|error| match error {
+            BatchError::Rows => self.transact(&mut batch, each_on_a_savepoint),
+            error => Err(error),
+        });
+        let committed = committed.map_err(|error| self.files.note_error(error.into_store_error()));
+        match &committed {
+            // A transaction that changes nothing needs no space: its success proves nothing.
+            Ok(()) if changes == self.changes_if_failing() => {}
+            Ok(()) => self.shared.failures.lock().last = None,
+            Err(error) if error.is_transient() && !matches!(error, StoreError::Busy) => {
+                let mut failures = self.shared.failures.lock();
+                failures.count += 1;
+                failures.last = Some(error.clone());
+            }
+            Err(_) => {}
+        }
+        Replies { batch, committed }.send(self.shared.runtime.get());
+    }
+
+    /// While writes fail: how many rows this connection has changed.
+    fn changes_if_failing(&self) -> Option<i64> {
+        let is_failing = self.shared.failures.lock().last.is_some();
+        is_failing.then(|| self.session.first(TOTAL_CHANGES, [], |row| row.get(0)).ok().flatten()).flatten()
+    }
+
+    fn transact(&self, batch: &mut Batch, run: fn(&Session<'_>, &mut Batch) -> Result<()>) -> Result<(), BatchError> {
+        self.begin()?;
+        let begun = Instant::now();
+        let done = self.run_and_commit(batch, run);
+        if done.is_err() {
+            self.session.roll_back();
+        }
+        let now = Instant::now();
+        self.pacer.borrow_mut().released(now, now - begun);
+        self.shared.times.lock().add(now - begun);
+        done
+    }
+
+    /// Runs the batch and commits it. A commit to files that have been replaced counts as failed.
+    fn run_and_commit(
+        &self,
+        batch: &mut Batch,
+        run: fn(&Session<'_>, &mut Batch) -> Result<()>,
+    ) -> Result<(), BatchError> {
+        self.files.check()?;
+        self.note_foreign_commits()?;
+        run(&self.session, batch)?;
+        activity::write(&self.session)?;
+        upkeep::run_if_due(&self.session)?;
+        self.session.execute("COMMIT", [])?;
+        self.files.check()?;
+        Ok(())
+    }
+
+    fn note_foreign_commits(&self) -> Result<()> {
+        let version = self.session.first(DATA_VERSION, [], |row| row.get(0))?;
+        let seen = self.data_version.replace(version);
+        if seen.is_some() && seen != version {
+            self.pacer.borrow_mut().foreign_commit(Instant::now());
+        }
+        Ok(())
+    }
+
+    /// Takes the write lock; waits for other processes up to `busy_timeout`.
+    fn begin(&self) -> Result<(), BatchError> {
+        self.files.check()?;
+        self.lock_wait.retry(|| self.session.execute("BEGIN IMMEDIATE", [])).map_err(|error| match error {
+            LockWaitError::Busy => BatchError::Database(StoreError::Busy),
+            LockWaitError::Sqlite(error) => BatchError::from(error),
+        })?;
+        self.session.tick();
+        Ok(())
+    }
+
+    fn failed(&self, error: rusqlite::Error) -> StoreError {
+        self.files.note_error(error.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sqlite::db::open;
+    use crate::sqlite::lifecycle::enqueue;
+    use crate::sqlite::options::{OpenMode, QueueOptions};
+    use crate::{JobType, NewJob, Payload};
+
+    fn big_job() -> NewJob {
+        let payload = Payload::parse(format!("\"{}\"", "x".repeat(100_000)), 1 << 20).unwrap();
+        NewJob::new(JobType::parse("work").unwrap(), payload)
+    }
+
+    fn fresh(directory: &tempfile::TempDir) -> (Connection, Arc<DbFiles>) {
+        let options = QueueOptions::new(directory.path().join("queue.db"));
+        let connection = open::writer(&options, OpenMode::Create).unwrap();
+        (connection, Arc::new(DbFiles::of(&options.database).unwrap()))
+    }
+
+    async fn add(writer: &WriterThread, jobs: Vec<NewJob>) -> Result<(), StoreError> {
+        writer.write(BatchOrder::First, jobs, |db, jobs| enqueue::enqueue(db, jobs).map(drop)).await
+    }
+
+    #[tokio::test]
+    async fn a_full_disk_fails_only_what_does_not_fit() {
+        let directory = tempfile::tempdir().unwrap();
+        let (connection, files) = fresh(&directory);
+        connection.pragma_update(None, "max_page_count", 100).unwrap();
+        let writer = WriterThread::start(connection, TableName::default(), None, files).unwrap();
+
+        let mut stored = 0;
+        let refused = loop {
+            match add(&writer, vec![big_job()]).await {
+                Ok(()) => stored += 1,
+                Err(error) => break error,
+            }
+        };
+        assert!(matches!(refused, StoreError::Full(_)) && refused.is_transient(), "{refused:?}");
+        assert!(refused.to_string().contains("queue.db"), "{refused}");
+        let count = |db: &Session<'_>, (): &()| db.first(r#"SELECT count(*) FROM "jobs""#, [], |row| row.get(0));
+        let rows: Option<i64> = writer.write(BatchOrder::First, (), count).await.unwrap();
+        assert_eq!(rows, Some(stored));
+        assert!(matches!(writer.check(), Err(StoreError::Full(_))), "a transaction without a change proves nothing");
+
+        let make_room = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
+        assert_eq!(writer.write(BatchOrder::First, (), make_room).await.unwrap(), 1);
+        add(&writer, vec![big_job()]).await.unwrap();
+        assert!(writer.check().is_ok() && writer.failed_writes() == 1);
+        writer.close().await;
+    }
+
+    #[tokio::test]
+    async fn a_command_whose_receiver_was_dropped_does_not_run() {
+        let directory = tempfile::tempdir().unwrap();
+        let (connection, files) = fresh(&directory);
+        let (inbox, inbox_end) = mpsc::channel();
+        let checkpointer = Arc::new(Checkpointer::start(files.clone()).unwrap());
+        let writer = WriterThread {
+            inbox,
+            thread: Mutex::new(None),
+            shared: Arc::default(),
+            checkpointer: checkpointer.clone(),
+        };
+        let mut call = Box::pin(add(&writer, vec![big_job()]));
+        std::future::poll_fn(|context| std::task::Poll::Ready(call.as_mut().poll(context).is_pending())).await;
+        drop(call);
+        drop(writer);
+        let table = TableName::default();
+        let shared = Arc::default();
+        WriterLoop::new(&connection, &table, inbox_end, None, shared, &files, &checkpointer).run();
+        let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
+        assert_eq!(rows, 0);
+    }
+}

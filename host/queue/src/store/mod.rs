@@ -1,0 +1,33 @@
+//! The interface that every backend implements, as one trait per kind of caller.
+
+pub(crate) mod admin;
+pub(crate) mod error;
+pub(crate) mod executor;
+pub(crate) mod fleet;
+pub(crate) mod inspector;
+pub(crate) mod maintenance;
+pub(crate) mod monitor;
+pub(crate) mod parked_claim;
+pub(crate) mod producer;
+pub(crate) mod results;
+pub(crate) mod scheduler;
+
+use async_trait::async_trait;
+
+use crate::{Admin, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler};
+
+/// A durable job queue.
+///
+/// The methods are on the supertraits. They can be called on a `dyn Store` directly; for a concrete backend, import the
+/// [`prelude`](crate::prelude). A function that needs only one of the traits should take that one.
+///
+/// Every backend guarantees the following:
+///
+/// - A write returns only after its transaction is as durable as configured.
+/// - Callers pass durations, which the backend turns into timestamps with its own clock.
+/// - Text is returned byte for byte.
+#[async_trait]
+pub trait Store: Producer + Executor + Inspector + Monitor + Admin + Scheduler + Maintenance + Fleet {
+    /// Finishes pending calls and closes the database. Later calls fail.
+    async fn close(&self);
+}

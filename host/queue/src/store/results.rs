@@ -1,0 +1,156 @@
+//! The results of store operations.
+
+use std::collections::BTreeSet;
+
+use crate::{Id, JobRef, Status};
+
+/// The result for one enqueued job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Enqueued {
+    /// It was added under this id.
+    Added(Id),
+    /// The job with this id holds its key. Nothing was added.
+    Held(Id),
+    /// It took the place of the job with this id, which held its key.
+    Replaced(Id),
+}
+
+impl Enqueued {
+    /// The id of the job in the queue.
+    pub const fn id(&self) -> &Id {
+        match self {
+            Self::Added(id) | Self::Held(id) | Self::Replaced(id) => id,
+        }
+    }
+}
+
+/// The result of a cancel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cancelled {
+    /// It is cancelled. It was in this state.
+    From(Status),
+    /// The state forbids it.
+    Forbidden(Status),
+    /// There is no such job.
+    NotFound,
+}
+
+/// The result of a retry by hand.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Retried {
+    /// It is pending. It was in this state.
+    From(Status),
+    /// The state forbids it.
+    Forbidden(Status),
+    /// Another unfinished job holds its key.
+    KeyTaken(Id),
+    /// It has no step with the given name, but these.
+    NoStep(Vec<String>),
+    /// There is no such job.
+    NotFound,
+}
+
+/// The result of a lookup by an id that may be abbreviated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Resolved {
+    /// The only match.
+    Job(Id),
+    /// Several ids begin with it: the first few, in order.
+    Ambiguous(Vec<Id>),
+    /// No id begins with it.
+    NotFound,
+}
+
+impl Resolved {
+    /// The shortest prefix of an id that is accepted.
+    pub const MIN_PREFIX: usize = 6;
+
+    /// How many ids an ambiguous result lists.
+    pub const LISTED: usize = 10;
+
+    /// The result for the ids that begin with a prefix.
+    pub fn of_candidates(mut candidates: Vec<Id>) -> Self {
+        match candidates.len() {
+            0 => Self::NotFound,
+            1 => candidates.pop().map_or(Self::NotFound, Self::Job),
+            _ => Self::Ambiguous(candidates),
+        }
+    }
+}
+
+/// The jobs that a bulk verb is to change.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Selected {
+    /// The jobs. A reference takes an eighth of the memory of an id.
+    pub jobs: Vec<JobRef>,
+    /// The ids of the first few, for display.
+    pub first: Vec<Id>,
+}
+
+impl Selected {
+    /// How many ids are returned.
+    pub const FIRST: usize = 10;
+}
+
+/// The result of a bulk verb.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BulkResult {
+    /// Jobs whose state it changed.
+    pub moved: usize,
+    /// Jobs that had left the given states or were deleted meanwhile.
+    pub gone: usize,
+    /// Jobs whose key another unfinished job holds.
+    pub key_taken: usize,
+    /// Jobs that do not have the given step.
+    pub no_step: usize,
+}
+
+/// The result of a deletion by request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Deleted {
+    /// Jobs deleted.
+    pub deleted: usize,
+    /// Jobs that were running, had left the given states or were deleted meanwhile.
+    pub gone: usize,
+    /// Jobs kept because something refers to them.
+    pub kept: usize,
+    /// Why they were kept.
+    pub obstacles: BTreeSet<String>,
+}
+
+/// A rescued job: its attempt was lost, or never started.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rescued {
+    /// The job.
+    pub id: Id,
+    /// Its type.
+    pub job_type: String,
+    /// The worker that held it.
+    pub worker: Option<String>,
+    /// The new state: failed or dead, or pending if its guest had not started, which costs no attempt.
+    pub status: Status,
+}
+
+/// A job that was cancelled because its first attempt had not started in time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Expired {
+    /// The job.
+    pub id: Id,
+    /// Its type.
+    pub job_type: String,
+}
+
+impl Expired {
+    /// The error of such a job.
+    pub const ERROR: &'static str = "expired";
+}
+
+/// The number of changes noticed so far, by any process. The default comes before all changes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ChangeCursor(u64);
+
+impl ChangeCursor {
+    pub const fn next(self) -> Self {
+        Self(self.0.saturating_add(1))
+    }
+}

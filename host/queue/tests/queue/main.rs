@@ -1,0 +1,16 @@
+//! Integration tests of the queue. `store` is the conformance suite, which runs on every backend.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+#[macro_use]
+extern crate jobq_harness;
+
+mod postgres;
+mod sqlite;
+mod store;
+
+use jobq_harness::Backend::{Memory, Postgres, Sqlite};
+
+fn main() -> std::process::ExitCode {
+    jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory])])
+}

@@ -1,0 +1,112 @@
+//! Programs that use the tables without jobq.
+
+use std::time::Duration;
+
+use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::prelude::*;
+use jobq_queue::{OpenMode, Retention, Status};
+use tokio_postgres::{Client, NoTls};
+
+use super::{options, url};
+use crate::store::{claim, receipt};
+
+/// A connection of another program, as the role `user`.
+pub(super) async fn connect(url: &str, user: &str) -> Client {
+    let mut config: tokio_postgres::Config = url.parse().unwrap();
+    let (client, connection) = config.user(user).connect(NoTls).await.unwrap();
+    tokio::spawn(connection);
+    client
+}
+
+/// A queue, and a program that writes to its tables. `SQL` names them `queue.jobs`.
+async fn shared() -> (PostgresStore, PostgresOptions, Client) {
+    let options = options();
+    let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
+    let client = connect(url(), "jobq").await;
+    (store, options, client)
+}
+
+fn sql(options: &PostgresOptions, sql: &str) -> String {
+    sql.replace("queue.", &format!("{}.", options.schema))
+}
+
+#[test]
+async fn an_application_needs_only_the_right_to_insert() {
+    let (store, options, owner) = shared().await;
+    let role = format!("app_{}", options.schema);
+    let grant = format!(
+        "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA {schema} TO {role}; GRANT INSERT (type, payload) ON {schema}.jobs TO {role}",
+        schema = options.schema
+    );
+    owner.batch_execute(&grant).await.unwrap();
+    let application = connect(url(), &role).await;
+    let insert = sql(&options, r#"INSERT INTO queue.jobs (type, payload) VALUES ('work', '{"n": 1}')"#);
+    application.batch_execute(&format!("BEGIN; {insert}; ROLLBACK; {insert}")).await.unwrap();
+    let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+    assert_eq!(claimed.iter().map(|job| job.payload.as_deref().unwrap()).collect::<Vec<_>>(), [r#"{"n": 1}"#]);
+    assert_eq!(uuid::Uuid::parse_str(claimed[0].id.as_str()).unwrap().get_version_num(), 7);
+    let activity = store.activity(Duration::from_secs(60)).await.unwrap();
+    assert_eq!(activity.by_type()["work"].enqueued, 1);
+    assert!(application.batch_execute(&sql(&options, "DELETE FROM queue.jobs")).await.is_err());
+}
+
+#[test]
+async fn values_that_make_no_sense_are_refused_with_the_rule() {
+    let (_store, options, client) = shared().await;
+    for (columns, values, rule) in [
+        ("type", "'a b'", "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"),
+        ("type, payload", "'work', '{'", "invalid input syntax for type json"),
+        ("type, status", "'work', 'done'", "status and completed_at must fit together"),
+        ("type, max_attempts", "'work', 0", "max_attempts must be at least 1, or NULL"),
+        ("type, tags", "'work', '{\"a\": 1}'", "tags must be a JSON object of strings, or be NULL"),
+        ("type, scheduled_at", "'work', 'epoch'", "scheduled_at must be between 2001 and 5138"),
+    ] {
+        let insert = sql(&options, &format!("INSERT INTO queue.jobs ({columns}) VALUES ({values})"));
+        let error = client.batch_execute(&insert).await.unwrap_err();
+        let error = error.as_db_error().unwrap();
+        assert!(format!("{error:?}").contains(rule), "{error:?}");
+    }
+}
+
+#[test]
+async fn whoever_deletes_jobs_deletes_what_belongs_to_them_and_the_count_stays_right() {
+    let (store, options, client) = shared().await;
+    client
+        .batch_execute(&sql(&options, "INSERT INTO queue.jobs (type) SELECT 'work' FROM generate_series(1, 5)"))
+        .await
+        .unwrap();
+    for claimed in store.claim(claim("work", 9)).await.unwrap().jobs {
+        store.complete(receipt(&claimed), "done".into(), vec![]).await.unwrap();
+    }
+    // The jobs are counted once they have completed for a while.
+    let age = "UPDATE queue.jobs SET completed_at = completed_at - interval '1 hour'";
+    client.batch_execute(&sql(&options, age)).await.unwrap();
+    store.prune(Retention::default(), 9).await.unwrap();
+    client.batch_execute(&sql(&options, "DELETE FROM queue.jobs WHERE seq <= 2")).await.unwrap();
+    assert_eq!(store.counts().await.unwrap()[&Status::Completed], 3);
+    store.prune(Retention::default(), 9).await.unwrap();
+    assert_eq!(store.counts().await.unwrap()[&Status::Completed], 3);
+    for table in ["attempts", "logs"] {
+        let count = sql(&options, &format!("SELECT count(DISTINCT seq) FROM queue.jobs__{table}"));
+        assert_eq!(client.query_one(&count, &[]).await.unwrap().get::<_, i64>(0), 3, "{table}");
+    }
+}
+
+#[test]
+async fn jobs_that_an_application_refers_to_are_kept_and_the_others_deleted() {
+    for timing in ["", "DEFERRABLE INITIALLY DEFERRED"] {
+        let (store, options, client) = shared().await;
+        let setup = "INSERT INTO queue.jobs (type) SELECT 'work' FROM generate_series(1, 9);
+                     CREATE TABLE queue.orders (job bigint REFERENCES queue.jobs TIMING);
+                     INSERT INTO queue.orders SELECT seq FROM queue.jobs WHERE seq IN (2, 7)";
+        client.batch_execute(&sql(&options, &setup.replace("TIMING", timing))).await.unwrap();
+        for claimed in store.claim(claim("work", 9)).await.unwrap().jobs {
+            store.complete(receipt(&claimed), "done".into(), vec![]).await.unwrap();
+        }
+        let all = Retention { completed: Some(Duration::ZERO), ..Retention::default() };
+        let pruned = store.prune(all, 99).await.unwrap();
+        assert_eq!((pruned.deleted, pruned.more), (7, false));
+        assert!(pruned.obstacles.first().unwrap().contains("table `orders` refers to them"), "{pruned:?}");
+        assert_eq!(store.counts().await.unwrap()[&Status::Completed], 2);
+    }
+}

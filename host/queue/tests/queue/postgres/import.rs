@@ -1,0 +1,111 @@
+//! A queue moves from SQLite to PostgreSQL.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use jobq_queue::postgres::{ImportError, PostgresStore, import};
+use jobq_queue::prelude::*;
+use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
+use jobq_queue::{Dependency, Filter, Job, PauseScope, Status, Store};
+use tempfile::TempDir;
+
+use super::foreign::connect;
+use super::{options, url};
+use crate::store::{HOUR, Queue, claim, due_in, job, job_type, keyed};
+
+fn sqlite() -> (TempDir, QueueOptions, Queue) {
+    let directory = tempfile::tempdir().unwrap();
+    let options = QueueOptions::new(directory.path().join("queue.db"));
+    let queue = Queue::of(Arc::new(SqliteStore::open(options.clone(), OpenMode::Create).unwrap()));
+    (directory, options, queue)
+}
+
+/// Everything about every job.
+async fn everything(store: &dyn Store) -> Vec<String> {
+    let mut jobs: Vec<Job> = store.list(Filter::default()).await.unwrap().jobs;
+    jobs.sort_by_key(|job| job.reference.seq());
+    let mut all = Vec::new();
+    for job in jobs {
+        let (attempts, logs) = (store.attempts(&job.id).await.unwrap(), store.logs(&job.id, 0).await.unwrap());
+        let (steps, changes) = (store.steps(&job.id).await.unwrap(), store.manual_changes(&job.id).await.unwrap());
+        all.push(format!("{job:#?} {attempts:#?} {logs:#?} {steps:#?} {changes:#?}"));
+    }
+    all
+}
+
+#[test]
+async fn every_job_arrives_with_all_that_belongs_to_it() {
+    let (_directory, from, queue) = sqlite();
+    queue.other_jobs().await;
+    let parent = queue.add(due_in(HOUR)).await;
+    let mut child = keyed("key");
+    child.after = vec![Dependency { parent: parent.clone(), any_end: false }];
+    let child = queue.add(child).await;
+    queue.store.pause(PauseScope::Type(job_type("other")), None, Some("a\tb\\n\n\0".to_owned())).await.unwrap();
+    let before = everything(&*queue.store).await;
+    let types = queue.store.types().await.unwrap();
+    queue.store.close().await;
+
+    let to = options();
+    let moved = tokio::task::spawn_blocking({
+        let (from, to) = (from.clone(), to.clone());
+        move || (import(&from, &to, |_, _| {}), import(&from, &to, |_, _| {}))
+    });
+    let (first, second) = moved.await.unwrap();
+    assert_eq!(first.unwrap(), before.len() as i64);
+    assert!(matches!(second, Err(ImportError::InUse)), "{second:?}");
+
+    let store = PostgresStore::open(to, OpenMode::Existing).unwrap();
+    assert_eq!(everything(&store).await, before);
+    assert_eq!(format!("{:?}", store.types().await.unwrap()), format!("{types:?}"));
+    // New jobs get numbers of their own, and the parent still frees its child.
+    store.enqueue(vec![job("new")]).await.unwrap();
+    store.cancel(&parent).await.unwrap();
+    store.claim(claim("work", 9)).await.unwrap();
+    assert_eq!(store.find(&child).await.unwrap().unwrap().status, Status::Cancelled);
+}
+
+#[test]
+async fn an_interrupted_move_leaves_nothing_and_can_be_repeated() {
+    let (_directory, from, queue) = sqlite();
+    queue.store.enqueue((0..9_000).map(|_| job("work")).collect()).await.unwrap();
+    queue.store.close().await;
+    let to = options();
+    let options = to.clone();
+    let run = move |is_killed: bool| {
+        let (from, to) = (from.clone(), options.clone());
+        let import = move || import(&from, &to, |table, _| assert!(!is_killed, "killed while it sends {table}"));
+        tokio::task::spawn_blocking(move || catch_unwind(AssertUnwindSafe(import)))
+    };
+    assert!(run(true).await.unwrap().is_err());
+    let store = PostgresStore::open(to, OpenMode::Existing).unwrap();
+    assert!(store.counts().await.unwrap().is_empty(), "nobody can use half of it");
+    assert_eq!(run(false).await.unwrap().unwrap().unwrap(), 9_000);
+    assert_eq!(store.counts().await.unwrap()[&Status::Pending], 9_000);
+}
+
+#[test]
+async fn a_job_that_another_program_has_numbered_is_left_alone() {
+    let (_directory, from, queue) = sqlite();
+    queue.store.close().await;
+    let to = options();
+    let store = PostgresStore::open(to.clone(), OpenMode::Create).unwrap();
+    let insert = format!("INSERT INTO {}.jobs (seq, type) VALUES (7, 'work')", to.schema);
+    connect(url(), "jobq").await.batch_execute(&insert).await.unwrap();
+    let refused = tokio::task::spawn_blocking(move || import(&from, &to, |_, _| {})).await.unwrap();
+    assert!(matches!(refused, Err(ImportError::InUse)), "{refused:?}");
+    assert_eq!(store.claim(claim("work", 9)).await.unwrap().jobs.len(), 1);
+}
+
+#[test]
+async fn a_queue_with_jobs_of_its_own_is_left_alone() {
+    let (_directory, from, queue) = sqlite();
+    queue.add(job("work")).await;
+    queue.store.close().await;
+    let to = options();
+    let store = PostgresStore::open(to.clone(), OpenMode::Create).unwrap();
+    store.enqueue(vec![job("work")]).await.unwrap();
+    let refused = tokio::task::spawn_blocking(move || import(&from, &to, |_, _| {})).await.unwrap();
+    assert!(matches!(refused, Err(ImportError::InUse)), "{refused:?}");
+    assert_eq!(store.claim(claim("work", 9)).await.unwrap().jobs.len(), 1);
+}

@@ -1,0 +1,38 @@
+//! Tests that only concern the queue in PostgreSQL.
+
+mod faults;
+mod foreign;
+mod import;
+mod plans;
+mod proxy;
+mod sharing;
+mod tls;
+mod upgrade;
+mod workers;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use jobq_harness::postgres::{url, worker_files};
+use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::{Durability, OpenMode, TableName};
+
+/// A queue of its own on the server of this run.
+pub(crate) fn options() -> PostgresOptions {
+    options_at(url())
+}
+
+/// The same on another server.
+fn options_at(url: &str) -> PostgresOptions {
+    static QUEUES: AtomicU64 = AtomicU64::new(0);
+    let number = QUEUES.fetch_add(1, Ordering::Relaxed);
+    let schema = TableName::parse(&format!("test_{}_{number}", std::process::id())).unwrap();
+    // The server shows which connections belong to the queue.
+    let url = format!("{url}{}application_name={schema}", if url.contains('?') { '&' } else { '?' });
+    let worker_files = Some(worker_files());
+    PostgresOptions { schema, durability: Durability::Normal, worker_files, ..PostgresOptions::new(&url).unwrap() }
+}
+
+pub(crate) fn store() -> Arc<PostgresStore> {
+    Arc::new(PostgresStore::open(options(), OpenMode::Create).unwrap())
+}

@@ -1,0 +1,139 @@
+//! What the verbs read with many rows that can't run (I8). The server logs the plan of each statement with the pages it has read.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_harness::postgres::Server;
+use jobq_queue::postgres::{PostgresStore, PostgresUrl};
+use jobq_queue::prelude::*;
+use jobq_queue::{
+    ChangeCursor, DropSteps, Due, Edit, Filter, NewJob, Next, OpenMode, Order, PauseScope, Retention, Status,
+};
+
+use super::foreign::connect;
+use super::options_at;
+use crate::store::{DAY, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
+
+/// Explains every statement in the log.
+const EXPLAIN: &str = "-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0 \
+                       -c auto_explain.log_analyze=on -c auto_explain.log_timing=off -c auto_explain.log_buffers=on";
+
+/// Rows of each kind that a claim of the type `work` must not read.
+const ROWS: usize = 20_000;
+
+const FILL: &str = "
+INSERT INTO queue.jobs (type, priority, scheduled_at) SELECT 'work', n % 3, now() + interval '1 day' FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs (type) SELECT 'other' FROM generate_series(1, ROWS);
+INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', now() - n * interval '1 s' FROM generate_series(1, 2 * ROWS) n;
+INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
+INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n";
+
+/// Pages that a statement may read. A scan of the table reads thousands.
+const MOST: u64 = 150;
+
+/// The same for one that may read an index, or the catalog.
+const MOST_OF_INDEX: u64 = 1_000;
+
+#[test]
+async fn no_statement_reads_the_rows_that_cannot_run() {
+    let server = Server::start();
+    let mut options = options_at(server.url());
+    let admin = connect(server.url(), "jobq").await;
+    // It would come at any time, and what it does changes the plans and the pages that the last part looks at.
+    admin.batch_execute("ALTER SYSTEM SET autovacuum = off").await.unwrap();
+    admin.batch_execute("SELECT pg_reload_conf()").await.unwrap();
+    let url = format!("{}?options={}", server.url(), EXPLAIN.replace(' ', "%20").replace('=', "%3D"));
+    options.url = PostgresUrl::parse(&url).unwrap();
+    let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
+    // Statements are planned on an empty table, and keep their plans.
+    run_every_verb(&store).await;
+    let fill = FILL.replace("queue.", &format!("{}.", options.schema)).replace("ROWS", &ROWS.to_string());
+    admin.batch_execute(&fill).await.unwrap();
+    let start = server.log().len();
+    run_every_verb(&store).await;
+    let read = pages_read(&server.log()[start..]);
+    assert!(read.len() > 60, "only {} statements were seen", read.len());
+    assert_few(read.into_iter().filter(|(text, _)| !may_read_index(text)), MOST);
+
+    // Once the server knows the table, those that read an index read nothing else.
+    admin.batch_execute(&format!("VACUUM ANALYZE {}.jobs", options.schema)).await.unwrap();
+    let start = server.log().len();
+    run_every_verb(&store).await;
+    assert_few(pages_read(&server.log()[start..]).into_iter(), MOST_OF_INDEX);
+}
+
+fn assert_few(read: impl Iterator<Item = (String, u64)>, most: u64) {
+    let too_many: Vec<_> = read.filter(|(_, pages)| *pages > most).collect();
+    assert!(too_many.is_empty(), "{too_many:#?}");
+}
+
+/// Whether a statement counts jobs, or looks for some that are not among the newest.
+fn may_read_index(text: &str) -> bool {
+    ["count(*)", "sum(", "NULL::timestamptz"].iter().any(|part| text.contains(part))
+}
+
+pub(super) async fn run_every_verb(store: &PostgresStore) {
+    store.claim(claim("work", 99)).await.unwrap();
+    let jobs = (0..8).map(|_| job("work")).chain([keyed("k")]).collect();
+    let added = store.enqueue(jobs).await.unwrap();
+    store.enqueue(vec![keyed("k"), NewJob { due: Due::In(HOUR), ..job("work") }]).await.unwrap();
+    let claimed = store.claim(claim("work", 7)).await.unwrap().jobs;
+    store.renew(claimed.iter().map(|job| job.lease.clone()).collect(), HOUR).await.unwrap();
+    store.complete(receipt(&claimed[0]), "done".into(), vec![]).await.unwrap();
+    store.complete(receipt(&claimed[1]), "done".into(), vec![job("work")]).await.unwrap();
+    store.fail(receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    store.fail(receipt(&claimed[3]), failure(Next::Dead)).await.unwrap();
+    store.snooze(receipt(&claimed[4]), DAY).await.unwrap();
+    store.give_back(receipt(&claimed[5])).await.unwrap();
+    store.release(vec![claimed[6].lease.clone()]).await.unwrap();
+    store.retry(&claimed[3].id, policies(), DropSteps::All).await.unwrap();
+    store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
+    store.cancel(&claimed[4].id).await.unwrap();
+    store.rescue(policies(), Some(DAY), 9).await.unwrap();
+    store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
+    store.prune(Retention { completed: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
+    store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
+    store.types().await.unwrap();
+    store.resume(PauseScope::Type(job_type("work"))).await.unwrap();
+    store.change(ChangeCursor::default(), HOUR, HOUR).await.unwrap();
+
+    let id = added[0].id();
+    store.history(id).await.unwrap();
+    store.logs(id, 0).await.unwrap();
+    store.steps(id).await.unwrap();
+    store.manual_changes(id).await.unwrap();
+    store.relatives(id).await.unwrap();
+    store.resolve(id).await.unwrap();
+    store.holder("k", None).await.unwrap();
+    store.obstacle(id).await.unwrap();
+    store.has_running().await.unwrap();
+    store.overview().await.unwrap();
+    store.due_within(HOUR).await.unwrap();
+    store.health().await.unwrap();
+    store.storage().await.unwrap();
+    for states in [vec![], vec![Status::Pending], vec![Status::Running], vec![Status::Dead, Status::Completed]] {
+        let filter = Filter { states, limit: 50, ..Filter::default() };
+        store.list(filter.clone()).await.unwrap();
+        store.summaries(Filter { job_type: Some("work".into()), ..filter.clone() }).await.unwrap();
+        store.list(Filter { order: Order::Ended, ..filter }).await.unwrap();
+    }
+}
+
+/// The pages that each statement has read at most.
+fn pages_read(log: &str) -> BTreeMap<String, u64> {
+    let mut read = BTreeMap::new();
+    for plan in log.split("LOG:  duration: ").skip(1).filter(|plan| plan.contains("Query Text:")) {
+        let plan = plan.split("\n20").next().unwrap_or(plan);
+        let (_, plan) = plan.split_once("Query Text: ").unwrap_or_default();
+        let (text, rest) = plan.split_once("(cost=").unwrap_or((plan, ""));
+        // The first line is about the whole statement.
+        let buffers = rest.lines().find(|line| line.trim_start().starts_with("Buffers:")).unwrap_or_default();
+        let pages = ["hit=", "read="].into_iter().filter_map(|word| {
+            let number = buffers.split(word).nth(1)?;
+            number.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u64>().ok()
+        });
+        let most: &mut u64 = read.entry(text.to_owned()).or_default();
+        *most = pages.sum::<u64>().max(*most);
+    }
+    read
+}

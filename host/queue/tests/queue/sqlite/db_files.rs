@@ -1,0 +1,156 @@
+//! Files that are moved, deleted or replaced while they are open.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use jobq_queue::prelude::*;
+use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
+use jobq_queue::{ChangeCursor, Store, StoreError};
+use tokio::time::timeout;
+
+use super::File;
+use crate::store::job;
+
+const NEVER: Duration = Duration::from_secs(3600);
+
+/// Checks that nothing is acknowledged any more and that every call returns the error.
+async fn is_over(store: &SqliteStore, file: &Path) {
+    let refused = store.enqueue(vec![job("work")]).await;
+    let name = file.display().to_string();
+    assert!(matches!(&refused, Err(StoreError::Gone(gone)) if *gone == name), "{name}: {refused:?}");
+    assert!(matches!(store.health().await, Err(StoreError::Gone(_))), "{name}");
+    let change = store.change(ChangeCursor::default(), NEVER, NEVER).await;
+    assert!(matches!(change, Err(error) if error.is_fatal() && !error.is_transient()), "{name}");
+}
+
+#[test]
+async fn nothing_is_acknowledged_after_a_file_is_lost() {
+    for suffix in ["", "-wal", "-shm"] {
+        for lose in [
+            |file: &Path| fs::remove_file(file).unwrap(),
+            |file: &Path| {
+                fs::rename(file, file.with_extension("away")).unwrap();
+                fs::write(file, "").unwrap();
+            },
+        ] {
+            let file = File::new();
+            let store = file.store();
+            store.enqueue(vec![job("work")]).await.unwrap();
+            let lost = file.path().with_extension(format!("db{suffix}"));
+            lose(&lost);
+            is_over(&store, &lost).await;
+            store.close().await;
+        }
+    }
+}
+
+#[test]
+async fn the_files_of_a_linked_database_are_watched() {
+    for suffix in ["-wal", "-shm"] {
+        let file = File::new();
+        let real = file.path().with_file_name("real.db");
+        drop(SqliteStore::open(QueueOptions::new(&real), OpenMode::Create).unwrap());
+        std::os::unix::fs::symlink("real.db", file.path()).unwrap();
+        let store = file.store();
+        store.enqueue(vec![job("work")]).await.unwrap();
+        let lost = real.with_extension(format!("db{suffix}"));
+        fs::remove_file(&lost).unwrap();
+        is_over(&store, &lost).await;
+    }
+}
+
+#[test]
+async fn a_changed_link_is_another_database() {
+    let file = File::new();
+    let real = file.path().with_file_name("real.db");
+    drop(SqliteStore::open(QueueOptions::new(&real), OpenMode::Create).unwrap());
+    std::os::unix::fs::symlink("real.db", file.path()).unwrap();
+    let store = file.store();
+    let other = file.path().with_file_name("other.db");
+    drop(SqliteStore::open(QueueOptions::new(&other), OpenMode::Create).unwrap());
+    fs::remove_file(file.path()).unwrap();
+    std::os::unix::fs::symlink("other.db", file.path()).unwrap();
+    is_over(&store, &real).await;
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+async fn waiting_for_a_change_ends_when_a_file_is_lost() {
+    for suffix in ["", "-wal", "-shm"] {
+        let file = File::new();
+        let store = file.store();
+        let seen = store.change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
+        let change = store.change(seen, NEVER, NEVER);
+        tokio::pin!(change);
+        assert!(timeout(Duration::from_millis(20), &mut change).await.is_err());
+        fs::remove_file(file.path().with_extension(format!("db{suffix}"))).unwrap();
+        let told = timeout(Duration::from_secs(60), change).await.expect("nobody looked");
+        assert!(matches!(told, Err(StoreError::Gone(_))), "{suffix}: {told:?}");
+    }
+}
+
+/// The copy is an intact database, older and smaller.
+#[test]
+async fn a_copy_over_the_file_is_noticed() {
+    for (before, checkpoint) in [(1, "PASSIVE"), (1, "TRUNCATE"), (2000, "PASSIVE"), (2000, "TRUNCATE")] {
+        let file = File::new();
+        let store = file.store();
+        let enqueue = |count| store.enqueue((0..count).map(|_| job("work")).collect());
+        enqueue(before).await.unwrap();
+        let backup = file.path().with_extension("backup");
+        file.foreign().execute("VACUUM INTO ?1", [backup.to_str().unwrap()]).unwrap();
+        enqueue(500).await.unwrap();
+        file.foreign().execute_batch(&format!("PRAGMA wal_checkpoint({checkpoint})")).unwrap();
+        enqueue(1).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        enqueue(1).await.unwrap();
+        // In another process, because closing a descriptor of the file drops this process's locks.
+        assert!(Command::new("cp").args([backup, file.path()]).status().unwrap().success());
+        let noticed = async {
+            while enqueue(1).await.is_ok() {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        timeout(Duration::from_secs(60), noticed)
+            .await
+            .unwrap_or_else(|_| panic!("{before}, {checkpoint}: not noticed"));
+        let error = store.health().await.unwrap_err();
+        assert!(matches!(error, StoreError::Gone(_) | StoreError::Corrupt(_)), "{before}, {checkpoint}: {error:?}");
+    }
+}
+
+#[test]
+async fn a_hard_link_is_warned_about() {
+    let file = File::new();
+    let store = file.store();
+    assert_eq!(store.health().await.unwrap(), None);
+    fs::hard_link(file.path(), file.path().with_file_name("other.db")).unwrap();
+    let remark = store.health().await.unwrap().unwrap();
+    assert!(remark.contains("2 names"), "{remark}");
+}
+
+#[test]
+async fn a_dropped_table_is_a_fatal_error() {
+    for table in ["jobs", "jobs__attempts"] {
+        let file = File::new();
+        let store = file.store();
+        store.enqueue(vec![job("work")]).await.unwrap();
+        let claimed = store.claim(crate::store::claim("work", 1)).await.unwrap().jobs.remove(0);
+        file.foreign().execute_batch(&format!("DROP TABLE {table}")).unwrap();
+        let error = store.complete(crate::store::receipt(&claimed), String::new(), vec![]).await.unwrap_err();
+        assert!(matches!(&error, StoreError::NoTable(name) if name == table) && error.is_fatal(), "{error:?}");
+        assert!(matches!(store.health().await, Err(StoreError::NoTable(_))), "every later call fails too");
+    }
+}
+
+#[test]
+async fn a_table_that_a_trigger_of_the_application_lacks_is_not_fatal() {
+    let file = File::new();
+    let store = file.store();
+    let trigger = "CREATE TRIGGER audit AFTER INSERT ON jobs BEGIN INSERT INTO audit VALUES (new.id); END";
+    file.foreign().execute_batch(trigger).unwrap();
+    let error = store.enqueue(vec![job("work")]).await.unwrap_err();
+    assert!(!error.is_fatal(), "{error:?}");
+}

@@ -1,0 +1,177 @@
+//! Deferred jobs: those that are not due have an index of their own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::prelude::*;
+use jobq_queue::sqlite::SqliteStore;
+use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Retention, Status, Timestamp};
+use rusqlite::Connection;
+
+use super::File;
+use crate::store::{DAY, HOUR, MayHaveMore, claim, due_in, failure, job, next_in, policies, receipt};
+
+async fn claimed(store: &Arc<SqliteStore>, slots: usize) -> Claims {
+    store.claim(claim("work", slots)).await.unwrap()
+}
+
+fn next_due(claims: &Claims) -> Option<Duration> {
+    next_in(claims, "work").unwrap()
+}
+
+fn count(foreign: &Connection, what: &str) -> i64 {
+    foreign.query_row(&format!("SELECT count(*) FROM jobs WHERE {what}"), [], |row| row.get(0)).unwrap()
+}
+
+/// `count` rows of type `work`, each with its own priority, due in an hour.
+fn add_foreign(foreign: &Connection, rows: u32) {
+    let insert = "INSERT INTO jobs (type, priority, scheduled_at)
+                  WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) SELECT 'work', i, ?2 FROM n";
+    foreign.execute(insert, (rows, Timestamp::now().after(HOUR).as_millis())).unwrap();
+}
+
+#[test]
+async fn exactly_jobs_due_later_are_deferred() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    let deferred = || count(&foreign, "deferred");
+    store.enqueue(vec![job("work"), due_in(Duration::ZERO)]).await.unwrap();
+    let past = NewJob { due: Due::At(Timestamp::from_millis(0)), ..job("work") };
+    store.enqueue(vec![past, due_in(DAY), due_in(DAY)]).await.unwrap();
+    assert_eq!(deferred(), 2);
+    let jobs = claimed(&store, 9).await.jobs;
+    assert_eq!(jobs.len(), 3);
+    store.fail(receipt(&jobs[0]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    assert_eq!(deferred(), 2);
+    store.fail(receipt(&jobs[1]), failure(Next::Retry(DAY))).await.unwrap();
+    store.snooze(receipt(&jobs[2]), DAY).await.unwrap();
+    assert_eq!(deferred(), 4);
+    store.retry(&jobs[1].id, policies(), DropSteps::None).await.unwrap();
+    assert_eq!(deferred(), 3);
+    let jobs = claimed(&store, 9).await.jobs;
+    assert_eq!(jobs.len(), 2);
+    store.give_back(receipt(&jobs[0])).await.unwrap();
+    store.release(vec![jobs[1].lease.clone()]).await.unwrap();
+    assert_eq!((deferred(), claimed(&store, 9).await.jobs.len()), (3, 2));
+}
+
+#[test]
+async fn lists_counts_and_selections_include_deferred_jobs() {
+    let file = File::new();
+    let store = file.store();
+    let many = "INSERT INTO jobs (type, status, completed_at)
+                WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10100) SELECT 'many', 'completed', i FROM n";
+    store.enqueue(vec![due_in(DAY), job("work"), due_in(DAY)]).await.unwrap();
+    let failed = claimed(&store, 1).await.jobs.remove(0);
+    store.fail(receipt(&failed), failure(Next::Retry(DAY))).await.unwrap();
+    store.enqueue(vec![job("work")]).await.unwrap();
+    file.foreign().execute(many, []).unwrap();
+    for (status, expected) in [(Status::Pending, 3), (Status::Failed, 1)] {
+        assert_eq!(store.counts().await.unwrap()[&status], expected);
+        for limit in [1, 2, 9] {
+            let filter = Filter { states: vec![status], limit, ..Filter::default() };
+            let listed = store.list(filter.clone()).await.unwrap().jobs;
+            assert_eq!(listed.len() as u64, expected.min(limit as u64));
+            assert!(listed.iter().map(|job| job.reference).rev().is_sorted());
+            assert_eq!(store.select(filter).await.unwrap().jobs.len(), listed.len());
+        }
+    }
+}
+
+#[test]
+async fn many_foreign_jobs_due_later_are_deferred_by_a_claim() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    add_foreign(&foreign, 2500);
+    store.enqueue(vec![NewJob { priority: -9, ..job("work") }]).await.unwrap();
+    let first = claimed(&store, 9).await;
+    assert_eq!(first.jobs.len(), 1);
+    assert!(next_due(&first).is_some_and(|due| due > HOUR / 2 && due <= HOUR), "{first:?}");
+    let after_one = count(&foreign, "deferred");
+    assert!((1..2500).contains(&after_one), "{after_one}");
+    for _ in 0..3 {
+        let claims = claimed(&store, 9).await;
+        assert!(claims.jobs.is_empty() && next_due(&claims).is_some_and(|due| due > HOUR / 2), "{claims:?}");
+    }
+    assert_eq!(count(&foreign, "NOT deferred AND status = 'pending'"), 0);
+}
+
+#[test]
+async fn a_few_jobs_due_later_are_not_deferred() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    add_foreign(&foreign, 10);
+    // Changes with each commit of another connection.
+    let commits = || foreign.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap();
+    let before = commits();
+    assert!(next_due(&claimed(&store, 9).await).is_some());
+    assert_eq!((commits(), count(&foreign, "deferred")), (before, 0));
+}
+
+#[test]
+async fn more_jobs_come_due_at_once_than_one_claim_promotes() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    add_foreign(&foreign, 2500);
+    foreign.execute("UPDATE jobs SET deferred = 1, scheduled_at = 1700000000000 + seq", []).unwrap();
+    let mut taken = 0;
+    for _ in 0..9 {
+        let claims = claimed(&store, 1000).await;
+        taken += claims.jobs.len();
+        assert!(taken == 2500 || next_in(&claims, "work") == Err(MayHaveMore), "{taken}: {:?}", claims.exhausted);
+    }
+    assert_eq!(taken, 2500);
+}
+
+#[test]
+async fn a_queue_of_version_1_is_migrated() {
+    const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
+    let file = File::new();
+    let foreign = file.foreign();
+    foreign.execute_batch(FIRST).unwrap();
+    foreign.execute_batch("CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT; INSERT INTO jobq_queues VALUES ('jobs', 1)").unwrap();
+    add_foreign(&foreign, 100);
+    foreign.execute("INSERT INTO jobs (id, type, scheduled_at) VALUES ('due', 'work', 1700000000000)", []).unwrap();
+    let store = file.store();
+    assert_eq!(count(&foreign, "deferred"), 100);
+    let claims = claimed(&store, 9).await;
+    assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["due"]);
+    assert!(next_due(&claims).is_some());
+}
+
+#[test]
+async fn a_queue_of_version_2_is_migrated_with_the_nonsense_in_it() {
+    const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
+    const SECOND: &str = include_str!("../../../src/sqlite/migrations/0002_deferred.sql");
+    let file = File::new();
+    let foreign = file.foreign();
+    foreign.execute_batch(FIRST).unwrap();
+    foreign.execute_batch(SECOND).unwrap();
+    foreign
+        .execute_batch(
+            "CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT;
+             INSERT INTO jobq_queues VALUES ('jobs', 2);
+             INSERT INTO jobs (id, type, status, completed_at, scheduled_at) VALUES
+               ('', 'work', 'pending', NULL, 1700000000000), ('typeless', '', 'pending', NULL, 1700000000000),
+               ('undated', 'work', 'completed', NULL, 1700000000000), ('dated', 'work', 'pending', 5, 1700000000001),
+               ('micro', 'work', 'pending', NULL, 1764547200000000)",
+        )
+        .unwrap();
+    let store = file.store();
+    let claims = claimed(&store, 9).await;
+    assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["", "dated"]);
+    for job in &claims.jobs {
+        store.complete(receipt(job), String::new(), vec![]).await.unwrap();
+    }
+    let kept = Duration::ZERO;
+    let retention = Retention { completed: Some(kept), ..Retention::default() };
+    while store.prune(retention, 9).await.unwrap().more {}
+    assert_eq!(count(&foreign, "status = 'completed'"), 0, "one of them had no completed_at");
+    let refused = foreign.execute("INSERT INTO jobs (type) VALUES ('')", []).unwrap_err().to_string();
+    assert!(refused.contains("type must have"), "a connection that was open before: {refused}");
+    assert_eq!(count(&foreign, "scheduled_at = 99999999999999"), 1);
+}

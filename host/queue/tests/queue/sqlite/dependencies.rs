@@ -1,0 +1,46 @@
+//! Dependencies that other programs add by SQL.
+
+use jobq_queue::Status;
+use jobq_queue::prelude::*;
+
+use super::File;
+use crate::store::{claim, receipt};
+
+/// Makes the job with the second id wait for the one with the first.
+const WAIT: &str = "INSERT INTO jobs__after (seq, parent)
+                    SELECT child.seq, parent.seq FROM jobs AS parent, jobs AS child WHERE parent.id = ?1 AND child.id = ?2";
+
+fn add(foreign: &rusqlite::Connection, ids: &[&str]) {
+    for id in ids {
+        foreign.execute("INSERT INTO jobs (type, id) VALUES ('work', ?1)", [id]).unwrap();
+    }
+}
+
+#[test]
+async fn a_job_waits_for_the_parent_that_a_foreign_program_names() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    add(&foreign, &["parent", "child"]);
+    foreign.execute(WAIT, ["parent", "child"]).unwrap();
+    let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+    assert_eq!(claimed.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["parent"]);
+    store.complete(receipt(&claimed[0]), "1".into(), vec![]).await.unwrap();
+    let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+    assert_eq!(claimed.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["child"]);
+}
+
+#[test]
+async fn jobs_that_wait_for_one_another_are_cancelled() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    add(&foreign, &["a", "b", "c", "after c", "alone"]);
+    for (parent, child) in [("a", "b"), ("b", "c"), ("c", "a"), ("c", "after c"), ("alone", "alone")] {
+        foreign.execute(WAIT, [parent, child]).unwrap();
+    }
+    store.claim(claim("work", 9)).await.unwrap();
+    let jobs = store.list(jobq_queue::Filter::default()).await.unwrap().jobs;
+    assert!(jobs.iter().all(|job| job.status == Status::Cancelled && job.error.is_some()), "{jobs:#?}");
+    assert!(jobs.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("circle"))));
+}

@@ -1,0 +1,82 @@
+//! Filters that no index decides, among many rows.
+
+use std::time::Duration;
+
+use jobq_queue::prelude::*;
+use jobq_queue::{Filter, JobTime, Moment, Order, Status, Tags};
+use rusqlite::params;
+
+use super::File;
+use crate::store::HOUR;
+
+/// Completed jobs, one a second, the latest now. The first has another error than the others.
+fn fill(file: &File, rows: u32) {
+    let insert = "
+        INSERT INTO jobs (type, status, error, created_at, completed_at)
+        WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
+        SELECT 'many', 'completed', iif(i = 1, 'rare', 'common'), ?2 - (?1 - i) * 1000, ?2 - (?1 - i) * 1000 FROM n";
+    file.foreign().execute(insert, params![rows, jobq_queue::Timestamp::now().as_millis()]).unwrap();
+}
+
+#[test]
+async fn a_page_compares_a_limited_number_of_jobs_and_the_next_goes_on() {
+    let file = File::new();
+    let store = file.store();
+    fill(&file, 30_000);
+    let rare = Filter { error: Some("rare".into()), limit: 5, ..Filter::default() };
+    for filter in [rare.clone(), Filter { states: vec![Status::Completed], order: Order::Ended, ..rare.clone() }] {
+        let first = store.summaries(filter.clone()).await.unwrap();
+        assert!(first.jobs.is_empty() && first.compared < 25_000 && first.next.is_some(), "{first:?}");
+        let second = store.summaries(Filter { after: first.next, ..filter.clone() }).await.unwrap();
+        assert_eq!((second.jobs.len(), second.next), (1, None));
+        assert_eq!(first.compared + second.compared, 30_000);
+        assert_eq!(store.matching(filter, 9).await.unwrap(), 1);
+    }
+    assert_eq!(store.select(rare).await.unwrap().jobs.len(), 1);
+}
+
+#[test]
+async fn a_period_limits_what_is_compared() {
+    let file = File::new();
+    let store = file.store();
+    fill(&file, 30_000);
+    let minute = Some(Moment::Ago(Duration::from_secs(60)));
+    for (order, by) in [(Order::Created, JobTime::Created), (Order::Ended, JobTime::Ended)] {
+        let filter = Filter { order, by, since: minute, limit: 500, ..Filter::default() };
+        let page = store.summaries(filter.clone()).await.unwrap();
+        assert!((55..=61).contains(&page.jobs.len()) && page.next.is_none(), "{} {order:?}", page.jobs.len());
+        assert!(page.compared < 5_000, "{} {order:?}", page.compared);
+        let before = Filter { since: Some(Moment::Ago(8 * HOUR)), until: Some(Moment::Ago(7 * HOUR)), ..filter };
+        let page = store.summaries(before).await.unwrap();
+        assert!(page.compared < 6_000 && page.jobs.len() == 500, "{} {order:?}", page.compared);
+    }
+}
+
+#[test]
+async fn an_index_finds_the_jobs_of_a_tag_and_exists_only_on_request() {
+    let file = File::new();
+    let store = file.store();
+    let foreign = file.foreign();
+    foreign.execute("INSERT INTO jobs (type, tags) VALUES ('work', '{\"customer\": \"42\"}')", []).unwrap();
+    fill(&file, 30_000);
+    let mut tags = Tags::default();
+    tags.set("customer", "42").unwrap();
+    let filter = Filter { tags, limit: 5, ..Filter::default() };
+    let names = || {
+        let sql = "SELECT group_concat(name) FROM (SELECT name FROM sqlite_schema WHERE name GLOB 'jobs__tag_*' ORDER BY name)";
+        foreign.query_row(sql, [], |row| row.get::<_, Option<String>>(0)).unwrap()
+    };
+    let index =
+        async |tags: &[&str]| store.index_tags(tags.iter().map(|tag| (*tag).to_owned()).collect()).await.unwrap();
+    index(&["customer", "a.b"]).await;
+    assert_eq!(names().as_deref(), Some("jobs__tag_a.b,jobs__tag_customer"));
+    let version = || foreign.query_row("PRAGMA data_version", [], |row| row.get::<_, i64>(0)).unwrap();
+    let before = version();
+    index(&["customer", "a.b"]).await;
+    assert_eq!(version(), before, "nothing to do");
+    let page = store.summaries(filter.clone()).await.unwrap();
+    assert_eq!((page.jobs.len(), page.compared), (1, 1));
+    index(&["a.b"]).await;
+    assert_eq!(names().as_deref(), Some("jobs__tag_a.b"));
+    assert!(store.summaries(filter).await.unwrap().compared > 10_000);
+}

@@ -1,0 +1,124 @@
+//! What happened on the queue: jobs enqueued, and attempts with their outcome, wait and run time.
+
+use std::time::Duration;
+
+use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Timestamp};
+
+use super::{DAY, Queue, failure, job, keyed, policies, receipt};
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+impl Queue {
+    /// What happened to a type since `last` before now.
+    pub(crate) async fn activity(&self, job_type: &str, last: Duration) -> Activity {
+        let activities = self.store.activity(last).await.unwrap();
+        activities.by_type().remove(job_type).unwrap_or_default()
+    }
+}
+
+/// Whether a percentile of a histogram is what it should be.
+fn is_about(found: Option<Duration>, expected: Duration) -> bool {
+    found.is_some_and(|found| found.abs_diff(expected) < expected / 10)
+}
+
+#[test]
+async fn jobs_count_when_they_are_added() {
+    let queue = Queue::fresh();
+    queue.add(keyed("k")).await;
+    queue.store.enqueue(vec![keyed("k"), job("work"), job("other")]).await.unwrap();
+    let missing = vec![job("work"), NewJob { max_attempts: Some(0), ..job("work") }];
+    queue.store.enqueue(missing).await.unwrap_err();
+    let activity = queue.activity("work", MINUTE).await;
+    assert_eq!(activity, Activity { enqueued: 2, ..Activity::default() });
+    assert_eq!(queue.activity("other", MINUTE).await.enqueued, 1);
+}
+
+#[test]
+async fn follow_ups_count_as_enqueued() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    queue.store.complete(receipt(&claimed), String::new(), vec![job("next"), job("next")]).await.unwrap();
+    assert_eq!(queue.activity("next", MINUTE).await.enqueued, 2);
+}
+
+#[test]
+async fn attempts_count_by_outcome_with_their_wait_and_run_time() {
+    let queue = Queue::fresh();
+    for _ in 0..3 {
+        let due = Due::At(Timestamp::now().before(Duration::from_secs(100)));
+        queue.add(NewJob { due, ..job("work") }).await;
+    }
+    let claimed = queue.claim(3).await;
+    let end = |index: usize| Receipt { duration: Duration::from_secs(40), ..receipt(&claimed[index]) };
+    queue.store.complete(end(0), String::new(), vec![]).await.unwrap();
+    let trapped = AttemptFailure { outcome: Outcome::Trapped, ..failure(Next::Dead) };
+    queue.store.fail(end(1), trapped).await.unwrap();
+    queue.store.snooze(end(2), DAY).await.unwrap();
+
+    let activity = queue.activity("work", 2 * MINUTE).await;
+    let outcomes = [(Outcome::Completed, 1), (Outcome::Trapped, 1), (Outcome::Snoozed, 1)];
+    assert_eq!(activity.ended, outcomes.into());
+    assert_eq!((activity.completed(), activity.failed()), (1, 1));
+    assert_eq!((activity.fuel, activity.peak_memory), (3_000, 65_536));
+    assert_eq!((activity.waits.count(), activity.runs.count()), (2, 2), "a snoozed attempt has not run to its end");
+    assert!(is_about(activity.waits.percentile(50), MINUTE), "{activity:?}");
+    assert!(is_about(activity.runs.percentile(95), Duration::from_secs(40)), "{activity:?}");
+}
+
+#[test]
+async fn a_wait_counts_when_the_attempt_started() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    let end = Receipt { duration: 20 * MINUTE, ..receipt(&claimed) };
+    queue.store.complete(end, String::new(), vec![]).await.unwrap();
+    let recent = queue.activity("work", 10 * MINUTE).await;
+    assert_eq!((recent.runs.count(), recent.waits.count()), (1, 0));
+    assert_eq!(queue.activity("work", 21 * MINUTE).await.waits.count(), 1);
+}
+
+#[test]
+async fn lost_and_cancelled_attempts_count_once() {
+    let queue = Queue::fresh();
+    let cancelled = queue.running().await;
+    queue.store.cancel(&cancelled.id).await.unwrap();
+    queue.store.complete(receipt(&cancelled), String::new(), vec![]).await.unwrap();
+    let lost = queue.running().await;
+    queue.store.started(&lost.lease);
+    // No daemon grants a lease of an hour if the longest is a minute.
+    assert_eq!(queue.store.rescue(policies(), Some(MINUTE), 9).await.unwrap().len(), 1);
+    queue.store.complete(receipt(&lost), String::new(), vec![]).await.unwrap();
+    let activity = queue.activity("work", MINUTE).await;
+    assert_eq!(activity.ended, [(Outcome::Cancelled, 1), (Outcome::Lost, 1)].into());
+    assert_eq!((activity.runs.count(), activity.fuel), (0, 0));
+}
+
+#[test]
+async fn jobs_that_end_without_an_attempt_count_no_attempt() {
+    let queue = Queue::fresh();
+    let id = queue.add(job("work")).await;
+    queue.store.cancel(&id).await.unwrap();
+    let released = queue.running().await;
+    queue.store.release(vec![released.lease]).await.unwrap();
+    assert!(queue.activity("work", MINUTE).await.ended.is_empty());
+}
+
+#[test]
+async fn the_longest_a_job_had_been_due_is_kept() {
+    let queue = Queue::fresh();
+    for seconds in [3, 90, 7] {
+        let ages = vec![("work".to_owned(), Duration::from_secs(seconds)), ("other".to_owned(), Duration::ZERO)];
+        queue.store.note_oldest_due(ages).await.unwrap();
+    }
+    assert_eq!(queue.activity("work", MINUTE).await.oldest_due, Duration::from_secs(90));
+    assert_eq!(queue.activity("other", MINUTE).await.oldest_due, Duration::ZERO);
+}
+
+#[test]
+async fn everything_is_the_sum_of_all_periods() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    let long_ago = Receipt { duration: 30 * DAY, ..receipt(&claimed) };
+    queue.store.complete(long_ago, String::new(), vec![]).await.unwrap();
+    let all = queue.activity("work", Duration::MAX).await;
+    assert_eq!((all.enqueued, all.completed(), all.waits.count()), (1, 1, 1));
+}

@@ -1,0 +1,131 @@
+//! New jobs that replace the holder of their key, and keys that outlast their job.
+
+use std::time::Duration;
+
+use jobq_queue::{DropSteps, Due, Enqueued, Id, NewJob, Next, OnHeldKey, Payload, Status, Timestamp};
+
+use super::{DAY, HOUR, Queue, failure, job, keyed, policies, receipt};
+
+const REPLACE: OnHeldKey = OnHeldKey::Replace { max_wait: None };
+
+fn replacing(payload: &str, delay: Duration) -> NewJob {
+    let payload = Payload::parse(payload.into(), 99).unwrap();
+    NewJob { payload, due: Due::In(delay), on_held_key: REPLACE, ..keyed("k") }
+}
+
+async fn enqueue(queue: &Queue, job: NewJob) -> Enqueued {
+    queue.store.enqueue(vec![job]).await.unwrap().remove(0)
+}
+
+#[test]
+async fn a_waiting_holder_becomes_the_new_job_under_its_id() {
+    let queue = Queue::fresh();
+    let others = queue.other_jobs().await;
+    let first = queue.add(replacing("1", HOUR)).await;
+    let before = queue.job(&first).await;
+    let second = NewJob { priority: 4, start_within: Some(HOUR), ..replacing("2", DAY) };
+    assert_eq!(enqueue(&queue, second).await, Enqueued::Replaced(first.clone()));
+    let after = queue.job(&first).await;
+    assert_eq!((after.payload.as_str(), after.priority, after.created_at), ("2", 4, before.created_at));
+    assert!(after.scheduled_at >= before.created_at.after(DAY));
+    assert_eq!(after.start_by, Some(after.scheduled_at.after(HOUR)));
+    assert_eq!(enqueue(&queue, replacing("3", Duration::ZERO)).await, Enqueued::Replaced(first.clone()));
+    assert_eq!(queue.claim(9).await.into_iter().map(|job| job.id).collect::<Vec<_>>(), [first]);
+    others.are_unchanged(&queue).await;
+}
+
+#[test]
+async fn a_job_that_is_replaced_again_and_again_starts_after_its_longest_wait() {
+    let queue = Queue::fresh();
+    let id = queue.add(replacing("0", HOUR)).await;
+    let latest = queue.job(&id).await.created_at.after(2 * HOUR);
+    for (delay, is_latest) in [(HOUR, false), (DAY, true), (30 * DAY, true)] {
+        let on_held_key = OnHeldKey::Replace { max_wait: Some(2 * HOUR) };
+        enqueue(&queue, NewJob { on_held_key, ..replacing("1", delay) }).await;
+        assert_eq!(queue.job(&id).await.scheduled_at == latest, is_latest, "{delay:?}");
+    }
+}
+
+#[test]
+async fn a_failed_holder_starts_over() {
+    let queue = Queue::fresh();
+    queue.add(keyed("k")).await;
+    let claimed = queue.claim(1).await.remove(0);
+    queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
+    assert_eq!(enqueue(&queue, replacing("2", Duration::ZERO)).await, Enqueued::Replaced(claimed.id.clone()));
+    let job = queue.job(&claimed.id).await;
+    assert_eq!((job.status, job.attempts, job.error), (Status::Pending, 0, None));
+    assert_eq!(queue.claim(1).await[0].attempt, 1);
+    assert_eq!(queue.outcomes(&claimed.id).await.len(), 1, "what has happened stays recorded");
+}
+
+#[test]
+async fn a_running_holder_is_left_alone_and_one_job_waits_behind_it() {
+    let queue = Queue::fresh();
+    queue.add(keyed("k")).await;
+    let running = queue.claim(1).await.remove(0);
+    let Enqueued::Added(behind) = enqueue(&queue, replacing("2", Duration::ZERO)).await else { panic!("not added") };
+    assert_eq!(enqueue(&queue, replacing("3", Duration::ZERO)).await, Enqueued::Replaced(behind.clone()));
+    assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Held(behind.clone()));
+    assert!(queue.claim(9).await.is_empty(), "it waits");
+    assert_eq!(queue.job(&running.id).await.payload, r#"{"to":"ada"}"#);
+    queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    let again = queue.claim(9).await;
+    assert_eq!(
+        again.iter().map(|job| &job.id).collect::<Vec<_>>(),
+        [&running.id],
+        "also while the first one is retried"
+    );
+    queue.store.fail(receipt(&again[0]), failure(Next::Dead)).await.unwrap();
+    let last = queue.claim(9).await.remove(0);
+    assert_eq!((last.id, last.payload.unwrap()), (behind, "3".to_owned()));
+}
+
+#[test]
+async fn nothing_is_replaced_if_another_job_of_the_call_is_refused() {
+    let queue = Queue::fresh();
+    let id = queue.add(replacing("1", HOUR)).await;
+    let before = queue.job(&id).await;
+    let refused = NewJob { max_attempts: Some(0), ..job("work") };
+    assert!(queue.store.enqueue(vec![replacing("2", HOUR), refused]).await.is_err());
+    assert_eq!(queue.job(&id).await, before);
+}
+
+#[test]
+async fn a_key_can_be_held_after_its_job_has_completed() {
+    let queue = Queue::fresh();
+    let held = |hold| NewJob { unique_for: Some(hold), ..keyed("k") };
+    let first = queue.add(held(HOUR)).await;
+    let holder = async |except| queue.store.holder("k", except).await.unwrap();
+    let claimed = queue.claim(1).await.remove(0);
+    assert_eq!(holder(Some(claimed.lease.clone())).await, Some(first.clone()), "it will not be free");
+    queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
+    assert_eq!(
+        (enqueue(&queue, keyed("k")).await, holder(None).await),
+        (Enqueued::Held(first.clone()), Some(first.clone()))
+    );
+    assert_eq!(enqueue(&queue, replacing("2", HOUR)).await, Enqueued::Held(first));
+    queue.add(NewJob { key: jobq_queue::Key::parse("other").ok(), ..held(HOUR) }).await;
+}
+
+#[test]
+async fn a_key_is_free_once_its_time_is_over_or_its_job_is_dead() {
+    let queue = Queue::fresh();
+    let mut last: Option<Id> = None;
+    for hold in [Duration::ZERO, HOUR] {
+        let id = queue.add(NewJob { unique_for: Some(hold), ..keyed("k") }).await;
+        let until = queue.job(&id).await.unique_until.unwrap();
+        let claimed = queue.claim(1).await.remove(0);
+        if hold.is_zero() {
+            queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
+            while Timestamp::now() <= until {
+                tokio::task::yield_now().await;
+            }
+        } else {
+            queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+        }
+        last = Some(id);
+    }
+    queue.store.retry(&last.unwrap(), policies(), DropSteps::None).await.unwrap();
+    assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Held(_)));
+}

@@ -1,0 +1,118 @@
+//! Jobs whose first attempt had to start by now.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{AttemptWrite, Due, Expired, Group, Id, JobType, NewJob, Status, Timestamp};
+
+use super::{DAY, HOUR, Queue, is_since, job, job_type, policies, receipt};
+
+fn none() -> BTreeMap<JobType, Duration> {
+    BTreeMap::new()
+}
+
+fn rule(name: &str, within: Duration) -> BTreeMap<JobType, Duration> {
+    BTreeMap::from([(job_type(name), within)])
+}
+
+/// A job that was due an hour ago.
+fn overdue(name: &str, start_within: Option<Duration>) -> NewJob {
+    NewJob { due: Due::At(Timestamp::now().before(HOUR)), start_within, ..job(name) }
+}
+
+async fn expired(queue: &Queue, start_within: BTreeMap<JobType, Duration>) -> Vec<Id> {
+    let mut ids: Vec<Id> =
+        queue.store.expire(start_within, 9).await.unwrap().into_iter().map(|expired| expired.id).collect();
+    ids.sort();
+    ids
+}
+
+#[test]
+async fn a_job_that_has_not_started_in_time_is_cancelled_once() {
+    let queue = Queue::fresh();
+    let others = queue.other_jobs().await;
+    let before = Timestamp::now();
+    let late = queue.add(NewJob { start_within: Some(Duration::ZERO), ..job("work") }).await;
+    let in_time = queue.add(NewJob { start_within: Some(HOUR), ..job("work") }).await;
+    let later = NewJob { due: Due::In(HOUR), start_within: Some(Duration::ZERO), ..job("work") };
+    let later = queue.add(later).await;
+    assert!(is_since(queue.job(&late).await.start_by.unwrap(), before));
+    assert!(
+        queue.job(&later).await.start_by > Some(before.after(HOUR - Duration::from_secs(1))),
+        "from when it is due"
+    );
+    while Timestamp::now() <= queue.job(&late).await.start_by.unwrap() {
+        tokio::task::yield_now().await;
+    }
+    let done = queue.store.expire(none(), 9).await.unwrap();
+    assert_eq!(done, [Expired { id: late.clone(), job_type: "work".into() }]);
+    let job = queue.job(&late).await;
+    assert_eq!((job.status, job.error.as_deref(), job.attempts), (Status::Cancelled, Some("expired"), 0));
+    assert!(is_since(job.completed_at.unwrap(), before));
+    assert_eq!(queue.store.expire(none(), 9).await.unwrap(), []);
+    assert_eq!((queue.job(&in_time).await.status, queue.job(&later).await.status), (Status::Pending, Status::Pending));
+    others.are_unchanged(&queue).await;
+}
+
+#[test]
+async fn the_rule_of_a_type_holds_for_jobs_without_their_own() {
+    let queue = Queue::fresh();
+    let mut late = Vec::new();
+    for priority in [3, 0, -5] {
+        late.push(queue.add(NewJob { priority, ..overdue("work", None) }).await);
+    }
+    let group = Some(Group::parse("customer-42").unwrap());
+    late.push(queue.add(NewJob { group, ..overdue("work", None) }).await);
+    late.sort();
+    queue.add(overdue("work", Some(DAY))).await;
+    queue.add(overdue("mail", None)).await;
+    queue.add(job("work")).await;
+    assert_eq!(expired(&queue, rule("work", 2 * HOUR)).await, []);
+    assert_eq!(queue.store.expire(rule("work", HOUR / 2), 3).await.unwrap().len(), 3, "the limit");
+    expired(&queue, rule("work", HOUR / 2)).await;
+    for id in late {
+        assert_eq!(queue.job(&id).await.status, Status::Cancelled);
+    }
+    assert_eq!(queue.store.counts().await.unwrap()[&Status::Pending], 3);
+}
+
+#[test]
+async fn a_job_that_has_started_never_expires() {
+    let queue = Queue::fresh();
+    queue.add(overdue("work", Some(Duration::ZERO))).await;
+    let claimed = queue.claim(1).await.remove(0);
+    assert!(claimed.is_expired(None, Timestamp::now().after(HOUR)) && !claimed.has_started);
+    assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, [], "it is running");
+    queue.store.give_back(receipt(&claimed)).await.unwrap();
+    assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, []);
+    let again = queue.claim(1).await.remove(0);
+    assert!(again.has_started && !again.is_expired(Some(Duration::ZERO), Timestamp::now().after(DAY)));
+}
+
+#[test]
+async fn a_claimed_job_that_is_too_late_is_cancelled_by_its_lease_only() {
+    let queue = Queue::fresh();
+    let id = queue.add(overdue("work", None)).await;
+    let first = queue.claim(1).await.remove(0);
+    assert!(first.is_expired(Some(HOUR / 2), Timestamp::now()) && !first.is_expired(None, Timestamp::now()));
+    queue.store.release(vec![first.lease.clone()]).await.unwrap();
+    let second = queue.claim(1).await.remove(0);
+    assert_eq!(queue.store.expire_claimed(first.lease).await.unwrap(), AttemptWrite::LeaseLost);
+    assert_eq!(queue.job(&id).await.status, Status::Running);
+    assert_eq!(queue.store.expire_claimed(second.lease.clone()).await.unwrap(), AttemptWrite::Done);
+    let job = queue.job(&id).await;
+    assert_eq!((job.status, job.error.as_deref(), job.started_at), (Status::Cancelled, Some("expired"), None));
+    assert_eq!((job.lease_until, job.worker), (None, None));
+    assert_eq!(queue.store.expire_claimed(second.lease).await.unwrap(), AttemptWrite::LeaseLost);
+    assert_eq!(queue.outcomes(&id).await, []);
+}
+
+#[test]
+async fn an_expired_job_can_be_retried() {
+    let queue = Queue::fresh();
+    let id = queue.add(overdue("work", Some(Duration::ZERO))).await;
+    while expired(&queue, none()).await.is_empty() {}
+    queue.store.retry(&id, policies(), jobq_queue::DropSteps::None).await.unwrap();
+    assert_eq!(expired(&queue, rule("work", HOUR)).await, []);
+    assert!(!queue.claim(1).await.remove(0).is_expired(Some(HOUR), Timestamp::now()));
+}

@@ -1,0 +1,171 @@
+//! Filters: what a list and a selection find by key, tag, error, digest and time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jobq_queue::{
+    AttemptFailure, Digest, DigestPrefix, Filter, Id, JobTime, Moment, NewJob, Next, Order, Receipt, Status, Tags,
+    Timestamp,
+};
+
+use super::{DAY, HOUR, Queue, failure, job, keyed, receipt};
+
+fn tags(pairs: &[(&str, &str)]) -> Tags {
+    let mut tags = Tags::default();
+    pairs.iter().for_each(|(name, value)| tags.set(name, value).unwrap());
+    tags
+}
+
+fn tagged(pairs: &[(&str, &str)]) -> NewJob {
+    NewJob { tags: tags(pairs), ..job("work") }
+}
+
+/// What a list finds, page by page, after checking that a selection and the count agree.
+async fn found(queue: &Queue, filter: Filter) -> BTreeSet<Id> {
+    let (mut listed, mut page) = (Vec::new(), Filter { limit: 2, ..filter.clone() });
+    loop {
+        let next = queue.store.list(page.clone()).await.unwrap();
+        listed.extend(next.jobs);
+        page.after = next.next;
+        if page.after.is_none() {
+            break;
+        }
+    }
+    let selected = queue.store.select(filter.clone()).await.unwrap();
+    let references: BTreeSet<_> = listed.iter().map(|job| job.reference).collect();
+    assert_eq!(references.len(), listed.len(), "{filter:?}");
+    assert_eq!(selected.jobs.into_iter().collect::<BTreeSet<_>>(), references, "{filter:?}");
+    assert_eq!(queue.store.matching(filter, 100).await.unwrap(), listed.len());
+    listed.into_iter().map(|job| job.id).collect()
+}
+
+async fn finds(queue: &Queue, filter: Filter, expected: &[&Id]) {
+    let expected: BTreeSet<Id> = expected.iter().copied().cloned().collect();
+    assert_eq!(found(queue, filter.clone()).await, expected, "{filter:?}");
+}
+
+#[test]
+async fn jobs_are_found_by_all_of_the_given_tags() {
+    let queue = Queue::fresh();
+    queue.other_jobs().await;
+    let one = queue.add(tagged(&[("customer", "42"), ("a.b-c", "\"x\" \\ é")])).await;
+    let two = queue.add(tagged(&[("customer", "42")])).await;
+    let three = queue.add(tagged(&[("customer", "43")])).await;
+    assert_eq!(queue.job(&one).await.tags, tags(&[("customer", "42"), ("a.b-c", "\"x\" \\ é")]));
+    for indexed in [vec![], vec!["customer".to_owned()], vec!["a.b-c".to_owned(), "customer".to_owned()], vec![]] {
+        queue.store.index_tags(indexed).await.unwrap();
+        let by = |pairs: &[(&str, &str)]| Filter { tags: tags(pairs), ..Filter::default() };
+        finds(&queue, by(&[("customer", "42")]), &[&one, &two]).await;
+        finds(&queue, by(&[("customer", "42"), ("a.b-c", "\"x\" \\ é")]), &[&one]).await;
+        finds(&queue, by(&[("customer", "43"), ("a.b-c", "\"x\" \\ é")]), &[]).await;
+        finds(&queue, by(&[("b", "1")]), &[]).await;
+        let pending = Filter { states: vec![Status::Pending], ..by(&[("customer", "43")]) };
+        finds(&queue, Filter { job_type: Some("work".into()), ..pending.clone() }, &[&three]).await;
+        finds(&queue, Filter { job_type: Some("mail".into()), ..pending.clone() }, &[]).await;
+        finds(&queue, Filter { states: vec![Status::Failed], ..pending }, &[]).await;
+    }
+}
+
+#[test]
+async fn a_list_by_an_indexed_tag_keeps_its_order() {
+    let queue = Queue::fresh();
+    queue.store.index_tags(vec!["customer".into()]).await.unwrap();
+    let mut expected = Vec::new();
+    for hours in [3, 1, 2] {
+        let due = jobq_queue::Due::In(HOUR * hours);
+        expected.push((hours, queue.add(NewJob { due, ..tagged(&[("customer", "42")]) }).await));
+    }
+    queue.add(job("work")).await;
+    expected.sort();
+    let filter = Filter { tags: tags(&[("customer", "42")]), order: Order::Scheduled, limit: 1, ..Filter::default() };
+    let first = queue.store.list(filter.clone()).await.unwrap();
+    let rest = queue.store.list(Filter { after: first.next, limit: 9, ..filter }).await.unwrap();
+    let listed: Vec<Id> = first.jobs.into_iter().chain(rest.jobs).map(|job| job.id).collect();
+    assert_eq!(listed, expected.into_iter().map(|(_, id)| id).collect::<Vec<_>>());
+    assert_eq!(rest.next, None);
+}
+
+#[test]
+async fn jobs_are_found_by_the_key_that_they_hold_or_held() {
+    let queue = Queue::fresh();
+    let ended = queue.add(keyed("k")).await;
+    queue.store.cancel(&ended).await.unwrap();
+    let holds = queue.add(keyed("k")).await;
+    queue.add(keyed("other")).await;
+    queue.add(job("work")).await;
+    let filter = Filter { key: Some("k".into()), ..Filter::default() };
+    finds(&queue, filter.clone(), &[&ended, &holds]).await;
+    finds(&queue, Filter { states: vec![Status::Pending, Status::Failed], ..filter.clone() }, &[&holds]).await;
+    finds(&queue, Filter { states: vec![Status::Failed], ..filter }, &[]).await;
+}
+
+#[test]
+async fn jobs_are_found_by_a_part_of_their_error_in_any_case() {
+    let queue = Queue::fresh();
+    queue.other_jobs_in(&[Status::Pending, Status::Completed]).await;
+    let mut ids = Vec::new();
+    for error in ["Connection refused: é", "timeout", "100%_x"] {
+        let claimed = queue.running().await;
+        let failure = AttemptFailure { error: error.into(), ..failure(Next::Dead) };
+        queue.store.fail(receipt(&claimed), failure).await.unwrap();
+        ids.push(claimed.id);
+    }
+    let with = |text: &str| Filter { error: Some(text.into()), ..Filter::default() };
+    finds(&queue, with("connection REFUSED"), &[&ids[0]]).await;
+    finds(&queue, with("é"), &[&ids[0]]).await;
+    finds(&queue, with("%_"), &[&ids[2]]).await;
+    finds(&queue, with("t"), &[&ids[0], &ids[1]]).await;
+    finds(&queue, with("nothing like it"), &[]).await;
+}
+
+#[test]
+async fn jobs_are_found_by_the_version_of_any_of_their_attempts() {
+    let queue = Queue::fresh();
+    let twice = queue.running().await;
+    let end = |claimed, byte| Receipt { digest: Some(Digest([byte; 32])), ..receipt(claimed) };
+    queue.store.fail(end(&twice, 0xab), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    let again = queue.claim(1).await.remove(0);
+    queue.store.complete(end(&again, 0xcd), String::new(), vec![]).await.unwrap();
+    let once = queue.running().await;
+    queue.store.complete(end(&once, 0xcd), String::new(), vec![]).await.unwrap();
+    queue.add(job("work")).await;
+    let ran = |text: &str| Filter { digest: Some(DigestPrefix::parse(text).unwrap()), ..Filter::default() };
+    finds(&queue, ran("ABABAB"), &[&twice.id]).await;
+    finds(&queue, ran(&"cd".repeat(32)), &[&twice.id, &once.id]).await;
+    finds(&queue, ran("bababa"), &[]).await;
+}
+
+#[test]
+async fn jobs_are_found_by_each_of_their_times() {
+    let queue = Queue::fresh();
+    let (ended, waiting) = (queue.in_state(Status::Dead).await.id, queue.in_state(Status::Pending).await.id);
+    let never_started = queue.add(job("mail")).await;
+    let all = [&waiting, &ended, &never_started];
+    let (past, future) = (Some(Moment::Ago(HOUR)), Some(Moment::At(Timestamp::now().after(DAY))));
+    for (by, having) in [
+        (JobTime::Created, &all[..]),
+        (JobTime::Latest, &all[..]),
+        (JobTime::Started, &[&waiting, &ended]),
+        (JobTime::Ended, &[&ended]),
+    ] {
+        let filter = Filter { by, ..Filter::default() };
+        finds(&queue, filter.clone(), &all).await;
+        for (since, until, expected) in [
+            (past, None, having),
+            (past, future, having),
+            (None, future, having),
+            (future, None, &[]),
+            (None, past, &[]),
+        ] {
+            finds(&queue, Filter { since, until, ..filter.clone() }, expected).await;
+        }
+    }
+    let by_end = Filter { order: Order::Ended, by: JobTime::Ended, since: past, ..Filter::default() };
+    let listed = queue.store.list(by_end.clone()).await.unwrap().jobs;
+    assert_eq!(listed.into_iter().map(|job| job.id).collect::<Vec<_>>(), std::slice::from_ref(&ended));
+    assert_eq!(queue.store.list(Filter { since: future, ..by_end }).await.unwrap().jobs, []);
+    let exact = queue.job(&ended).await.completed_at;
+    let at = |since, until| Filter { states: vec![Status::Dead], since, until, ..Filter::default() };
+    finds(&queue, at(exact.map(Moment::At), None), &[&ended]).await;
+    finds(&queue, at(None, exact.map(Moment::At)), &[]).await;
+}

@@ -1,0 +1,187 @@
+//! Groups: they take turns, and the limits per key count each of them.
+
+use std::time::Duration;
+
+use jobq_queue::{Claimed, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt};
+
+use super::limits::{limited, most, rate};
+use super::{HOUR, MayHaveMore, Queue, claim, failure, job, next_in, receipt};
+
+fn of_group(group: &str) -> NewJob {
+    NewJob { group: Some(Group::parse(group).unwrap()), ..job("work") }
+}
+
+async fn add(queue: &Queue, groups: &[(&str, usize)]) {
+    let jobs = groups.iter().flat_map(|(group, count)| (0..*count).map(|_| of_group(group)));
+    queue.store.enqueue(jobs.collect()).await.unwrap();
+}
+
+/// The groups of claimed jobs, in order.
+async fn groups(queue: &Queue, jobs: &[Claimed]) -> String {
+    let mut groups = String::new();
+    for claimed in jobs {
+        groups += queue.job(&claimed.id).await.group.as_deref().unwrap_or("-");
+    }
+    groups
+}
+
+async fn claimed(queue: &Queue, most: usize) -> String {
+    let jobs = queue.claim(most).await;
+    groups(queue, &jobs).await
+}
+
+#[test]
+async fn groups_take_turns_within_a_claim_and_across_claims() {
+    let queue = Queue::fresh();
+    add(&queue, &[("a", 6), ("b", 2), ("c", 3)]).await;
+    assert_eq!(claimed(&queue, 4).await, "abca");
+    assert_eq!(claimed(&queue, 1).await, "b");
+    assert_eq!(claimed(&queue, 9).await, "cacaaa");
+}
+
+#[test]
+async fn a_new_group_waits_one_turn_behind_a_long_backlog() {
+    let queue = Queue::fresh();
+    add(&queue, &[("big", 500)]).await;
+    assert_eq!(claimed(&queue, 1).await, "big");
+    add(&queue, &[("c", 1), ("a", 1)]).await;
+    assert_eq!(claimed(&queue, 3).await, "cabig");
+}
+
+#[test]
+async fn priority_comes_before_turns() {
+    let queue = Queue::fresh();
+    add(&queue, &[("a", 2), ("b", 1)]).await;
+    queue.add(NewJob { priority: 5, ..of_group("a") }).await;
+    queue.add(NewJob { priority: 5, ..of_group("a") }).await;
+    queue.add(NewJob { priority: -5, ..of_group("b") }).await;
+    assert_eq!(claimed(&queue, 9).await, "aabaab");
+}
+
+#[test]
+async fn jobs_with_and_without_a_group_are_merged_by_time() {
+    let queue = Queue::fresh();
+    queue.add(job("work")).await;
+    add(&queue, &[("a", 1)]).await;
+    queue.add(job("work")).await;
+    queue.add(NewJob { priority: 1, ..job("work") }).await;
+    assert_eq!(claimed(&queue, 9).await, "--a-");
+}
+
+#[test]
+async fn a_group_at_its_limit_blocks_nobody_else() {
+    let queue = limited(Quota::default(), most(2)).await;
+    add(&queue, &[("a", 9), ("b", 1)]).await;
+    queue.add(job("work")).await;
+    let claims = queue.store.claim(claim("work", 9)).await.unwrap();
+    assert_eq!(groups(&queue, &claims.jobs).await, "aba-");
+    assert_eq!(next_in(&claims, "work"), Ok(None));
+    add(&queue, &[("c", 3)]).await;
+    assert_eq!(claimed(&queue, 9).await, "cc");
+    queue.store.complete(receipt(&claims.jobs[0]), "done".into(), vec![]).await.unwrap();
+    assert_eq!(claimed(&queue, 9).await, "a");
+}
+
+#[test]
+async fn each_group_has_a_rate_of_its_own() {
+    let queue = limited(Quota::default(), rate(1, HOUR, 2)).await;
+    add(&queue, &[("a", 3), ("b", 3)]).await;
+    assert_eq!(claimed(&queue, 3).await, "aba");
+    let claims = queue.store.claim(claim("work", 9)).await.unwrap();
+    assert_eq!(groups(&queue, &claims.jobs).await, "b");
+    let next = next_in(&claims, "work").unwrap().unwrap();
+    assert!(next > HOUR / 2 && next <= HOUR, "{next:?}");
+    queue.add(job("work")).await;
+    assert_eq!(claimed(&queue, 9).await, "-", "a job without a group is not limited");
+}
+
+#[test]
+async fn the_limits_of_the_type_hold_beside_those_of_its_groups() {
+    let queue = limited(most(3), most(2)).await;
+    add(&queue, &[("a", 5), ("b", 5)]).await;
+    assert_eq!(claimed(&queue, 9).await, "aba");
+    assert_eq!(claimed(&queue, 9).await, "");
+}
+
+#[test]
+async fn an_open_group_behind_many_full_ones_is_found() {
+    let queue = limited(Quota::default(), most(1)).await;
+    let names: Vec<String> = (0..300).map(|number| format!("{number:03}")).collect();
+    add(&queue, &names.iter().map(|name| (name.as_str(), 2)).collect::<Vec<_>>()).await;
+    assert_eq!(queue.claim(300).await.len(), 300);
+    add(&queue, &[("150x", 1)]).await;
+    for _ in 0..20 {
+        let claims = queue.store.claim(claim("work", 9)).await.unwrap();
+        if !claims.jobs.is_empty() {
+            return assert_eq!(groups(&queue, &claims.jobs).await, "150x");
+        }
+        let next = next_in(&claims, "work").unwrap().unwrap();
+        assert!(next < Duration::from_millis(50), "it looks at others soon: {next:?}");
+    }
+    panic!("not found");
+}
+
+#[test]
+async fn a_group_that_is_held_delays_nobody_else() {
+    let queue = Queue::fresh();
+    add(&queue, &[("a", 4), ("b", 2)]).await;
+    let jobs = queue.claim(3).await;
+    assert_eq!(groups(&queue, &jobs).await, "aba");
+    for (claimed, hold) in [(&jobs[0], HOUR), (&jobs[2], HOUR / 2)] {
+        let receipt = Receipt { group_hold: Some(hold), ..receipt(claimed) };
+        queue.store.fail(receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    }
+    queue.add(job("work")).await;
+    let claims = queue.store.claim(claim("work", 9)).await.unwrap();
+    assert_eq!(groups(&queue, &claims.jobs).await, "b-");
+    let next = next_in(&claims, "work").unwrap().unwrap();
+    assert!(next > HOUR / 2 && next <= HOUR, "the longer hold counts: {next:?}");
+    assert!(!claims.exhausted[0].is_held, "a drain doesn't wait for it");
+    let obstacle = queue.store.obstacle(&jobs[0].id).await.unwrap();
+    assert!(matches!(obstacle, Some(Obstacle::GroupHeld(_))), "{obstacle:?}");
+    add(&queue, &[("c", 1)]).await;
+    let last = queue.claim(1).await.remove(0);
+    let receipt = Receipt { group_hold: Some(Duration::ZERO), ..receipt(&last) };
+    queue.store.fail(receipt, failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    assert_eq!(claimed(&queue, 9).await, "c", "its hold is over");
+}
+
+#[test]
+async fn what_keeps_a_job_waiting_is_named() {
+    let queue = limited(most(3), most(1)).await;
+    let mut jobs = Vec::new();
+    for group in ["a", "a", "b", "c", "d"] {
+        jobs.push(queue.add(of_group(group)).await);
+    }
+    let obstacle = async |number: usize| queue.store.obstacle(&jobs[number]).await.unwrap();
+    assert_eq!(obstacle(1).await, None);
+    assert_eq!(queue.claim(2).await.len(), 2);
+    assert_eq!(obstacle(0).await, None, "it runs");
+    assert_eq!(obstacle(1).await, Some(Obstacle::GroupLimit(most(1), None)));
+    assert_eq!(obstacle(3).await, None);
+    assert_eq!(queue.claim(2).await.len(), 1);
+    assert_eq!(obstacle(4).await, Some(Obstacle::TypeLimit(most(3), None)));
+    assert_eq!(queue.store.types().await.unwrap().by_type["work"].running, 3);
+    let pause = queue.store.pause(PauseScope::AllTypes, None, None).await.unwrap();
+    assert_eq!(obstacle(4).await, Some(Obstacle::Paused(pause)));
+}
+
+#[test]
+async fn a_claim_that_takes_jobs_of_some_groups_may_have_more() {
+    let queue = Queue::fresh();
+    add(&queue, &[("a", 2), ("b", 2)]).await;
+    let claims = queue.store.claim(claim("work", 3)).await.unwrap();
+    assert_eq!(next_in(&claims, "work"), Err(MayHaveMore));
+    let claims = queue.store.claim(claim("work", 3)).await.unwrap();
+    assert_eq!((claims.jobs.len(), next_in(&claims, "work")), (1, Ok(None)));
+}
+
+#[test]
+fn a_group_has_1_to_255_bytes() {
+    for good in ["a", "münchen", &"x".repeat(255)] {
+        assert_eq!(Group::parse(good).unwrap().as_str(), good);
+    }
+    for bad in ["", "a\0", &"x".repeat(256), &"x".repeat(10_000)] {
+        assert!(Group::parse(bad).is_err(), "{bad:?}");
+    }
+}

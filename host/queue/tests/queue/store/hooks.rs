@@ -1,0 +1,61 @@
+//! What hooks tell: each incident is noted when it happens, and told once.
+
+use std::time::Duration;
+
+use jobq_queue::{HookNews, HookState, IncidentKind, NewJob, Next, Status, Tags, Telling};
+
+use super::{Queue, failure, job, receipt};
+
+impl Queue {
+    async fn news(&self) -> HookNews {
+        self.store.hook_news("oncall").await.unwrap()
+    }
+
+    /// Moves the hook on from a state, with a job that carries a message.
+    async fn tell(&self, before: Option<HookState>, after: HookState) -> bool {
+        let mut tags = Tags::default();
+        tags.set(HookState::TAG, "oncall").unwrap();
+        let job = Some(NewJob { tags, ..job("webhook") });
+        self.store.tell(Telling { hook: "oncall".into(), before, after, job }).await.unwrap()
+    }
+
+    async fn end(&self, job_type: &str, next: Next) {
+        let claims = self.store.claim(super::claim(job_type, 1)).await.unwrap();
+        self.store.fail(receipt(&claims.jobs[0]), failure(next)).await.unwrap();
+    }
+}
+
+#[test]
+async fn deaths_are_noted_once_there_is_a_hook() {
+    let queue = Queue::fresh();
+    queue.add(job("work")).await;
+    queue.end("work", Next::Dead).await;
+    let new = queue.news().await;
+    assert_eq!((new.state, new.incidents.len(), new.newest), (None, 0, 0));
+    let start = HookState::default();
+    assert!(queue.tell(None, start).await);
+
+    queue.add(job("work")).await;
+    queue.end("work", Next::Retry(Duration::ZERO)).await;
+    assert!(queue.news().await.incidents.is_empty(), "it failed and will run again");
+    queue.end("work", Next::Dead).await;
+    // The job of a hook dies too.
+    queue.end("webhook", Next::Dead).await;
+    let news = queue.news().await;
+    let [incident] = &news.incidents[..] else { panic!("{news:?}") };
+    assert_eq!((incident.kind, incident.job_type.as_str()), (IncidentKind::Died, "work"));
+    assert_eq!((news.state, news.newest), (Some(start), incident.number));
+    assert!(incident.error.is_some());
+}
+
+#[test]
+async fn of_many_daemons_one_tells() {
+    let queue = Queue::fresh();
+    let told = |told| HookState { told, last_at: Some(jobq_queue::Timestamp::from_millis(7)), is_late: true };
+    assert!(queue.tell(None, told(1)).await);
+    assert!(!queue.tell(None, told(2)).await);
+    assert!(queue.tell(Some(told(1)), told(2)).await);
+    assert!(!queue.tell(Some(told(1)), told(3)).await);
+    assert_eq!(queue.news().await.state, Some(told(2)));
+    assert_eq!(queue.store.counts().await.unwrap().get(&Status::Pending), Some(&2));
+}

@@ -1,0 +1,173 @@
+//! Schedules: written by the settings, moved on by daemons.
+
+use jobq_queue::{
+    Enqueued, Key, NewJob, ParkedClaim, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked,
+    Timestamp,
+};
+
+use super::{HOUR, Queue, claim, job};
+
+pub(crate) fn spec(name: &str) -> ScheduleSpec {
+    ScheduleSpec {
+        name: name.into(),
+        job_type: "work".into(),
+        payload: "{}".into(),
+        cron: Some("30 2 * * *".into()),
+        every_ms: None,
+        zone: "UTC".into(),
+        missed: "last".into(),
+        overlap: "allow".into(),
+        jitter_ms: 0,
+    }
+}
+
+async fn schedule(queue: &Queue, name: &str) -> Schedule {
+    let all = queue.store.schedules().await.unwrap().all;
+    all.into_iter().find(|schedule| schedule.spec.name == name).unwrap()
+}
+
+pub(crate) fn slot(number: i64) -> Timestamp {
+    Timestamp::from_millis(1_700_000_000_000 + number * 1_000)
+}
+
+/// The step from the position of `schedule` to `next`, with these jobs.
+fn tick(schedule: &Schedule, next: Timestamp, jobs: Vec<NewJob>) -> Tick {
+    Tick { schedule: schedule.clone(), next_at: Some(next), last_at: schedule.next_at, jobs }
+}
+
+/// A queue with the schedules `a` and `b`, both at slot 1.
+async fn two() -> Queue {
+    let queue = Queue::fresh();
+    queue.store.set_schedules(vec![spec("a"), spec("b")]).await.unwrap();
+    for name in ["a", "b"] {
+        let ticked = queue.store.tick(tick(&schedule(&queue, name).await, slot(1), vec![])).await.unwrap();
+        assert_eq!(ticked, Ticked::Done(vec![]));
+    }
+    queue
+}
+
+#[test]
+async fn the_settings_add_change_and_remove_schedules() {
+    let queue = two().await;
+    let changed = ScheduleSpec { payload: "[1]".into(), ..spec("a") };
+    let changes = queue.store.set_schedules(vec![changed.clone(), spec("c")]).await.unwrap();
+    let names = |name: &str| vec![name.to_owned()];
+    assert_eq!(changes, ScheduleChanges { added: names("c"), changed: names("a"), removed: names("b") });
+    let all = queue.store.schedules().await.unwrap().all;
+    assert_eq!(all.iter().map(|schedule| &schedule.spec).collect::<Vec<_>>(), [&changed, &spec("c")]);
+    assert!(all.iter().all(|schedule| schedule.is_from_settings));
+    assert!(queue.store.set_schedules(vec![changed, spec("c")]).await.unwrap().is_empty());
+}
+
+#[test]
+async fn only_a_change_of_the_times_computes_the_next_slot_anew() {
+    let queue = two().await;
+    let pause = queue.store.pause_schedule("b").await.unwrap();
+    assert!(pause);
+    let payload = ScheduleSpec { payload: "[1]".into(), ..spec("a") };
+    let times = ScheduleSpec { zone: "Europe/Madrid".into(), ..spec("b") };
+    queue.store.set_schedules(vec![payload, times]).await.unwrap();
+    assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(1)));
+    let changed = schedule(&queue, "b").await;
+    assert_eq!(changed.next_at, None);
+    assert!(changed.paused_at.is_some(), "the pause goes on");
+}
+
+#[test]
+async fn a_slot_is_enqueued_once_whoever_tries() {
+    let queue = two().await;
+    let (seen, other) = (schedule(&queue, "a").await, schedule(&queue, "b").await);
+    let tries = (0..8).map(|_| {
+        let (store, tick) = (queue.store.clone(), tick(&seen, slot(2), vec![job("work")]));
+        tokio::spawn(async move { store.tick(tick).await.unwrap() })
+    });
+    let mut done = 0;
+    for ticked in tries.collect::<Vec<_>>() {
+        done += usize::from(matches!(ticked.await.unwrap(), Ticked::Done(_)));
+    }
+    assert_eq!((done, queue.all().await.len()), (1, 1));
+    let moved = schedule(&queue, "a").await;
+    assert_eq!((moved.next_at, moved.last_at), (Some(slot(2)), Some(slot(1))));
+    assert_eq!(schedule(&queue, "b").await, other);
+}
+
+#[test]
+async fn nothing_is_enqueued_for_a_schedule_that_was_paused_changed_or_removed() {
+    let queue = two().await;
+    let (a, b) = (schedule(&queue, "a").await, schedule(&queue, "b").await);
+    queue.store.pause_schedule("a").await.unwrap();
+    queue.store.set_schedules(vec![spec("a")]).await.unwrap();
+    for seen in [&a, &b] {
+        let ticked = queue.store.tick(tick(seen, slot(2), vec![job("work")])).await.unwrap();
+        assert_eq!(ticked, Ticked::Outdated);
+    }
+    queue.store.resume_schedule("a").await.unwrap();
+    let resumed = schedule(&queue, "a").await;
+    queue.store.set_schedules(vec![ScheduleSpec { cron: None, every_ms: Some(1_000), ..spec("a") }]).await.unwrap();
+    let ticked = queue.store.tick(tick(&resumed, slot(2), vec![job("work")])).await.unwrap();
+    assert_eq!(ticked, Ticked::Outdated, "neither had a next slot, but the times differ");
+    assert!(queue.all().await.is_empty());
+}
+
+#[test]
+async fn a_pause_ends_without_the_slots_that_have_passed() {
+    let queue = two().await;
+    assert!(!queue.store.pause_schedule("none").await.unwrap() && !queue.store.resume_schedule("none").await.unwrap());
+    assert!(queue.store.resume_schedule("a").await.unwrap());
+    assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(1)), "it was not paused");
+    queue.store.pause_schedule("a").await.unwrap();
+    let paused_at = schedule(&queue, "a").await.paused_at;
+    queue.store.pause_schedule("a").await.unwrap();
+    assert_eq!(schedule(&queue, "a").await.paused_at, paused_at, "it still counts from the first time");
+    queue.store.resume_schedule("a").await.unwrap();
+    let resumed = schedule(&queue, "a").await;
+    assert_eq!((resumed.next_at, resumed.paused_at), (None, None));
+    assert_eq!(schedule(&queue, "b").await.next_at, Some(slot(1)));
+}
+
+#[test]
+async fn a_schedule_stays_where_it_is_if_its_job_is_refused() {
+    let queue = two().await;
+    let seen = schedule(&queue, "a").await;
+    let refused = NewJob { max_attempts: Some(0), ..job("work") };
+    let ticked = queue.store.tick(tick(&seen, slot(2), vec![job("work"), refused])).await;
+    assert!(matches!(ticked, Err(StoreError::Refused(_))), "{ticked:?}");
+    assert_eq!(schedule(&queue, "a").await, seen);
+    assert!(queue.all().await.is_empty());
+}
+
+#[test]
+async fn an_error_is_new_once_and_ends_with_the_next_tick() {
+    let queue = two().await;
+    assert!(queue.store.note_schedule_error("a", "no").await.unwrap());
+    assert!(!queue.store.note_schedule_error("a", "no").await.unwrap());
+    assert!(queue.store.note_schedule_error("a", "still no").await.unwrap());
+    assert!(!queue.store.note_schedule_error("none", "no").await.unwrap());
+    let seen = schedule(&queue, "a").await;
+    assert_eq!(seen.error.as_deref(), Some("still no"));
+    queue.store.tick(tick(&seen, slot(2), vec![])).await.unwrap();
+    assert_eq!(schedule(&queue, "a").await.error, None);
+    assert_eq!(schedule(&queue, "b").await.error, None);
+}
+
+#[test]
+async fn a_slot_whose_key_is_held_passes_without_a_job() {
+    let queue = two().await;
+    let keyed = || NewJob { key: Some(Key::parse("schedule:a").unwrap()), ..job("work") };
+    let holder = queue.add(keyed()).await;
+    let ticked = queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![keyed()])).await.unwrap();
+    assert_eq!(ticked, Ticked::Done(vec![Enqueued::Held(holder)]));
+    assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(2)));
+}
+
+#[test]
+async fn the_parked_claim_takes_the_job_of_a_slot() {
+    let queue = two().await;
+    let (parked, answer) = ParkedClaim::new(claim("work", 9));
+    queue.store.park_claim(parked);
+    let later = NewJob { due: jobq_queue::Due::In(HOUR), ..job("work") };
+    queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![job("work"), later])).await.unwrap();
+    assert_eq!(answer.await.unwrap().unwrap().jobs.len(), 1);
+    let states: Vec<Status> = queue.all().await.iter().map(|job| job.status).collect();
+    assert_eq!(states, [Status::Pending, Status::Running]);
+}

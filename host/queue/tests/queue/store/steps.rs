@@ -1,0 +1,273 @@
+//! Steps: results that outlive their attempt.
+
+use std::time::Duration;
+
+use jobq_queue::{
+    AttemptWrite, BulkResult, Claimed, DropSteps, Lease, Next, Receipt, Retention, Retried, Status, StepBegin,
+    StepFinish, StepRecord, StepWrite, Timestamp, WorkerName,
+};
+
+use super::{DAY, HOUR, Queue, failure, is_since, policies, receipt};
+
+fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
+    let (lease, attempt, digest) = (claimed.lease.clone(), claimed.attempt, receipt(claimed).digest);
+    StepBegin { lease, attempt, digest, name: name.to_owned(), position }
+}
+
+fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
+    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), hold: DAY }
+}
+
+async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
+    queue.store.begin_step(begun(claimed, name, position)).await.unwrap()
+}
+
+async fn finish(queue: &Queue, claimed: &Claimed, name: &str, value: &[u8]) -> StepWrite {
+    queue.store.finish_step(finished(claimed, name, value)).await.unwrap()
+}
+
+/// Fails the attempt and claims the job again.
+async fn again(queue: &Queue, claimed: &Claimed) -> Claimed {
+    let failed = queue.store.fail(receipt(claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    assert_eq!(failed, AttemptWrite::Done);
+    queue.claim(1).await.remove(0)
+}
+
+/// A dead job with the finished steps `a`, `b` and `c`.
+async fn dead_with_steps(queue: &Queue) -> Claimed {
+    let claimed = queue.running().await;
+    for (position, name) in (0..).zip(["a", "b", "c"]) {
+        begin(queue, &claimed, name, position).await;
+        finish(queue, &claimed, name, b"1").await;
+    }
+    queue.store.fail(receipt(&claimed), failure(Next::Dead)).await.unwrap();
+    claimed
+}
+
+async fn names(queue: &Queue, claimed: &Claimed) -> Vec<String> {
+    queue.store.steps(&claimed.id).await.unwrap().into_iter().map(|step| step.name).collect()
+}
+
+#[test]
+async fn a_finished_step_is_there_in_the_next_attempt() {
+    let queue = Queue::fresh();
+    let watch = queue.other_jobs().await;
+    let first = queue.running().await;
+    assert!(!first.has_steps);
+    let start = Timestamp::now();
+    assert_eq!(begin(&queue, &first, "z", 0).await, StepWrite::Done);
+    assert_eq!(finish(&queue, &first, "z", b"\0\xff").await, StepWrite::Done);
+    assert_eq!(begin(&queue, &first, "a", 1).await, StepWrite::Done);
+    let second = again(&queue, &first).await;
+    assert!(second.has_steps);
+    let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap();
+    let seen: Vec<_> = stored.iter().map(|step| (step.name.as_str(), step.begun, step.value.as_deref())).collect();
+    assert_eq!(seen, [("z", 1, Some(&b"\0\xff"[..])), ("a", 1, None)]);
+    assert!(stored.iter().all(|step| step.digest == receipt(&first).digest));
+    let records = queue.store.steps(&first.id).await.unwrap();
+    let [StepRecord { attempt: 1, begun: 1, begun_at, finished_at: Some(finished_at), size: Some(2), .. }, open] =
+        &records[..]
+    else {
+        panic!("{records:?}")
+    };
+    assert!(is_since(*begun_at, start) && is_since(*finished_at, *begun_at));
+    assert_eq!((open.finished_at, open.size), (None, None));
+    watch.are_unchanged(&queue).await;
+}
+
+#[test]
+async fn the_first_value_of_a_step_stays() {
+    let queue = Queue::fresh();
+    let first = queue.running().await;
+    begin(&queue, &first, "s", 0).await;
+    for value in [&b"one"[..], b"two"] {
+        assert_eq!(finish(&queue, &first, "s", value).await, StepWrite::Done);
+    }
+    let second = again(&queue, &first).await;
+    assert_eq!(begin(&queue, &second, "s", 7).await, StepWrite::Done);
+    assert_eq!(finish(&queue, &second, "s", b"three").await, StepWrite::Done);
+    let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap().remove(0);
+    assert_eq!((stored.position, stored.begun, stored.value.as_deref()), (0, 1, Some(&b"one"[..])));
+}
+
+#[test]
+async fn each_attempt_that_begins_a_step_counts_once() {
+    let queue = Queue::fresh();
+    let first = queue.running().await;
+    for _ in 0..3 {
+        begin(&queue, &first, "s", 0).await;
+    }
+    let second = again(&queue, &first).await;
+    begin(&queue, &second, "s", 0).await;
+    let step = queue.store.steps(&first.id).await.unwrap().remove(0);
+    assert_eq!((step.begun, step.attempt, step.lease), (2, 2, second.lease.token));
+    assert_eq!((step.interrupted(None), step.interrupted(Some(second.lease.token))), (2, 1));
+    finish(&queue, &second, "s", b"").await;
+    assert_eq!(queue.store.steps(&first.id).await.unwrap()[0].interrupted(None), 1);
+}
+
+#[test]
+async fn a_stale_lease_stores_no_step() {
+    let queue = Queue::fresh();
+    let first = queue.running().await;
+    begin(&queue, &first, "mine", 0).await;
+    let second = again(&queue, &first).await;
+    begin(&queue, &second, "s", 1).await;
+    let other =
+        Claimed { lease: Lease { worker: WorkerName::new("another"), ..second.lease.clone() }, ..second.clone() };
+    let before = (queue.job(&first.id).await, queue.store.steps(&first.id).await.unwrap());
+    for stale in [&first, &other] {
+        assert_eq!(begin(&queue, stale, "late", 2).await, StepWrite::LeaseLost);
+        assert_eq!(finish(&queue, stale, "s", b"late").await, StepWrite::LeaseLost);
+        let forgotten = queue.store.forget_steps(stale.lease.clone(), vec!["s".into()]).await.unwrap();
+        assert_eq!(forgotten, StepWrite::LeaseLost);
+        assert_eq!(queue.store.load_steps(stale.lease.clone()).await.unwrap(), None);
+    }
+    assert_eq!((queue.job(&first.id).await, queue.store.steps(&first.id).await.unwrap()), before);
+}
+
+#[test]
+async fn a_cancel_between_the_effect_and_the_end_of_a_step_loses_the_lease() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    begin(&queue, &claimed, "s", 0).await;
+    queue.store.cancel(&claimed.id).await.unwrap();
+    assert_eq!(finish(&queue, &claimed, "s", b"1").await, StepWrite::LeaseLost);
+    assert_eq!(queue.store.steps(&claimed.id).await.unwrap()[0].size, None);
+}
+
+#[test]
+async fn only_a_running_job_stores_steps() {
+    for status in Status::ALL {
+        let queue = Queue::fresh();
+        let claimed = queue.in_state(status).await;
+        let expected = if status == Status::Running { StepWrite::Done } else { StepWrite::LeaseLost };
+        assert_eq!(begin(&queue, &claimed, "s", 0).await, expected, "{status}");
+        assert_eq!(finish(&queue, &claimed, "s", b"").await, expected, "{status}");
+    }
+}
+
+#[test]
+async fn a_step_that_was_not_begun_or_was_deleted_cannot_be_finished() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    assert_eq!(finish(&queue, &claimed, "s", b"").await, StepWrite::NotBegun);
+    begin(&queue, &claimed, "s", 0).await;
+    queue.store.forget_steps(claimed.lease.clone(), vec!["s".into(), "unknown".into()]).await.unwrap();
+    assert_eq!(finish(&queue, &claimed, "s", b"").await, StepWrite::NotBegun);
+    assert_eq!(names(&queue, &claimed).await, [""; 0]);
+}
+
+#[test]
+async fn a_finished_step_extends_the_lease() {
+    let queue = Queue::fresh();
+    let claimed = queue.running().await;
+    begin(&queue, &claimed, "s", 0).await;
+    let before = queue.job(&claimed.id).await.lease_until.unwrap();
+    finish(&queue, &claimed, "s", b"").await;
+    assert!(queue.job(&claimed.id).await.lease_until.unwrap() >= before.after(DAY - HOUR));
+}
+
+#[test]
+async fn a_completion_deletes_the_steps_if_the_receipt_says_so() {
+    for drops_steps in [true, false] {
+        let queue = Queue::fresh();
+        let (kept, ended) = (queue.running().await, queue.running().await);
+        for claimed in [&kept, &ended] {
+            begin(&queue, claimed, "s", 0).await;
+        }
+        let end = Receipt { drops_steps, ..receipt(&ended) };
+        queue.store.complete(end, String::new(), vec![]).await.unwrap();
+        assert_eq!(names(&queue, &ended).await.is_empty(), drops_steps);
+        assert_eq!(names(&queue, &kept).await, ["s"]);
+    }
+}
+
+#[test]
+async fn steps_outlive_every_end_but_a_completion() {
+    for end in ["fail", "snooze", "give back", "rescue", "release"] {
+        let queue = Queue::fresh();
+        let claimed = queue.running().await;
+        begin(&queue, &claimed, "s", 0).await;
+        let store = &queue.store;
+        match end {
+            "fail" => drop(store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap()),
+            "snooze" => drop(store.snooze(receipt(&claimed), Duration::ZERO).await.unwrap()),
+            "give back" => drop(store.give_back(receipt(&claimed)).await.unwrap()),
+            "rescue" => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
+            _ => store.release(vec![claimed.lease.clone()]).await.unwrap(),
+        }
+        assert_eq!(names(&queue, &claimed).await, ["s"], "{end}");
+    }
+}
+
+#[test]
+async fn steps_are_deleted_with_their_job() {
+    let queue = Queue::fresh();
+    let kept = dead_with_steps(&queue).await;
+    let deleted = [("delete", dead_with_steps(&queue).await), ("prune", dead_with_steps(&queue).await)];
+    queue.store.retry(&kept.id, policies(), DropSteps::None).await.unwrap();
+    for (by, claimed) in deleted {
+        if by == "delete" {
+            queue.store.delete_many(vec![claimed.lease.job], vec![Status::Dead]).await.unwrap();
+        } else {
+            let retention = Retention { dead: Some(Duration::ZERO), ..Retention::default() };
+            queue.store.prune(retention, 9).await.unwrap();
+        }
+        assert_eq!(queue.store.find(&claimed.id).await.unwrap(), None);
+        assert_eq!(names(&queue, &claimed).await, [""; 0], "{by}");
+    }
+    assert_eq!(names(&queue, &kept).await, ["a", "b", "c"]);
+}
+
+#[test]
+async fn a_retry_by_hand_keeps_the_steps_unless_it_says_so() {
+    for (steps, left) in [
+        (DropSteps::None, &["a", "b", "c"][..]),
+        (DropSteps::From("b".into()), &["a"]),
+        (DropSteps::From("a".into()), &[]),
+        (DropSteps::All, &[]),
+    ] {
+        for is_bulk in [false, true] {
+            let queue = Queue::fresh();
+            let (claimed, other) = (dead_with_steps(&queue).await, dead_with_steps(&queue).await);
+            if is_bulk {
+                let jobs = vec![claimed.lease.job];
+                queue.store.retry_many(jobs, vec![Status::Dead], policies(), steps.clone()).await.unwrap();
+            } else {
+                let retried = queue.store.retry(&claimed.id, policies(), steps.clone()).await.unwrap();
+                assert_eq!(retried, Retried::From(Status::Dead));
+            }
+            assert_eq!(queue.job(&claimed.id).await.status, Status::Pending);
+            assert_eq!(names(&queue, &claimed).await, left, "{steps:?}");
+            assert_eq!(names(&queue, &other).await, ["a", "b", "c"]);
+        }
+    }
+}
+
+#[test]
+async fn a_retry_from_an_unknown_step_changes_nothing_and_names_the_steps() {
+    let queue = Queue::fresh();
+    let claimed = dead_with_steps(&queue).await;
+    let before = queue.job(&claimed.id).await;
+    let from = DropSteps::From("d".into());
+    let retried = queue.store.retry(&claimed.id, policies(), from.clone()).await.unwrap();
+    assert_eq!(retried, Retried::NoStep(vec!["a".into(), "b".into(), "c".into()]));
+    let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
+    assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
+    assert_eq!(queue.job(&claimed.id).await, before);
+    assert_eq!(names(&queue, &claimed).await, ["a", "b", "c"]);
+}
+
+#[test]
+async fn a_job_that_has_dropped_its_steps_can_store_new_ones() {
+    let queue = Queue::fresh();
+    let first = dead_with_steps(&queue).await;
+    queue.store.retry(&first.id, policies(), DropSteps::All).await.unwrap();
+    let second = queue.claim(1).await.remove(0);
+    assert!(!second.has_steps);
+    begin(&queue, &second, "b", 0).await;
+    finish(&queue, &second, "b", b"2").await;
+    let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap();
+    assert_eq!(stored[0].value.as_deref(), Some(&b"2"[..]));
+}

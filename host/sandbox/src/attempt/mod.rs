@@ -1,0 +1,9 @@
+//! One run of a guest, from instantiation to its outcome.
+
+pub(crate) mod call;
+pub(crate) mod debug_info;
+pub(crate) mod outcome;
+pub(crate) mod run;
+pub(crate) mod state;
+pub(crate) mod trace;
+pub(crate) mod wasi;

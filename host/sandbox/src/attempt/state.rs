@@ -1,0 +1,110 @@
+//! The state that the host keeps for one running guest: the data of its store.
+
+use std::sync::Arc;
+use std::time::{Instant, SystemTime};
+
+use wasmtime_wasi::filesystem::WasiFilesystemCtxView;
+use wasmtime_wasi::p1::WasiP1Ctx;
+use wasmtime_wasi::sockets::WasiSocketsCtxView;
+use wasmtime_wasi::{WasiCtxView, WasiView};
+use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
+
+use crate::grants::{DirGrant, Grants};
+use crate::imports::files::Files;
+use crate::imports::http::HttpGate;
+use crate::imports::network::Network;
+use crate::imports::sockets::{SocketGate, Sockets};
+use crate::limits::Limits;
+use crate::limits::memory::Memory;
+use crate::output::Output;
+use crate::output::denials::Denials;
+use crate::services::follow_ups::FollowUpGate;
+use crate::services::steps::StepGate;
+
+/// The host's side of one attempt.
+pub(crate) struct Host {
+    /// The context and the handles of WASI 0.2, and the file descriptors of preview 1.
+    wasi: WasiP1Ctx,
+    http_ctx: WasiHttpCtx,
+    pub(crate) http: HttpGate,
+    pub(crate) sockets: SocketGate,
+    dirs: Vec<DirGrant>,
+    pub(crate) denials: Denials,
+    pub(crate) memory: Memory,
+    pub(crate) output: Arc<Output>,
+    pub(crate) gate: FollowUpGate,
+    pub(crate) steps: StepGate,
+    pub(crate) times: Times,
+    pub(crate) limits: Limits,
+    /// When the time limit ends.
+    pub(crate) deadline: Instant,
+}
+
+/// Instants of the job and of its attempt, by the system's clock.
+pub(crate) struct Times {
+    pub(crate) enqueued_at: SystemTime,
+    pub(crate) scheduled_at: SystemTime,
+    pub(crate) started_at: SystemTime,
+}
+
+impl Host {
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the state, and there is one caller")]
+    pub(crate) fn new(
+        mut wasi: WasiP1Ctx,
+        handles: usize,
+        network: Arc<Network>,
+        limits: &Limits,
+        grants: &Grants,
+        output: Arc<Output>,
+        gate: FollowUpGate,
+        steps: StepGate,
+        times: Times,
+        deadline: Instant,
+    ) -> Self {
+        wasi.ctx().table.set_max_capacity(handles);
+        let sockets = SocketGate::new(Arc::clone(&network), grants, limits, gate.job_type(), Arc::clone(&output));
+        Self {
+            wasi,
+            http_ctx: HttpGate::context(),
+            sockets,
+            http: HttpGate::new(network, grants, limits, deadline, gate.job_type(), Arc::clone(&output)),
+            dirs: grants.dirs.clone(),
+            denials: Denials::new(grants.secrets.clone()),
+            memory: Memory::new(limits.memory),
+            output,
+            gate,
+            steps,
+            times,
+            limits: limits.clone(),
+            deadline,
+        }
+    }
+
+    pub(crate) fn files(&mut self) -> Files<'_> {
+        let WasiCtxView { ctx, table } = self.wasi.ctx();
+        let inner = WasiFilesystemCtxView { ctx: ctx.filesystem(), table };
+        Files { inner, dirs: &self.dirs, denials: &mut self.denials }
+    }
+
+    pub(crate) fn sockets(&mut self) -> Sockets<'_> {
+        let WasiCtxView { ctx, table } = self.wasi.ctx();
+        let inner = WasiSocketsCtxView { ctx: ctx.sockets(), table };
+        Sockets { inner, gate: &mut self.sockets }
+    }
+
+    pub(crate) fn preview1(&mut self) -> &mut WasiP1Ctx {
+        &mut self.wasi
+    }
+}
+
+impl WasiView for Host {
+    fn ctx(&mut self) -> WasiCtxView<'_> {
+        self.wasi.ctx()
+    }
+}
+
+impl WasiHttpView for Host {
+    fn http(&mut self) -> WasiHttpCtxView<'_> {
+        WasiHttpCtxView { ctx: &mut self.http_ctx, table: self.wasi.ctx().table, hooks: &mut self.http }
+    }
+}

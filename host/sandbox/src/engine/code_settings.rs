@@ -1,0 +1,96 @@
+//! What code is compiled for. Code runs on every engine with the same settings, in whichever process it was compiled.
+
+use std::hash::{Hash, Hasher};
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel, WasmBacktraceDetails};
+
+/// Which components [`componentize`](crate::load::componentize) makes of core modules. Compiled code is cached by the digest of the
+/// file, so the cache must know when they change.
+const COMPONENTIZE: u32 = 3;
+
+/// What code is compiled for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CodeSettings {
+    /// Whether it counts fuel.
+    pub(crate) counts_fuel: bool,
+    /// Address space reserved for each memory; `None` for 4 GiB, with which no access needs a bounds check.
+    pub(crate) memory_reservation: Option<u64>,
+}
+
+impl CodeSettings {
+    /// An engine that only compiles, on several threads, and takes functions from `functions`. It reserves no address space.
+    ///
+    /// # Errors
+    /// When WebAssembly can't be compiled on this machine.
+    pub fn compiler(&self, functions: Option<Arc<dyn CacheStore>>) -> wasmtime::Result<Engine> {
+        let mut config = self.config();
+        config.allocation_strategy(InstanceAllocationStrategy::OnDemand).parallel_compilation(true);
+        if let Some(functions) = functions {
+            config.enable_incremental_compilation(functions)?;
+        }
+        Engine::new(&config)
+    }
+
+    /// Everything about an engine except how it allocates instances.
+    pub(crate) fn config(&self) -> Config {
+        let mut config = Config::new();
+        config
+            .epoch_interruption(true)
+            .consume_fuel(self.counts_fuel)
+            .concurrency_support(false)
+            .parallel_compilation(false)
+            .cranelift_opt_level(OptLevel::Speed)
+            .native_unwind_info(false)
+            .wasm_backtrace_max_frames(NonZeroUsize::new(32))
+            .wasm_backtrace_details(WasmBacktraceDetails::Disable)
+            .wasm_memory64(false)
+            .max_wasm_stack(512 << 10)
+            .async_stack_size(2 << 20)
+            .memory_init_cow(true);
+        if let Some(bytes) = self.memory_reservation {
+            config.memory_reservation(bytes).memory_guard_size(64 << 10);
+        }
+        config
+    }
+}
+
+/// A hash of everything that the code of an engine depends on besides its source.
+pub(crate) fn settings_hash(engine: &Engine) -> String {
+    let mut hasher = Stable(Sha256::new());
+    engine.precompile_compatibility_hash().hash(&mut hasher);
+    COMPONENTIZE.hash(&mut hasher);
+    hex::encode(&hasher.0.finalize()[..8])
+}
+
+/// A hasher with the same result in every Rust release, unlike that of the standard library.
+struct Stable(Sha256);
+
+impl Hasher for Stable {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
+    fn finish(&self) -> u64 {
+        0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::{Sandbox, SandboxOptions};
+    use crate::limits::Metering;
+
+    #[test]
+    fn a_compiler_makes_code_for_the_engine_of_a_sandbox() {
+        let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: 16 << 20 }).unwrap();
+        for metering in [Metering::Time, Metering::Fuel] {
+            let compiler = sandbox.code_settings(metering).unwrap().compiler(None).unwrap();
+            assert_eq!(settings_hash(&compiler), sandbox.settings_hash(metering).unwrap());
+        }
+    }
+}

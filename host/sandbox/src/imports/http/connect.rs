@@ -1,0 +1,162 @@
+//! Connects to an origin: resolves its name once, checks the addresses, and connects only to those.
+
+use std::fmt::Display;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_rustls::client::TlsStream;
+
+use super::connection::Opened;
+use super::errors::{Failure, SendError};
+use super::policy::HttpPolicy;
+use super::proxy;
+use crate::grants::origin::{Host, HttpProxy, Origin, Scheme};
+use crate::imports::network::{HTTP2, Network, Protocol, TlsFailure, interleaved};
+
+/// How long one address is tried before the next one is tried in parallel.
+const STAGGER: Duration = Duration::from_millis(250);
+
+/// Connects to `origin`, including the TLS handshake, before `end`.
+pub(super) async fn connect(
+    origin: &Origin,
+    policy: &HttpPolicy,
+    network: &Network,
+    end: Instant,
+) -> Result<Opened, SendError> {
+    let proxy = network.options.proxy.as_ref().filter(|_| !origin.host.is_this_machine());
+    let (tcp, address) = match proxy {
+        Some(proxy) => (to_proxy(proxy, origin, network, end).await?, None),
+        None => direct(origin, policy, network, end).await?,
+    };
+    match origin.scheme {
+        Scheme::Http => Ok(Opened { stream: Box::new(tcp), address, http2: false, absolute: proxy.is_some() }),
+        Scheme::Https => {
+            let (stream, http2) = secure(tcp, origin, policy, network, end).await?;
+            Ok(Opened { stream: Box::new(stream), address, http2, absolute: false })
+        }
+    }
+}
+
+/// A connection to `origin`, and the address that its name led to.
+async fn direct(
+    origin: &Origin,
+    policy: &HttpPolicy,
+    network: &Network,
+    end: Instant,
+) -> Result<(TcpStream, Option<IpAddr>), SendError> {
+    let addresses = match &origin.host {
+        Host::Address(address) => vec![*address],
+        host if host.is_localhost() => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
+        Host::Name(name) => {
+            let found = permitted(name, origin, policy, network, end).await?;
+            let tcp = open(&found, origin.port, origin, end).await?;
+            let address = tcp.peer_addr().ok().map(|peer| peer.ip());
+            return Ok((tcp, address));
+        }
+    };
+    Ok((open(&addresses, origin.port, origin, end).await?, None))
+}
+
+/// A connection to the proxy, which resolves the name of `origin`; with TLS, a tunnel through it.
+async fn to_proxy(proxy: &HttpProxy, origin: &Origin, network: &Network, end: Instant) -> Result<TcpStream, SendError> {
+    let target = format!("the proxy {proxy}");
+    let addresses = match &proxy.0.host {
+        Host::Address(address) => vec![*address],
+        Host::Name(name) => interleaved(resolved(name, network, end).await?),
+    };
+    let mut tcp = open(&addresses, proxy.0.port, &target, end).await?;
+    if origin.scheme == Scheme::Https {
+        let tunnelled = timeout_at(end, proxy::tunnel(&mut tcp, proxy, origin)).await;
+        tunnelled.map_err(|_| SendError::connect_timeout(&target))??;
+    }
+    Ok(tcp)
+}
+
+async fn open(addresses: &[IpAddr], port: u16, target: impl Display, end: Instant) -> Result<TcpStream, SendError> {
+    let tcp = timeout_at(end, first(addresses, port)).await.map_err(|_| SendError::connect_timeout(&target))?;
+    let tcp = tcp.map_err(|error| SendError::connect(&target, &error))?;
+    _ = tcp.set_nodelay(true);
+    Ok(tcp)
+}
+
+async fn resolved(name: &str, network: &Network, end: Instant) -> Result<Vec<IpAddr>, SendError> {
+    let found = timeout_at(end, network.options.resolver.resolve(name)).await;
+    let found = found.map_err(|_| SendError::new(Failure::DnsTimeout, format!("cannot resolve {name} in time")))?;
+    let found = found.map_err(|error| SendError::new(Failure::Dns, format!("cannot resolve {name}: {error}")))?;
+    if found.is_empty() {
+        return Err(SendError::new(Failure::Dns, format!("cannot resolve {name}: it has no address")));
+    }
+    Ok(found)
+}
+
+/// The addresses of `name` that are public or granted themselves, IPv6 and IPv4 in turn.
+async fn permitted(
+    name: &str,
+    origin: &Origin,
+    policy: &HttpPolicy,
+    network: &Network,
+    end: Instant,
+) -> Result<Vec<IpAddr>, SendError> {
+    let found = resolved(name, network, end).await?;
+    let (good, bad): (Vec<_>, Vec<_>) = found.into_iter().partition(|address| policy.permits(origin, *address));
+    match (&good[..], bad.first()) {
+        ([], Some(address)) => Err(policy.refuse_reserved(origin, *address)),
+        _ => Ok(interleaved(good)),
+    }
+}
+
+/// The first connection that succeeds. The other attempts are aborted.
+async fn first(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
+    let mut waiting = addresses.iter();
+    let mut tries = JoinSet::new();
+    let mut last = io::Error::from(io::ErrorKind::NotFound);
+    loop {
+        let next = waiting.next();
+        if let Some(address) = next {
+            tries.spawn(TcpStream::connect(SocketAddr::new(*address, port)));
+        }
+        let tried = tokio::select! {
+            biased;
+            tried = tries.join_next() => tried,
+            () = sleep(STAGGER), if next.is_some() => continue,
+        };
+        match tried {
+            Some(Ok(Ok(stream))) => return Ok(stream),
+            Some(Ok(Err(error))) => last = error,
+            Some(Err(error)) => last = io::Error::other(error),
+            None => return Err(last),
+        }
+    }
+}
+
+async fn secure(
+    tcp: TcpStream,
+    origin: &Origin,
+    policy: &HttpPolicy,
+    network: &Network,
+    end: Instant,
+) -> Result<(TlsStream<TcpStream>, bool), SendError> {
+    let stream = network.secure(Protocol::Http, &origin.host, tcp, end).await.map_err(|reason| {
+        let error = SendError::new(failure(&reason), reason.about(origin));
+        if !matches!(reason, TlsFailure::Name | TlsFailure::Timeout) {
+            policy.log(&error);
+        }
+        error
+    })?;
+    let http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
+    Ok((stream, http2))
+}
+
+const fn failure(reason: &TlsFailure) -> Failure {
+    match reason {
+        TlsFailure::Authorities(_) => Failure::Authorities,
+        TlsFailure::Name => Failure::Url,
+        TlsFailure::Certificate(_) => Failure::Certificate,
+        TlsFailure::Timeout => Failure::HandshakeTimeout,
+        TlsFailure::Protocol(_) => Failure::Handshake,
+    }
+}

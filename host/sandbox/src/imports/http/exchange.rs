@@ -1,0 +1,121 @@
+//! One request and its response, over a pooled connection or a new one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{Request, Response};
+use hyper::body::Incoming;
+use tokio::time::{Instant, timeout_at};
+use wasmtime_wasi_http::RequestOptions;
+
+use super::connect::connect;
+use super::connection::{Connection, Unanswered};
+use super::errors::{MAX_HEADERS, SendError};
+use super::policy::HttpPolicy;
+use super::pool::{Key, Lease};
+use super::request_body::RequestBody;
+use super::response_body::ResponseBody;
+use crate::grants::origin::Origin;
+use crate::imports::network::Network;
+use crate::imports::open_connections::OpenConnection;
+
+/// The default connect timeout.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How much longer than its attempt a request may take. The time limit of the attempt ends it first, so that the log can
+/// name the open request.
+pub(super) const EXTRA: Duration = Duration::from_secs(1);
+
+/// The timeouts of an exchange.
+struct Timeouts {
+    connected: Instant,
+    first_byte: Duration,
+    between_bytes: Duration,
+}
+
+impl Timeouts {
+    fn new(options: RequestOptions, deadline: std::time::Instant) -> Self {
+        let now = Instant::now();
+        let left = deadline.saturating_duration_since(now.into_std()) + EXTRA;
+        let within = |requested: Option<Duration>| requested.unwrap_or(left).min(left);
+        Self {
+            connected: now + within(options.connect_timeout.or(Some(CONNECT_TIMEOUT))),
+            first_byte: within(options.first_byte_timeout),
+            between_bytes: within(options.between_bytes_timeout),
+        }
+    }
+}
+
+/// Sends `request` to `origin`, which is granted, and returns the response as soon as its head is there.
+pub(super) async fn exchange(
+    request: Request<RequestBody>,
+    origin: Origin,
+    options: RequestOptions,
+    policy: Arc<HttpPolicy>,
+    network: Arc<Network>,
+    slot: OpenConnection,
+) -> Result<Response<ResponseBody>, SendError> {
+    let timeouts = Timeouts::new(options, policy.deadline);
+    let (response, lease) = answer(request, &origin, &timeouts, &policy, &network).await?;
+    if response.headers().len() > MAX_HEADERS {
+        return Err(SendError::head_too_large(&origin));
+    }
+    let (head, incoming) = response.into_parts();
+    let body = ResponseBody::new(incoming, origin, policy, timeouts.between_bytes, (lease, slot))?;
+    Ok(Response::from_parts(head, body))
+}
+
+/// The head of the response, with its connection.
+async fn answer(
+    mut request: Request<RequestBody>,
+    origin: &Origin,
+    timeouts: &Timeouts,
+    policy: &HttpPolicy,
+    network: &Network,
+) -> Result<(Response<Incoming>, Lease), SendError> {
+    let key = Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone() };
+    if let Some(mut lease) = network.pool.take(&key, |address| policy.permits(origin, address)).await {
+        let copy = copy_of(&request);
+        match head(&mut lease, request, origin, timeouts.first_byte).await? {
+            Ok(response) => return Ok((response, lease)),
+            Err(unanswered) => request = again(*unanswered, copy, origin)?,
+        }
+    }
+    let opened = connect(origin, policy, network, timeouts.connected).await?;
+    let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, origin))?;
+    let mut lease = network.pool.adopt(key, connection);
+    let response = head(&mut lease, request, origin, timeouts.first_byte).await?;
+    Ok((response.map_err(|unanswered| SendError::hyper(&unanswered.error, origin))?, lease))
+}
+
+/// Waits for the head of the response.
+async fn head(
+    lease: &mut Lease,
+    request: Request<RequestBody>,
+    origin: &Origin,
+    first_byte: Duration,
+) -> Result<Result<Response<Incoming>, Box<Unanswered>>, SendError> {
+    timeout_at(Instant::now() + first_byte, lease.send(request)).await.map_err(|_| SendError::silence(origin))
+}
+
+/// The request for a second try, if repeating it is harmless.
+fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
+    let body = request.body().again().filter(|_| request.method().is_idempotent())?;
+    let mut copy = Request::new(body);
+    *copy.method_mut() = request.method().clone();
+    *copy.uri_mut() = request.uri().clone();
+    *copy.headers_mut() = request.headers().clone();
+    Some(copy)
+}
+
+/// The request to send once more over a new connection. Servers close idle connections at any time, and a request may
+/// cross with that.
+fn again(
+    unanswered: Unanswered,
+    copy: Option<Request<RequestBody>>,
+    origin: &Origin,
+) -> Result<Request<RequestBody>, SendError> {
+    let Unanswered { error, unsent, received } = unanswered;
+    let own_fault = error.is_user();
+    unsent.or(copy.filter(|_| !received && !own_fault)).ok_or_else(|| SendError::hyper(&error, origin))
+}

@@ -1,0 +1,242 @@
+//! Outgoing HTTP requests, for `wasi:http` and for the interface `http`: to the granted origins and to no others.
+//!
+//! `wasi:http` is linked for every guest, because many toolchains import it without need. Redirects are not followed here:
+//! each hop is a request of its own, which is checked again.
+//!
+//! The path of a request: [`HttpGate`] checks its origin. `exchange` takes a connection from the `pool`, or `connect`
+//! resolves the name and checks the addresses (or asks the `proxy`) and the server's certificate. `exchange` then sends the
+//! request and waits for the head of the response, and `response_body` limits what the guest reads. A response that isn't
+//! read to its end closes its connection, also when the attempt ends.
+
+mod connect;
+mod connection;
+mod errors;
+mod exchange;
+mod policy;
+pub(crate) mod pool;
+mod proxy;
+mod request_body;
+mod response_body;
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::Bytes;
+use http::{HeaderName, HeaderValue, Method, Request, Response};
+use http_body_util::BodyExt;
+use wasmtime_wasi_http::p2::bindings::http::types::ErrorCode;
+use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpHooks};
+
+pub(crate) use self::errors::{Failure, SendError};
+use self::exchange::exchange;
+use self::policy::HttpPolicy;
+use self::request_body::RequestBody;
+pub(crate) use self::response_body::ResponseBody;
+use super::network::Network;
+use crate::grants::Grants;
+use crate::grants::origin::{Origin, OriginError};
+use crate::grants::secrets::Secrets;
+use crate::limits::Limits;
+use crate::output::Output;
+
+/// Bytes of the headers of a request, and of one chunk of its body.
+pub(crate) const MAX_PART: usize = 64 << 10;
+
+/// The header by which services pass on a trace.
+const TRACE_PARENT: HeaderName = HeaderName::from_static("traceparent");
+
+/// Requests that one attempt may send.
+const MAX_REQUESTS: usize = 1_000;
+
+/// Connections that one attempt may have open at once. A connection stays open until the guest has read the response.
+const MAX_OPEN: usize = 64;
+
+/// Bytes of an address that are logged.
+const MAX_ADDRESS: usize = 200;
+
+/// Bytes of the body of a request that is sent whole, unless `max_response` is larger.
+const MAX_WHOLE: usize = 16 << 20;
+
+/// Bytes of the body of a request that is sent whole.
+pub(crate) fn max_request(limits: &Limits) -> usize {
+    limits.max_response.max(MAX_WHOLE)
+}
+
+/// Admits the requests of one attempt, or denies them and logs why.
+pub(crate) struct HttpGate {
+    policy: Arc<HttpPolicy>,
+    network: Arc<Network>,
+    secrets: Secrets,
+    max_request: usize,
+    sent: usize,
+    /// Where the running call of `send` waits. It stays when the attempt ends during the call.
+    waiting: Option<Origin>,
+    /// Why the last request of `wasi:http` was refused before it was sent.
+    refused: Option<SendError>,
+    /// The header of requests that have none of their own.
+    trace_parent: Option<HeaderValue>,
+}
+
+/// A request on its way.
+pub(crate) type Sending = Pin<Box<dyn Future<Output = Result<Response<ResponseBody>, SendError>> + Send>>;
+
+type Transmission = Box<dyn Future<Output = Result<(), Error>> + Send>;
+
+type Exchange = Box<dyn Future<Output = Result<(Response<WasiBody>, Transmission), Error>> + Send>;
+
+impl HttpGate {
+    pub(crate) fn new(
+        network: Arc<Network>,
+        grants: &Grants,
+        limits: &Limits,
+        deadline: Instant,
+        job_type: &str,
+        output: Arc<Output>,
+    ) -> Self {
+        let policy = HttpPolicy::new(grants.http.clone(), limits.max_response, deadline, job_type, output);
+        let (secrets, max_request) = (grants.secrets.clone(), max_request(limits));
+        Self {
+            policy: Arc::new(policy),
+            network,
+            secrets,
+            max_request,
+            sent: 0,
+            waiting: None,
+            refused: None,
+            trace_parent: None,
+        }
+    }
+
+    /// Lets requests continue this trace, unless they name one themselves.
+    pub(crate) fn continue_trace(&mut self, trace_parent: Option<&str>) {
+        self.trace_parent = trace_parent.and_then(|trace_parent| HeaderValue::from_str(trace_parent).ok());
+    }
+
+    pub(crate) fn context() -> WasiHttpCtx {
+        let mut context = WasiHttpCtx::new();
+        context.set_field_size_limit(MAX_PART);
+        context
+    }
+
+    /// Logs the open requests of an attempt that has timed out: it may have waited for them.
+    pub(crate) fn log_open_requests(&self) {
+        self.policy.log_open(self.waiting.as_ref());
+    }
+
+    /// Bytes of the body of a request that is sent whole.
+    pub(crate) fn max_request(&self) -> usize {
+        self.max_request
+    }
+
+    /// Bytes of the body of a response.
+    pub(crate) fn max_response(&self) -> usize {
+        self.policy.max_response
+    }
+
+    /// When a request without a timeout of its own ends: a little later than the attempt, whose time limit says more.
+    pub(crate) fn latest(&self) -> Instant {
+        self.policy.deadline + exchange::EXTRA
+    }
+
+    /// Adds a warning to the log of the attempt.
+    pub(crate) fn warn(&self, message: &str) {
+        self.policy.log(message);
+    }
+
+    pub(crate) fn contains_secret(&self, value: &HeaderValue) -> bool {
+        self.secrets.found_in(&String::from_utf8_lossy(value.as_bytes())).is_some()
+    }
+
+    /// Sends a request with a whole body, if it is allowed. Call [`answered`](Self::answered) afterwards.
+    pub(crate) fn send(&mut self, request: Request<Bytes>) -> Result<Sending, SendError> {
+        let origin = Origin::of(request.uri()).ok();
+        let sending = self.start(request.map(RequestBody::whole), RequestOptions::default())?;
+        self.waiting = origin;
+        Ok(sending)
+    }
+
+    /// The guest has got its response, or an error.
+    pub(crate) fn answered(&mut self) {
+        self.waiting = None;
+    }
+
+    /// Why `send_request` refused the last request, if it did.
+    pub(crate) fn take_refused(&mut self) -> Option<SendError> {
+        self.refused.take()
+    }
+
+    fn start(&mut self, mut request: Request<RequestBody>, options: RequestOptions) -> Result<Sending, SendError> {
+        if let Some(trace_parent) = &self.trace_parent {
+            request.headers_mut().entry(TRACE_PARENT).or_insert_with(|| trace_parent.clone());
+        }
+        let origin = self.admit(&request)?;
+        let Some(slot) = self.policy.open.add(&origin, MAX_OPEN) else {
+            let reason = format!(
+                "one attempt may have {MAX_OPEN} connections open at once, including those whose response has not been read"
+            );
+            return Err(self.policy.deny(Failure::TooManyOpen, &origin, &reason));
+        };
+        let (policy, network) = (Arc::clone(&self.policy), Arc::clone(&self.network));
+        Ok(Box::pin(exchange(request, origin, options, policy, network, slot)))
+    }
+
+    /// The origin of a request, if it is allowed.
+    fn admit(&mut self, request: &Request<RequestBody>) -> Result<Origin, SendError> {
+        let origin = Origin::of(request.uri()).map_err(|error| self.refuse(request, error))?;
+        if !self.policy.allows(&origin) {
+            return Err(self.policy.refuse(&origin));
+        }
+        if *request.method() == Method::CONNECT {
+            return Err(SendError::new(Failure::Method, "the method CONNECT opens tunnels, which are not supported"));
+        }
+        self.sent += 1;
+        if self.sent > MAX_REQUESTS {
+            let reason = format!("one attempt may send at most {MAX_REQUESTS}");
+            return Err(self.policy.deny(Failure::Denied, "any origin", &reason));
+        }
+        Ok(origin)
+    }
+
+    fn refuse(&self, request: &Request<RequestBody>, error: OriginError) -> SendError {
+        let mut address = request.uri().authority().map_or("an empty address", |authority| authority.as_str());
+        // A password may precede the @.
+        address = address.rsplit_once('@').map_or(address, |(_, host)| host);
+        let address = &address[..address.floor_char_boundary(MAX_ADDRESS)];
+        let reason = match error {
+            OriginError::ExtraParts => "its URL contains a user; send credentials in a header".to_owned(),
+            error => error.to_string(),
+        };
+        self.policy.deny(Failure::Url, address, &reason)
+    }
+}
+
+impl WasiHttpHooks for HttpGate {
+    fn send_request(
+        &mut self,
+        request: Request<WasiBody>,
+        options: Option<RequestOptions>,
+        _: Transmission,
+    ) -> Exchange {
+        match self.start(request.map(RequestBody::streamed), options.unwrap_or_default()) {
+            Ok(sending) => Box::new(async {
+                let response = sending.await?.map(|body| body.map_err(Error::from).boxed_unsync());
+                // The connection belongs to the body.
+                let transmission: Transmission = Box::new(async { Ok(()) });
+                Ok((response, transmission))
+            }),
+            Err(error) => {
+                self.refused = Some(error.clone());
+                Box::new(async { Err(error.into()) })
+            }
+        }
+    }
+
+    fn p2_outgoing_body_chunk_size(&mut self) -> usize {
+        MAX_PART
+    }
+
+    fn p2_error_from_hyper(&mut self, _: &hyper::Error) -> ErrorCode {
+        ErrorCode::HttpProtocolError
+    }
+}

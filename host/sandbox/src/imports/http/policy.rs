@@ -1,0 +1,90 @@
+//! The rules for the requests of one attempt, and the log lines about those that are denied.
+
+use std::fmt::Display;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::errors::{Failure, SendError};
+use crate::grants::origin::{Host, HttpGrant, Origin};
+use crate::imports::network::reserved;
+use crate::imports::open_connections::OpenConnections;
+use crate::output::Output;
+use crate::output::denials::table_of;
+use crate::output::warnings::Warnings;
+
+/// Shared by the requests of one attempt.
+pub(super) struct HttpPolicy {
+    pub(super) granted: Vec<HttpGrant>,
+    /// Bytes of the body of one response.
+    pub(super) max_response: usize,
+    /// When the attempt, and every request with it, ends.
+    pub(super) deadline: Instant,
+    pub(super) job_type: Arc<str>,
+    pub(super) open: Arc<OpenConnections>,
+    warnings: Warnings,
+}
+
+impl HttpPolicy {
+    pub(super) fn new(
+        granted: Vec<HttpGrant>,
+        max_response: usize,
+        deadline: Instant,
+        job_type: &str,
+        output: Arc<Output>,
+    ) -> Self {
+        let job_type = job_type.into();
+        Self { granted, max_response, deadline, job_type, open: Arc::default(), warnings: Warnings::new(output) }
+    }
+
+    pub(super) fn allows(&self, origin: &Origin) -> bool {
+        self.granted.iter().any(|grant| grant.allows(origin))
+    }
+
+    /// Whether the name of `origin` may lead to `address`: it is public, or granted itself.
+    pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
+        reserved(address).is_none() || self.allows(&at(origin, address))
+    }
+
+    /// Logs the line of the settings that would allow `origin`.
+    pub(super) fn refuse(&self, origin: &Origin) -> SendError {
+        self.deny(Failure::Denied, origin, &format!("it needs {}", self.setting_with(origin)))
+    }
+
+    /// The same for an address that a granted name resolves to.
+    pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
+        let (what, address) = (reserved(address).unwrap_or_default(), at(origin, address));
+        let (host, line) = (&address.host, self.setting_with(&address));
+        let reason = format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}");
+        self.deny(Failure::Reserved, origin, &reason)
+    }
+
+    /// Logs a denied request. The guest gets the same text.
+    pub(super) fn deny(&self, failure: Failure, target: impl Display, reason: &str) -> SendError {
+        let error = SendError::new(failure, format!("denied a request to {target}: {reason}"));
+        self.log(&error);
+        error
+    }
+
+    fn setting_with(&self, origin: &Origin) -> String {
+        let mut list: Vec<_> = self.granted.iter().map(|grant| format!("\"{grant}\"")).collect();
+        list.push(format!("\"{origin}\""));
+        format!("`http = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
+    }
+
+    /// Logs the requests that were still open when the attempt timed out, `waiting` among them.
+    pub(super) fn log_open(&self, waiting: Option<&Origin>) {
+        if let Some(names) = self.open.names(waiting.map(ToString::to_string)) {
+            self.log(format!("requests still open at the time limit: {names}"));
+        }
+    }
+
+    /// Adds a warning to the log of the attempt, each only once.
+    pub(super) fn log(&self, message: impl Display) {
+        self.warnings.add(message);
+    }
+}
+
+fn at(origin: &Origin, address: IpAddr) -> Origin {
+    Origin { host: Host::Address(address), ..origin.clone() }
+}

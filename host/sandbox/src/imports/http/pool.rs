@@ -1,0 +1,180 @@
+//! Idle connections, kept for the next request of the same job type to the same origin.
+//!
+//! A connection is never shared between job types: what one type has sent over it, such as credentials that the server
+//! ties to the connection, must not serve another.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use http::{Request, Response};
+use hyper::body::Incoming;
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use super::connection::{Connection, MAX_STREAMS, Unanswered};
+use super::request_body::RequestBody;
+use crate::grants::origin::Origin;
+
+/// Connections kept in all. Each is a file descriptor.
+const MAX_KEPT: usize = 64;
+
+/// Connections kept for one type and origin.
+const MAX_PER_KEY: usize = 8;
+
+/// How long an idle connection is kept. Many servers close them after a minute.
+const MAX_IDLE: Duration = Duration::from_secs(30);
+
+/// Older connections aren't kept, so that a change in DNS takes effect.
+const MAX_AGE: Duration = Duration::from_secs(300);
+
+/// What a connection is kept for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Key {
+    pub(super) job_type: Arc<str>,
+    pub(super) origin: Origin,
+}
+
+/// The connections of a daemon.
+#[derive(Default)]
+pub(in crate::imports) struct Pool {
+    kept: Mutex<Vec<Kept>>,
+    sweeper: Mutex<Option<JoinHandle<()>>>,
+}
+
+struct Kept {
+    key: Key,
+    connection: Connection,
+    idle_since: Instant,
+}
+
+impl Kept {
+    fn has_expired(&self) -> bool {
+        // A shared connection in use isn't idle.
+        let is_idle = self.connection.handles() == 1;
+        self.connection.is_closed() || (is_idle && self.idle_since.elapsed() > MAX_IDLE)
+    }
+}
+
+impl Pool {
+    /// A connection that was used before, if there is one and its address is still permitted.
+    pub(super) async fn take(self: &Arc<Self>, key: &Key, permitted: impl Fn(IpAddr) -> bool) -> Option<Lease> {
+        loop {
+            let mut connection = self.pop(key)?;
+            if connection.address.is_none_or(&permitted) && connection.is_ready().await {
+                return Some(self.lease(key.clone(), connection));
+            }
+            self.remove(connection.id());
+        }
+    }
+
+    /// A new connection that may be kept later.
+    pub(super) fn adopt(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
+        if let Some(shared) = connection.shared() {
+            self.keep(key.clone(), shared);
+        }
+        self.lease(key, connection)
+    }
+
+    fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
+        // Before the first request, nothing is left to send.
+        let body_sent = Arc::new(AtomicBool::new(true));
+        let retirement = Retirement { pool: Arc::clone(self), connection: connection.id(), body_sent };
+        Lease { retirement, connection, key }
+    }
+
+    /// The connection that was idle for the shortest time.
+    fn pop(&self, key: &Key) -> Option<Connection> {
+        let mut kept = self.kept.lock();
+        kept.retain(|kept| !kept.has_expired());
+        let has_room = |kept: &Kept| kept.key == *key && kept.connection.handles() <= MAX_STREAMS;
+        let at = kept.iter().rposition(has_room)?;
+        Some(kept[at].connection.shared().unwrap_or_else(|| kept.remove(at).connection))
+    }
+
+    fn keep(self: &Arc<Self>, key: Key, connection: Connection) {
+        if connection.is_closed() || connection.age() > MAX_AGE {
+            self.remove(connection.id());
+            return;
+        }
+        {
+            let mut kept = self.kept.lock();
+            kept.retain(|kept| !kept.has_expired() && kept.connection.id() != connection.id());
+            let of_key = kept.iter().filter(|kept| kept.key == key).count();
+            // The one that was idle for the longest time makes room.
+            if of_key >= MAX_PER_KEY {
+                if let Some(at) = kept.iter().position(|kept| kept.key == key) {
+                    kept.remove(at);
+                }
+            } else if kept.len() >= MAX_KEPT {
+                kept.remove(0);
+            }
+            kept.push(Kept { key, connection, idle_since: Instant::now() });
+        }
+        self.sweep_later();
+    }
+
+    fn remove(&self, connection: usize) {
+        self.kept.lock().retain(|kept| kept.connection.id() != connection);
+    }
+
+    /// Starts the task that closes connections that were idle for too long. It ends when there are none.
+    fn sweep_later(self: &Arc<Self>) {
+        let mut sweeper = self.sweeper.lock();
+        if sweeper.as_ref().is_some_and(|sweeper| !sweeper.is_finished()) {
+            return;
+        }
+        let pool = Arc::downgrade(self);
+        *sweeper = Some(tokio::spawn(async move {
+            loop {
+                tokio::time::sleep(MAX_IDLE / 4).await;
+                let Some(pool) = pool.upgrade() else { return };
+                let mut sweeper = pool.sweeper.lock();
+                let mut kept = pool.kept.lock();
+                kept.retain(|kept| !kept.has_expired());
+                if kept.is_empty() {
+                    *sweeper = None;
+                    return;
+                }
+            }
+        }));
+    }
+}
+
+/// A connection in use. Unless it is returned, it closes, or, over HTTP/2, its stream does.
+pub(super) struct Lease {
+    retirement: Retirement,
+    connection: Connection,
+    key: Key,
+}
+
+impl Lease {
+    pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<Unanswered>> {
+        self.retirement.body_sent = request.body().sent();
+        self.connection.send(request, &self.key.origin).await
+    }
+
+    /// Keeps the connection for the next request, now that the response has been read.
+    pub(super) fn give_back(self) {
+        let Self { retirement, connection, key } = self;
+        if retirement.body_sent.load(Ordering::Acquire) {
+            retirement.pool.keep(key, connection);
+        }
+    }
+}
+
+/// Takes a connection out of the pool whose request was not sent completely: over HTTP/2, a task would go on sending it.
+struct Retirement {
+    pool: Arc<Pool>,
+    connection: usize,
+    body_sent: Arc<AtomicBool>,
+}
+
+impl Drop for Retirement {
+    fn drop(&mut self) {
+        if !self.body_sent.load(Ordering::Acquire) {
+            self.pool.remove(self.connection);
+        }
+    }
+}

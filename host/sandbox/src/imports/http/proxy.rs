@@ -1,0 +1,35 @@
+//! Reaches an origin through a proxy: over TLS through a tunnel, otherwise by sending the proxy whole URLs.
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::errors::{Failure, SendError};
+use crate::grants::origin::{HttpProxy, Origin};
+
+/// Bytes of the answer to CONNECT.
+const MAX_HEAD: usize = 8 << 10;
+
+/// Asks the proxy at the other end of `tcp` for a tunnel to `origin`.
+pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Origin) -> Result<(), SendError> {
+    let failed = |reason: &dyn std::fmt::Display| {
+        SendError::new(Failure::Unavailable, format!("the proxy {proxy} opens no tunnel to {origin}: {reason}"))
+    };
+    let target = format!("{}:{}", origin.host, origin.port);
+    let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n\r\n");
+    tcp.write_all(request.as_bytes()).await.map_err(|error| failed(&error))?;
+    let mut head = Vec::new();
+    // Byte by byte, because what follows belongs to the tunnel.
+    while !head.ends_with(b"\r\n\r\n") {
+        if head.len() == MAX_HEAD {
+            return Err(failed(&"its answer is too long"));
+        }
+        head.push(tcp.read_u8().await.map_err(|_| failed(&"it closed the connection"))?);
+    }
+    let head = String::from_utf8_lossy(&head);
+    let line = head.lines().next().unwrap_or_default();
+    match line.strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..)) {
+        Some(status) if status.starts_with('2') => Ok(()),
+        Some(status) => Err(failed(&format_args!("it answered {}", status.escape_default()))),
+        None => Err(failed(&"its answer is not HTTP")),
+    }
+}

@@ -1,0 +1,132 @@
+//! The interface `http`: a whole request in one call, with redirects followed and the response decoded.
+//!
+//! Each hop goes through the [`HttpGate`](crate::imports::http::HttpGate), like a request of `wasi:http`.
+
+mod decode;
+mod redirect;
+mod request;
+mod url;
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use http::{HeaderMap, HeaderValue, StatusCode, Uri};
+use http_body::Body as _;
+use http_body_util::BodyExt;
+use tokio::time::{timeout, timeout_at};
+
+use self::decode::DecodeError;
+use self::request::Prepared;
+use crate::attempt::state::Host;
+use crate::bindings::jobq::handler::http::{Host as HttpHost, HttpError, Request, Response};
+use crate::imports::http::{Failure, HttpGate, ResponseBody, SendError};
+
+/// Redirects that are followed.
+const MAX_REDIRECTS: u32 = 5;
+
+/// Bytes of the body of a redirect that are read so that its connection can be used again.
+const MAX_DRAINED: u64 = 16 << 10;
+
+/// How long that may take.
+const DRAIN: Duration = Duration::from_millis(100);
+
+impl HttpHost for Host {
+    async fn send(&mut self, request: Request) -> wasmtime::Result<Result<Response, HttpError>> {
+        let end = end(&request, self.http.latest());
+        let sent = timeout_at(end.into(), send(&mut self.http, request)).await;
+        self.http.answered();
+        Ok(sent.unwrap_or(Err(HttpError::TimedOut)))
+    }
+}
+
+fn end(request: &Request, latest: Instant) -> Instant {
+    let own = request.timeout_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
+    own.map_or(latest, |own| own.min(latest))
+}
+
+async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpError> {
+    let allowed = request.max_redirects.unwrap_or(MAX_REDIRECTS).min(MAX_REDIRECTS);
+    let mut request = Prepared::new(request, gate.max_request())?;
+    let mut followed = 0;
+    loop {
+        let response = gate.send(request.request())?.await?;
+        let status = response.status();
+        let to = redirect::target(&request.url, status, response.headers()).filter(|_| allowed > 0);
+        let Some(to) = to else { return whole(gate, response, &request).await };
+        drain(response.into_body()).await;
+        let from = origin(&request.url);
+        if followed == allowed {
+            return Err(HttpError::Broken(format!("{from} redirects once more, after {allowed} redirects")));
+        }
+        followed += 1;
+        let to = to.map_err(|error| HttpError::Broken(format!("{from} redirects to an invalid URL: {error}")))?;
+        request = redirect::follow(request, status, to, |value| gate.contains_secret(value));
+    }
+}
+
+/// Reads the rest of a short body.
+async fn drain(body: ResponseBody) {
+    if body.size_hint().upper().is_some_and(|bytes| bytes <= MAX_DRAINED) {
+        _ = timeout(DRAIN, body.collect()).await;
+    }
+}
+
+async fn whole(
+    gate: &HttpGate,
+    response: http::Response<ResponseBody>,
+    request: &Prepared,
+) -> Result<Response, HttpError> {
+    let (head, body) = response.into_parts();
+    let (status, mut headers) = (head.status, head.headers);
+    let body = body.collect().await?.to_bytes();
+    let body = if request.decodes { decoded(gate, &mut headers, body, request).await? } else { body.into() };
+    let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
+    let headers = headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
+    Ok(Response { status: StatusCode::as_u16(&status), headers, body, url: request.url.to_string() })
+}
+
+async fn decoded(
+    gate: &HttpGate,
+    headers: &mut HeaderMap,
+    body: Bytes,
+    request: &Prepared,
+) -> Result<Vec<u8>, HttpError> {
+    let (from, max) = (origin(&request.url), gate.max_response());
+    decode::decode(headers, body, max).await.map_err(|error| match error {
+        DecodeError::TooLarge => {
+            let limit = bytesize::ByteSize::b(max as u64);
+            gate.warn(&format!("a decoded response of {from} is larger than `max_response` allows ({limit})"));
+            HttpError::TooLarge(max as u64)
+        }
+        DecodeError::Malformed(encoding) => {
+            HttpError::Broken(format!("{from} sent a body that is no valid {encoding}, as its content-encoding says"))
+        }
+    })
+}
+
+fn origin(url: &Uri) -> String {
+    format!("{}://{}", url.scheme_str().unwrap_or_default(), url.authority().map_or("", |authority| authority.as_str()))
+}
+
+impl From<SendError> for HttpError {
+    fn from(SendError { failure, text }: SendError) -> Self {
+        match failure {
+            Failure::Denied | Failure::Reserved | Failure::TooManyOpen => Self::Denied(text),
+            Failure::Url | Failure::Method => Self::Invalid(text),
+            Failure::RequestTooLarge(limit) | Failure::ResponseTooLarge(limit) => Self::TooLarge(limit),
+            Failure::Silence => Self::TimedOut,
+            Failure::Dns
+            | Failure::DnsTimeout
+            | Failure::Refused
+            | Failure::Unroutable
+            | Failure::Unavailable
+            | Failure::ConnectTimeout => Self::Connect(text),
+            Failure::Certificate | Failure::Handshake | Failure::HandshakeTimeout | Failure::Authorities => {
+                Self::Tls(text)
+            }
+            Failure::HeadTooLarge | Failure::Incomplete | Failure::Malformed | Failure::Terminated => {
+                Self::Broken(text)
+            }
+        }
+    }
+}

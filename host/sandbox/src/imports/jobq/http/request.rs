@@ -1,0 +1,128 @@
+//! What a guest wants to send, checked and completed.
+
+use bytes::Bytes;
+use http::header::{ACCEPT_ENCODING, CONTENT_LENGTH, HOST};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
+
+use super::url;
+use crate::bindings::jobq::handler::http::{HttpError, Request};
+use crate::imports::http::MAX_PART;
+
+/// Headers of one request.
+const MAX_HEADERS: usize = 200;
+
+/// Bytes of a header name that are quoted in an error.
+const SHOWN: usize = 100;
+
+/// Headers about the connection, which belongs to the host.
+const FORBIDDEN: [&str; 12] = [
+    "connection",
+    "expect",
+    "http2-settings",
+    "keep-alive",
+    "proxy-authenticate",
+    "proxy-authorization",
+    "proxy-connection",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+    ":authority",
+];
+
+/// A request that can be sent.
+#[derive(Clone, Debug)]
+pub(super) struct Prepared {
+    pub(super) method: Method,
+    pub(super) url: Uri,
+    pub(super) headers: HeaderMap,
+    pub(super) body: Option<Bytes>,
+    /// Whether the guest expects the body without its encoding.
+    pub(super) decodes: bool,
+}
+
+impl Prepared {
+    /// Checks a request; a body may have `max` bytes.
+    pub(super) fn new(request: Request, max: usize) -> Result<Self, HttpError> {
+        let Request { method, url, headers, body, timeout_ms: _, max_redirects: _ } = request;
+        let method = Method::from_bytes(method.as_bytes()).map_err(|_| {
+            HttpError::Invalid("the method must be a word such as GET, without spaces or line breaks".into())
+        })?;
+        if method == Method::CONNECT {
+            return Err(HttpError::Invalid("the method CONNECT opens tunnels, which are not supported".into()));
+        }
+        let url = url::parse(&url).map_err(HttpError::Invalid)?;
+        let mut headers = checked(headers).map_err(HttpError::Invalid)?;
+        if let Some(host) = headers.remove(HOST)
+            && !is_host_of(&host, &url)
+        {
+            return Err(HttpError::Invalid("the header `host` names another host than the URL; leave it out".into()));
+        }
+        let length = body.as_ref().map_or(0, Vec::len);
+        if let Some(given) = headers.remove(CONTENT_LENGTH)
+            && given.as_bytes() != length.to_string().as_bytes()
+        {
+            let text = format!("the header `content-length` is wrong, the body has {length} bytes; leave it out");
+            return Err(HttpError::Invalid(text));
+        }
+        if length > max {
+            return Err(HttpError::TooLarge(max as u64));
+        }
+        let decodes = !headers.contains_key(ACCEPT_ENCODING);
+        if decodes {
+            headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"));
+        }
+        Ok(Self { method, url, headers, body: body.map(Bytes::from), decodes })
+    }
+
+    /// The request to send.
+    pub(super) fn request(&self) -> http::Request<Bytes> {
+        let mut request = http::Request::new(self.body.clone().unwrap_or_default());
+        *request.method_mut() = self.method.clone();
+        *request.uri_mut() = self.url.clone();
+        *request.headers_mut() = self.headers.clone();
+        // Servers may refuse these methods without a length.
+        let has_meaning = [Method::POST, Method::PUT, Method::PATCH].contains(&self.method);
+        if self.body.is_some() || has_meaning {
+            let length = request.body().len();
+            request.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(length));
+        }
+        request
+    }
+}
+
+fn checked(list: Vec<(String, String)>) -> Result<HeaderMap, String> {
+    if list.len() > MAX_HEADERS {
+        return Err(format!("the request has {} headers; at most {MAX_HEADERS} are allowed", list.len()));
+    }
+    let bytes: usize = list.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if bytes > MAX_PART {
+        return Err(format!("the headers have {bytes} bytes; at most {MAX_PART} are allowed"));
+    }
+    let mut headers = HeaderMap::with_capacity(list.len() + 4);
+    for (name, value) in list {
+        let shown = || name[..name.floor_char_boundary(SHOWN)].escape_default();
+        let lower = name.to_ascii_lowercase();
+        if FORBIDDEN.contains(&lower.as_str()) {
+            return Err(format!("the header `{lower}` can't be set, because the host manages connections"));
+        }
+        let Ok(name) = HeaderName::try_from(&name) else {
+            return Err(format!("`{}` is not a header name", shown()));
+        };
+        let Ok(value) = HeaderValue::from_bytes(value.trim_matches([' ', '\t']).as_bytes()) else {
+            return Err(format!("the value of the header `{name}` contains a line break or another control character"));
+        };
+        let is_single = name == HOST || name == CONTENT_LENGTH;
+        if headers.append(name.clone(), value) && is_single {
+            return Err(format!("the header `{name}` is there twice"));
+        }
+    }
+    Ok(headers)
+}
+
+fn is_host_of(host: &HeaderValue, url: &Uri) -> bool {
+    let authority = url.authority().map_or("", |authority| authority.as_str());
+    let port = if url.scheme_str() == Some("https") { ":443" } else { ":80" };
+    let plain = |text: &str| text.strip_suffix(port).unwrap_or(text).to_ascii_lowercase();
+    host.to_str().is_ok_and(|host| plain(host) == plain(authority))
+}

@@ -1,0 +1,100 @@
+//! The interfaces of `wit/`: `log`, `context` and `queue` here, `http` and `steps` in files of their own.
+
+mod http;
+mod steps;
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use crate::attempt::state::Host;
+use crate::bindings::jobq::handler::context::Host as Context;
+use crate::bindings::jobq::handler::log::{Host as Log, Level};
+use crate::bindings::jobq::handler::queue::{EnqueueError, Host as Queue, NewJob};
+use crate::services::follow_ups::{FollowUp, FollowUpError};
+
+impl Log for Host {
+    fn write(&mut self, level: Level, message: String) -> wasmtime::Result<()> {
+        let level = match level {
+            Level::Debug => "debug",
+            Level::Info => "info",
+            Level::Warn => "warn",
+            Level::Error => "error",
+        };
+        self.output.log(level, message);
+        Ok(())
+    }
+}
+
+impl Context for Host {
+    fn remaining_ms(&mut self) -> wasmtime::Result<u64> {
+        Ok(millis(self.output.handle().remaining(self.deadline)))
+    }
+
+    fn is_cancelled(&mut self) -> wasmtime::Result<bool> {
+        Ok(self.output.handle().is_cancelled())
+    }
+
+    fn progress(&mut self, percent: u8, message: String) -> wasmtime::Result<()> {
+        self.output.progress(percent, message);
+        Ok(())
+    }
+
+    fn enqueued_at_ms(&mut self) -> wasmtime::Result<u64> {
+        Ok(unix_millis(self.times.enqueued_at))
+    }
+
+    fn scheduled_at_ms(&mut self) -> wasmtime::Result<u64> {
+        Ok(unix_millis(self.times.scheduled_at))
+    }
+
+    fn started_at_ms(&mut self) -> wasmtime::Result<u64> {
+        Ok(unix_millis(self.times.started_at))
+    }
+
+    fn timeout_ms(&mut self) -> wasmtime::Result<u64> {
+        Ok(millis(self.limits.timeout))
+    }
+
+    fn memory_limit(&mut self) -> wasmtime::Result<u64> {
+        Ok(self.limits.memory as u64)
+    }
+
+    fn fuel_limit(&mut self) -> wasmtime::Result<Option<u64>> {
+        Ok(self.limits.fuel)
+    }
+}
+
+fn unix_millis(time: SystemTime) -> u64 {
+    millis(time.duration_since(UNIX_EPOCH).unwrap_or_default())
+}
+
+fn millis(duration: Duration) -> u64 {
+    duration.as_millis().try_into().unwrap_or(u64::MAX)
+}
+
+impl Queue for Host {
+    async fn enqueue(&mut self, job: NewJob) -> wasmtime::Result<Result<String, EnqueueError>> {
+        self.enqueue_with(job, "{}".to_owned()).await
+    }
+
+    async fn enqueue_with(&mut self, job: NewJob, options: String) -> wasmtime::Result<Result<String, EnqueueError>> {
+        let enqueued = self.gate.enqueue(follow_up(job, options)).await;
+        if let Err(FollowUpError::Denied(reason)) = &enqueued {
+            self.denials.deny_follow_up(reason);
+        }
+        Ok(enqueued.map_err(EnqueueError::from))
+    }
+}
+
+fn follow_up(job: NewJob, options: String) -> FollowUp {
+    let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
+    FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options }
+}
+
+impl From<FollowUpError> for EnqueueError {
+    fn from(error: FollowUpError) -> Self {
+        match error {
+            FollowUpError::Invalid(reason) => Self::Invalid(reason),
+            FollowUpError::Denied(reason) => Self::Denied(reason),
+        }
+    }
+}

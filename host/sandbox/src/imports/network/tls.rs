@@ -1,0 +1,145 @@
+//! The TLS configurations, which trust the certificate authorities of the system, and messages about untrusted certificates.
+
+use std::fmt::Display;
+use std::io;
+use std::sync::Arc;
+
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout_at};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
+use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
+
+use crate::grants::origin::Host;
+
+/// The variables that replace the system's certificate store with a file or a directory.
+const VARIABLES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
+
+/// The name of HTTP/2 in the handshake.
+pub(in crate::imports) const HTTP2: &[u8] = b"h2";
+
+/// The configurations of all TLS connections. They share the authorities.
+pub(super) struct TlsConfigs {
+    /// Offers HTTP/2 and HTTP/1.1.
+    http: Arc<ClientConfig>,
+    /// Names no protocol.
+    other: Arc<ClientConfig>,
+}
+
+/// What is spoken through TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::imports) enum Protocol {
+    /// HTTP/2 or HTTP/1.1, as the server chooses.
+    Http,
+    /// Anything else.
+    Other,
+}
+
+impl TlsConfigs {
+    pub(super) fn of(&self, protocol: Protocol) -> &Arc<ClientConfig> {
+        match protocol {
+            Protocol::Http => &self.http,
+            Protocol::Other => &self.other,
+        }
+    }
+}
+
+/// Loads them; `more` are authorities besides those of the system.
+pub(super) async fn load(more: Vec<Vec<u8>>) -> Result<TlsConfigs, String> {
+    let loading = tokio::task::spawn_blocking(move || {
+        let provider = Arc::new(ring::default_provider());
+        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let mut roots = roots()?;
+        roots.add_parsable_certificates(more.into_iter().map(CertificateDer::from));
+        let other = builder.map_err(|error| error.to_string())?.with_root_certificates(roots).with_no_client_auth();
+        let mut http = other.clone();
+        http.alpn_protocols = vec![HTTP2.to_vec(), b"http/1.1".to_vec()];
+        Ok(TlsConfigs { http: Arc::new(http), other: Arc::new(other) })
+    });
+    loading.await.unwrap_or_else(|error| Err(error.to_string()))
+}
+
+/// The certificate authorities of the system. On a system without any, such as an empty container, those of Mozilla's list.
+fn roots() -> Result<RootCertStore, String> {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    if !store.is_empty() {
+        return Ok(store);
+    }
+    if let Some(variable) = VARIABLES.into_iter().find(|variable| std::env::var_os(variable).is_some()) {
+        return Err(format!("no certificate can be read from {variable}"));
+    }
+    store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
+    Ok(store)
+}
+
+/// Why a server can't be reached through TLS.
+pub(in crate::imports) enum TlsFailure {
+    /// The certificate authorities of the system can't be loaded.
+    Authorities(String),
+    /// The server's name can't be in a certificate.
+    Name,
+    /// The server's certificate isn't accepted.
+    Certificate(String),
+    /// The handshake took too long.
+    Timeout,
+    /// Anything else.
+    Protocol(String),
+}
+
+impl TlsFailure {
+    fn of(error: &io::Error) -> Self {
+        match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+            Some(rustls::Error::InvalidCertificate(error)) => Self::Certificate(explain(error)),
+            Some(other) => Self::Protocol(other.to_string()),
+            None => Self::Protocol(error.to_string()),
+        }
+    }
+
+    /// The failure as a sentence about `server`.
+    pub(in crate::imports) fn about(&self, server: impl Display) -> String {
+        match self {
+            Self::Authorities(reason) => format!("cannot use TLS with {server}: {reason}"),
+            Self::Name => format!("the name of {server} cannot be in a certificate"),
+            Self::Certificate(reason) => format!("the certificate of {server} isn't trusted: {reason}"),
+            Self::Timeout => format!("the TLS handshake with {server} did not end in time"),
+            Self::Protocol(reason) => format!("the TLS handshake with {server} failed: {reason}"),
+        }
+    }
+}
+
+/// Starts TLS with `host` before `end`.
+pub(super) async fn handshake(
+    config: &Arc<ClientConfig>,
+    host: &Host,
+    tcp: TcpStream,
+    end: Instant,
+) -> Result<TlsStream<TcpStream>, TlsFailure> {
+    let name = match host {
+        Host::Address(address) => ServerName::from(*address),
+        Host::Name(name) => ServerName::try_from(name.clone()).map_err(|_| TlsFailure::Name)?,
+    };
+    let connecting = TlsConnector::from(Arc::clone(config)).connect(name, tcp);
+    timeout_at(end, connecting).await.map_err(|_| TlsFailure::Timeout)?.map_err(|error| TlsFailure::of(&error))
+}
+
+fn explain(error: &CertificateError) -> String {
+    match error {
+        CertificateError::UnknownIssuer => {
+            "it is signed by an unknown certificate authority; add that to the system's \
+             certificate store, or set SSL_CERT_FILE to its file, and restart jobq"
+                .to_owned()
+        }
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => "it has expired".to_owned(),
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            "it is not valid yet; check the clock of this machine".to_owned()
+        }
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            "it is for another name".to_owned()
+        }
+        CertificateError::Revoked => "it has been revoked".to_owned(),
+        other => format!("it is invalid: {other}"),
+    }
+}

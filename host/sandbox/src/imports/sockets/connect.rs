@@ -1,0 +1,40 @@
+//! Connects to a granted peer, through TLS if its grant says so.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout_at};
+use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
+
+use super::connection::{Connection, Transport};
+use super::gate::Shared;
+use crate::grants::tcp::TcpGrant;
+use crate::imports::network::{Protocol, TlsFailure};
+use crate::imports::open_connections::OpenConnection;
+
+/// How long connecting may take, including the TLS handshake.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Connects to `address`, which belongs to `peer`.
+pub(super) async fn connect(
+    peer: TcpGrant,
+    address: SocketAddr,
+    shared: Arc<Shared>,
+    open: OpenConnection,
+) -> Result<Connection, ErrorCode> {
+    let end = Instant::now() + TIMEOUT;
+    let tcp = timeout_at(end, TcpStream::connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
+    _ = tcp.set_nodelay(true);
+    let stream: Box<dyn Transport> = if peer.tls {
+        let secured = shared.network.secure(Protocol::Other, &peer.host, tcp, end).await;
+        Box::new(secured.map_err(|failure| {
+            shared.warnings.add(failure.about(&peer));
+            if matches!(failure, TlsFailure::Timeout) { ErrorCode::Timeout } else { ErrorCode::ConnectionAborted }
+        })?)
+    } else {
+        Box::new(tcp)
+    };
+    Ok(Connection::new(stream, shared, open))
+}

@@ -1,0 +1,240 @@
+//! An open connection, and the two streams through which the guest uses it.
+//!
+//! The host keeps at most one chunk in each direction, so a peer that doesn't read, or a guest that doesn't, stops the other.
+
+use std::future::poll_fn;
+use std::io::{self, ErrorKind};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker, ready};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::{Buf, Bytes};
+use parking_lot::Mutex;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::client::TlsStream;
+use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, StreamResult};
+
+use super::gate::Shared;
+use crate::imports::open_connections::OpenConnection;
+
+/// Bytes that are received at once.
+const MAX_READ: usize = 16 << 10;
+
+/// Bytes that the guest may write at once.
+const MAX_WRITE: usize = 64 << 10;
+
+/// How long a guest that closes a connection waits until the peer has taken what was written before.
+const LINGER: Duration = Duration::from_secs(5);
+
+/// A TCP connection, or TLS over one.
+pub(super) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {
+    fn tcp(&self) -> &TcpStream;
+}
+
+impl Transport for TcpStream {
+    fn tcp(&self) -> &TcpStream {
+        self
+    }
+}
+
+impl Transport for TlsStream<TcpStream> {
+    fn tcp(&self) -> &TcpStream {
+        self.get_ref().0
+    }
+}
+
+/// A connection of a guest.
+pub(super) struct Connection {
+    stream: Box<dyn Transport>,
+    /// Received, but not read by the guest yet.
+    received: Bytes,
+    /// Written by the guest, but not sent yet.
+    unsent: Bytes,
+    receiving: Direction,
+    sending: Direction,
+    shared: Arc<Shared>,
+    _open: OpenConnection,
+}
+
+/// One direction of a connection.
+enum Direction {
+    Open,
+    /// It closes once everything has been sent.
+    Closing,
+    Failed(io::Error),
+    Closed,
+}
+
+impl Direction {
+    /// The error for the guest, which gets the reason of a failure once.
+    fn error(&mut self) -> StreamError {
+        let Self::Failed(reason) = self else { return StreamError::Closed };
+        let reason = std::mem::replace(reason, ErrorKind::BrokenPipe.into());
+        match reason.kind() {
+            ErrorKind::BrokenPipe => StreamError::Closed,
+            _ => StreamError::LastOperationFailed(reason.into()),
+        }
+    }
+}
+
+impl Connection {
+    pub(super) fn new(stream: Box<dyn Transport>, shared: Arc<Shared>, open: OpenConnection) -> Self {
+        let (receiving, sending) = (Direction::Open, Direction::Open);
+        Self { stream, received: Bytes::new(), unsent: Bytes::new(), receiving, sending, shared, _open: open }
+    }
+
+    pub(super) fn tcp(&self) -> &TcpStream {
+        self.stream.tcp()
+    }
+
+    /// Discards what is received from now on.
+    pub(super) fn stop_receiving(&mut self) {
+        (self.receiving, self.received) = (Direction::Closed, Bytes::new());
+    }
+
+    /// Tells the peer that nothing follows what has been written.
+    pub(super) fn stop_sending(&mut self) {
+        if matches!(self.sending, Direction::Open) {
+            self.sending = Direction::Closing;
+            _ = self.poll_sent(&mut now());
+        }
+    }
+
+    /// Ready once there is something to read, or nothing will follow.
+    fn poll_received(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        // The peer may wait for the rest before it answers.
+        _ = self.poll_sent(context);
+        if !self.received.is_empty() || !matches!(self.receiving, Direction::Open) {
+            return Poll::Ready(());
+        }
+        let mut bytes = [0; MAX_READ];
+        let mut buffer = ReadBuf::new(&mut bytes);
+        match ready!(Pin::new(&mut self.stream).poll_read(context, &mut buffer)) {
+            Ok(()) if buffer.filled().is_empty() => self.receiving = Direction::Closed,
+            Ok(()) if !self.shared.count(buffer.filled().len()) => self.receiving = Direction::Failed(too_much()),
+            Ok(()) => self.received = Bytes::copy_from_slice(buffer.filled()),
+            Err(error) => self.receiving = Direction::Failed(error),
+        }
+        Poll::Ready(())
+    }
+
+    /// Ready once everything that was written has been sent, or can't be.
+    fn poll_sent(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if !matches!(self.sending, Direction::Open | Direction::Closing) {
+            return Poll::Ready(());
+        }
+        match ready!(self.poll_send(context)) {
+            Err(error) => self.sending = Direction::Failed(error),
+            Ok(()) if matches!(self.sending, Direction::Closing) => self.sending = Direction::Closed,
+            Ok(()) => {}
+        }
+        Poll::Ready(())
+    }
+
+    fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.unsent.is_empty() {
+            match ready!(Pin::new(&mut self.stream).poll_write(context, &self.unsent))? {
+                0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
+                sent => self.unsent.advance(sent),
+            }
+        }
+        ready!(Pin::new(&mut self.stream).poll_flush(context))?;
+        match self.sending {
+            Direction::Closing => Pin::new(&mut self.stream).poll_shutdown(context),
+            _ => Poll::Ready(Ok(())),
+        }
+    }
+
+    fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
+        if !matches!(self.sending, Direction::Open) {
+            return Err(self.sending.error());
+        }
+        if !self.unsent.is_empty() || bytes.len() > MAX_WRITE {
+            return Err(StreamError::trap("the guest writes more than `check-write` has permitted"));
+        }
+        if !self.shared.count(bytes.len()) {
+            self.sending = Direction::Failed(too_much());
+            return Err(self.sending.error());
+        }
+        self.unsent = bytes;
+        _ = self.poll_sent(&mut now());
+        self.is_sending()
+    }
+
+    fn is_sending(&mut self) -> StreamResult<()> {
+        if matches!(self.sending, Direction::Open) { Ok(()) } else { Err(self.sending.error()) }
+    }
+}
+
+/// For calls that don't wait. Whoever waits polls again.
+fn now() -> Context<'static> {
+    Context::from_waker(Waker::noop())
+}
+
+fn too_much() -> io::Error {
+    io::Error::new(ErrorKind::QuotaExceeded, "more than `max_transfer` allows")
+}
+
+/// What the guest reads.
+pub(super) struct Reader(pub(super) Arc<Mutex<Connection>>);
+
+/// What the guest writes.
+pub(super) struct Writer(pub(super) Arc<Mutex<Connection>>);
+
+#[async_trait]
+impl Pollable for Reader {
+    async fn ready(&mut self) {
+        poll_fn(|context| self.0.lock().poll_received(context)).await;
+    }
+}
+
+#[async_trait]
+impl InputStream for Reader {
+    fn read(&mut self, size: usize) -> StreamResult<Bytes> {
+        let mut connection = self.0.lock();
+        if connection.poll_received(&mut now()).is_pending() {
+            return Ok(Bytes::new());
+        }
+        if connection.received.is_empty() {
+            return Err(connection.receiving.error());
+        }
+        let size = size.min(connection.received.len());
+        Ok(connection.received.split_to(size))
+    }
+}
+
+#[async_trait]
+impl Pollable for Writer {
+    async fn ready(&mut self) {
+        poll_fn(|context| self.0.lock().poll_sent(context)).await;
+    }
+}
+
+#[async_trait]
+impl OutputStream for Writer {
+    fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
+        self.0.lock().write(bytes)
+    }
+
+    fn flush(&mut self) -> StreamResult<()> {
+        // Everything is sent as soon as the peer takes it.
+        self.0.lock().is_sending()
+    }
+
+    fn check_write(&mut self) -> StreamResult<usize> {
+        let mut connection = self.0.lock();
+        if connection.poll_sent(&mut now()).is_pending() {
+            return Ok(0);
+        }
+        connection.is_sending().map(|()| MAX_WRITE)
+    }
+
+    /// Called when the guest drops the stream.
+    async fn cancel(&mut self) {
+        _ = timeout(LINGER, self.ready()).await;
+    }
+}

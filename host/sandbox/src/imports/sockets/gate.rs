@@ -1,0 +1,106 @@
+//! What the sockets of one attempt share: its grants, its limits, and the warnings in its log.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytesize::ByteSize;
+use tokio::sync::Semaphore;
+use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
+
+use super::policy::TcpPolicy;
+use crate::grants::Grants;
+use crate::grants::tcp::TcpGrant;
+use crate::imports::network::Network;
+use crate::imports::open_connections::{OpenConnection, OpenConnections};
+use crate::limits::Limits;
+use crate::output::Output;
+use crate::output::warnings::Warnings;
+
+/// Connections that one attempt may open.
+const MAX_CONNECTIONS: usize = 1_000;
+
+/// Connections that one attempt may have open at once. Each is a file descriptor.
+const MAX_OPEN: usize = 64;
+
+/// Admits the connections of one attempt, or denies them and logs why.
+pub(crate) struct SocketGate {
+    pub(super) policy: TcpPolicy,
+    pub(super) shared: Arc<Shared>,
+    open: Arc<OpenConnections>,
+    opened: usize,
+}
+
+/// What its connections and lookups need while they run.
+pub(super) struct Shared {
+    pub(super) network: Arc<Network>,
+    pub(super) warnings: Warnings,
+    /// Held by a lookup until the resolver has returned, also if the guest has given it up.
+    pub(super) lookup: Arc<Semaphore>,
+    max_transfer: usize,
+    transferred: AtomicUsize,
+}
+
+impl SocketGate {
+    pub(crate) fn new(
+        network: Arc<Network>,
+        grants: &Grants,
+        limits: &Limits,
+        job_type: &str,
+        output: Arc<Output>,
+    ) -> Self {
+        let shared = Shared {
+            network,
+            warnings: Warnings::new(output),
+            lookup: Arc::new(Semaphore::new(1)),
+            max_transfer: limits.max_transfer,
+            transferred: AtomicUsize::new(0),
+        };
+        let policy = TcpPolicy::new(grants.tcp.clone(), job_type.to_owned());
+        Self { policy, shared: Arc::new(shared), open: Arc::default(), opened: 0 }
+    }
+
+    /// Logs the open connections of an attempt that has timed out: it may have waited for them.
+    pub(crate) fn log_open_connections(&self) {
+        if let Some(names) = self.open.names(None) {
+            self.shared.warnings.add(format!("TCP connections still open at the time limit: {names}"));
+        }
+    }
+
+    /// Logs why something is denied, and returns the error for the guest.
+    pub(super) fn deny(&self, reason: &str) -> ErrorCode {
+        self.shared.warnings.add(reason);
+        ErrorCode::AccessDenied
+    }
+
+    /// The grant for a connection to `address`, which counts from now on.
+    pub(super) fn admit(&mut self, address: SocketAddr) -> Result<(TcpGrant, OpenConnection), ErrorCode> {
+        let peer = self.policy.peer(address).map_err(|reason| self.deny(&reason))?;
+        let too_many = |limit: String| {
+            self.shared.warnings.add(format!("denied a connection to {peer}: one attempt may {limit}"));
+            ErrorCode::NewSocketLimit
+        };
+        if self.opened == MAX_CONNECTIONS {
+            return Err(too_many(format!("open at most {MAX_CONNECTIONS}")));
+        }
+        let open = self.open.add(&peer, MAX_OPEN);
+        let open = open.ok_or_else(|| too_many(format!("have {MAX_OPEN} open at once")))?;
+        self.opened += 1;
+        Ok((peer, open))
+    }
+}
+
+impl Shared {
+    /// Counts bytes that were received or are about to be sent; `false` once there are too many.
+    pub(super) fn count(&self, bytes: usize) -> bool {
+        let before = self.transferred.fetch_add(bytes, Ordering::Relaxed);
+        let fits = before.saturating_add(bytes) <= self.max_transfer;
+        if !fits {
+            let limit = ByteSize::b(self.max_transfer as u64);
+            self.warnings.add(format!(
+                "the TCP connections of this attempt have transferred more than `max_transfer` allows ({limit})"
+            ));
+        }
+        fits
+    }
+}

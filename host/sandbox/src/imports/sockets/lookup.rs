@@ -1,0 +1,139 @@
+//! `wasi:sockets/ip-name-lookup`: resolves granted names.
+
+use std::future::poll_fn;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker, ready};
+
+use async_trait::async_trait;
+use tokio::time::timeout;
+use wasmtime::component::Resource;
+use wasmtime_wasi::p2::bindings::sockets::ip_name_lookup::{self, HostResolveAddressStream, ResolveAddressStream};
+use wasmtime_wasi::p2::bindings::sockets::network::{ErrorCode, IpAddress, Network};
+use wasmtime_wasi::p2::{DynPollable, Pollable, SocketResult, subscribe};
+
+use super::Sockets;
+use super::connect::TIMEOUT;
+use super::gate::{Shared, SocketGate};
+use crate::grants::origin::Host;
+use crate::imports::network::interleaved;
+
+/// The lookup of a name, and then its addresses.
+enum Lookup {
+    Running(Host, Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>),
+    Ended(Host, io::Result<Vec<IpAddr>>),
+    Addresses(std::vec::IntoIter<IpAddr>),
+    Failed(ErrorCode),
+}
+
+impl Lookup {
+    fn start(name: Host, shared: Arc<Shared>) -> Self {
+        if name.is_localhost() {
+            return Self::Ended(name, Ok(vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]));
+        }
+        let text = name.to_string();
+        let resolving = async move {
+            timeout(TIMEOUT, resolve(text, shared)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        };
+        Self::Running(name, Box::pin(resolving))
+    }
+
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if let Self::Running(name, resolving) = self {
+            let found = ready!(resolving.as_mut().poll(context));
+            *self = Self::Ended(name.clone(), found);
+        }
+        Poll::Ready(())
+    }
+
+    /// The next address that the guest may know; `None` after the last.
+    fn next(&mut self, gate: &mut SocketGate) -> Result<Option<IpAddr>, ErrorCode> {
+        if self.poll(&mut Context::from_waker(Waker::noop())).is_pending() {
+            return Err(ErrorCode::WouldBlock);
+        }
+        if let Self::Ended(name, found) = self {
+            *self = match permitted(name, found, gate) {
+                Ok(addresses) => Self::Addresses(addresses.into_iter()),
+                Err(code) => Self::Failed(code),
+            };
+        }
+        match self {
+            Self::Addresses(addresses) => Ok(addresses.next()),
+            Self::Failed(code) => Err(*code),
+            Self::Running(..) | Self::Ended(..) => Err(ErrorCode::WouldBlock),
+        }
+    }
+}
+
+/// One lookup at a time: it occupies a thread that other guests need, even after this one has given it up.
+async fn resolve(name: String, shared: Arc<Shared>) -> io::Result<Vec<IpAddr>> {
+    let permit = Arc::clone(&shared.lookup).acquire_owned().await.map_err(io::Error::other)?;
+    let resolving = tokio::spawn(async move {
+        let _permit = permit;
+        shared.network.options.resolver.resolve(&name).await
+    });
+    resolving.await.map_err(io::Error::other)?
+}
+
+fn permitted(name: &Host, found: &io::Result<Vec<IpAddr>>, gate: &mut SocketGate) -> Result<Vec<IpAddr>, ErrorCode> {
+    match found {
+        Ok(found) if !found.is_empty() => {
+            gate.policy.add(name, interleaved(found.clone())).map_err(|reason| gate.deny(&reason))
+        }
+        Ok(_) => Err(unresolvable(name, "it has no address", gate)),
+        Err(error) => Err(unresolvable(name, &error.to_string(), gate)),
+    }
+}
+
+fn unresolvable(name: &Host, reason: &str, gate: &SocketGate) -> ErrorCode {
+    gate.shared.warnings.add(format!("cannot resolve {name}: {reason}"));
+    ErrorCode::NameUnresolvable
+}
+
+#[async_trait]
+impl Pollable for Lookup {
+    async fn ready(&mut self) {
+        poll_fn(|context| self.poll(context)).await;
+    }
+}
+
+/// The lookup behind a resource of the bindings.
+fn lookup_of(stream: &Resource<ResolveAddressStream>) -> Resource<Lookup> {
+    Resource::new_borrow(stream.rep())
+}
+
+impl ip_name_lookup::Host for Sockets<'_> {
+    fn resolve_addresses(
+        &mut self,
+        _: Resource<Network>,
+        name: String,
+    ) -> SocketResult<Resource<ResolveAddressStream>> {
+        let lookup = if let Ok(address) = name.parse() {
+            Lookup::Addresses(vec![address].into_iter())
+        } else {
+            // Python's smtplib asks for the host's own name, `(none)`, and only expects that nobody knows it.
+            let name = Host::parse(&name).map_err(|_| ErrorCode::NameUnresolvable)?;
+            self.gate.policy.check_name(&name).map_err(|reason| self.gate.deny(&reason))?;
+            Lookup::start(name, Arc::clone(&self.gate.shared))
+        };
+        Ok(Resource::new_own(self.inner.table.push(lookup)?.rep()))
+    }
+}
+
+impl HostResolveAddressStream for Sockets<'_> {
+    fn resolve_next_address(&mut self, stream: Resource<ResolveAddressStream>) -> SocketResult<Option<IpAddress>> {
+        let lookup = self.inner.table.get_mut(&lookup_of(&stream))?;
+        Ok(lookup.next(self.gate)?.map(IpAddress::from))
+    }
+
+    fn subscribe(&mut self, stream: Resource<ResolveAddressStream>) -> wasmtime::Result<Resource<DynPollable>> {
+        subscribe(self.inner.table, lookup_of(&stream))
+    }
+
+    fn drop(&mut self, stream: Resource<ResolveAddressStream>) -> wasmtime::Result<()> {
+        self.inner.table.delete(Resource::<Lookup>::new_own(stream.rep()))?;
+        Ok(())
+    }
+}

@@ -1,0 +1,173 @@
+//! Which names a guest may look up, and which addresses it may connect to.
+
+use std::net::{IpAddr, SocketAddr};
+
+use crate::grants::origin::Host;
+use crate::grants::tcp::TcpGrant;
+use crate::imports::network::reserved;
+use crate::output::denials::table_of;
+
+/// Addresses that are remembered. A guest may look up a name again and again.
+const MAX_FOUND: usize = 256;
+
+/// The grants of one attempt, and where their names have led so far. Errors are lines for its log.
+pub(super) struct TcpPolicy {
+    granted: Vec<TcpGrant>,
+    job_type: String,
+    /// The permitted addresses of granted names, the latest last.
+    found: Vec<(Host, IpAddr)>,
+}
+
+impl TcpPolicy {
+    pub(super) fn new(granted: Vec<TcpGrant>, job_type: String) -> Self {
+        Self { granted, job_type, found: Vec::new() }
+    }
+
+    /// Whether a port of `name` is granted.
+    pub(super) fn check_name(&self, name: &Host) -> Result<(), String> {
+        if self.granted.iter().any(|grant| grant.host == *name) {
+            return Ok(());
+        }
+        let needs = self.setting_with(format!("{name}:PORT"));
+        Err(format!("denied the lookup of {name}: it needs {needs}; HTTP requests use the grant `http` instead"))
+    }
+
+    /// Remembers where a granted name leads, and returns the addresses that the guest may know.
+    pub(super) fn add(&mut self, name: &Host, addresses: Vec<IpAddr>) -> Result<Vec<IpAddr>, String> {
+        let grants = || self.granted.iter().filter(|grant| grant.host == *name);
+        let (good, bad): (Vec<_>, Vec<_>) =
+            addresses.into_iter().partition(|address| grants().any(|grant| self.permits(grant, *address)));
+        if let ([], Some(address), Some(grant)) = (&good[..], bad.first(), grants().next()) {
+            return Err(self.reserved(grant, *address));
+        }
+        for address in &good {
+            let entry = (name.clone(), *address);
+            self.found.retain(|known| *known != entry);
+            self.found.push(entry);
+        }
+        self.found.drain(..self.found.len().saturating_sub(MAX_FOUND));
+        Ok(good)
+    }
+
+    /// The grant for a connection to `address`. If granted names share an address, the one that was looked up last counts.
+    pub(super) fn peer(&self, address: SocketAddr) -> Result<TcpGrant, String> {
+        let (ip, port) = (address.ip(), address.port());
+        let granted = |host: &Host| self.granted.iter().find(|grant| grant.host == *host && grant.port == port);
+        let names = || self.found.iter().rev().filter(|(_, found)| *found == ip).map(|(name, _)| name);
+        let of_name = names().filter_map(granted).find(|grant| self.permits(grant, ip));
+        if let Some(grant) = of_name.or_else(|| granted(&Host::Address(ip))) {
+            return Ok(grant.clone());
+        }
+        if let Some(grant) = names().find_map(granted) {
+            return Err(self.reserved(grant, ip));
+        }
+        let host = names().next().cloned().unwrap_or(Host::Address(ip));
+        let wanted = TcpGrant { host, port, tls: false };
+        Err(format!("denied a connection to {wanted}: it needs {}", self.setting_with(&wanted)))
+    }
+
+    /// Whether the name of `grant` may lead to `address`: it is public, or granted itself.
+    fn permits(&self, grant: &TcpGrant, address: IpAddr) -> bool {
+        let is_local = grant.host.is_localhost() && address.is_loopback();
+        is_local || reserved(address).is_none() || self.granted.contains(&grant.at(address))
+    }
+
+    fn reserved(&self, grant: &TcpGrant, address: IpAddr) -> String {
+        let (what, wanted) = (reserved(address).unwrap_or_default(), grant.at(address));
+        let needs = self.setting_with(&wanted);
+        format!(
+            "denied a connection to {grant}: its name resolves to {}, {what}, which needs a grant of its own: it needs {needs}",
+            wanted.host
+        )
+    }
+
+    fn setting_with(&self, wanted: impl ToString) -> String {
+        let all = self.granted.iter().map(ToString::to_string).chain([wanted.to_string()]);
+        let list: Vec<_> = all.map(|peer| format!("\"{peer}\"")).collect();
+        format!("`tcp = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn policy(granted: &[&str]) -> TcpPolicy {
+        let granted = granted.iter().map(|text| TcpGrant::parse(text).expect("a grant"));
+        TcpPolicy::new(granted.collect(), "report".to_owned())
+    }
+
+    fn host(text: &str) -> Host {
+        Host::parse(text).expect("a host")
+    }
+
+    fn ip(text: &str) -> IpAddr {
+        text.parse().expect("an address")
+    }
+
+    fn peer(policy: &TcpPolicy, address: &str) -> Result<String, String> {
+        policy.peer(address.parse().expect("an address")).map(|grant| grant.to_string())
+    }
+
+    #[test]
+    fn a_name_permits_the_addresses_it_was_found_at_and_no_others() {
+        let mut policy = policy(&["db.example:5432", "db.example:6432/tls"]);
+        assert!(peer(&policy, "8.8.8.8:5432").is_err(), "before the lookup");
+        assert_eq!(policy.add(&host("db.example"), vec![ip("8.8.8.8")]), Ok(vec![ip("8.8.8.8")]));
+        assert_eq!(peer(&policy, "8.8.8.8:5432"), Ok("db.example:5432".to_owned()));
+        assert_eq!(peer(&policy, "8.8.8.8:6432"), Ok("db.example:6432/tls".to_owned()));
+        let other = peer(&policy, "8.8.4.4:5432").unwrap_err();
+        assert!(
+            other.starts_with("denied a connection to 8.8.4.4:5432: it needs `tcp = [\"db.example:5432\", "),
+            "{other}"
+        );
+        let port = peer(&policy, "8.8.8.8:22").unwrap_err();
+        assert!(port.contains("\"db.example:22\"]` under `[jobs.report]` in jobq.toml"), "{port}");
+        policy.add(&host("db.example"), vec![ip("8.8.4.4")]).unwrap();
+        assert!(peer(&policy, "8.8.8.8:5432").is_ok() && peer(&policy, "8.8.4.4:5432").is_ok());
+    }
+
+    #[test]
+    fn a_reserved_address_needs_a_grant_of_its_own() {
+        let mut lone = policy(&["db.example:5432"]);
+        let refused = lone.add(&host("db.example"), vec![ip("10.0.0.5"), ip("169.254.169.254")]).unwrap_err();
+        assert!(refused.contains("resolves to 10.0.0.5, a private address"), "{refused}");
+        assert!(refused.contains("`tcp = [\"db.example:5432\", \"10.0.0.5:5432\"]`"), "{refused}");
+        assert!(peer(&lone, "10.0.0.5:5432").is_err());
+        assert_eq!(lone.add(&host("db.example"), vec![ip("127.0.0.1"), ip("8.8.8.8")]), Ok(vec![ip("8.8.8.8")]));
+
+        let mut both = policy(&["db.example:5432", "10.0.0.5:5432", "db.example:6432"]);
+        assert_eq!(both.add(&host("db.example"), vec![ip("10.0.0.5")]), Ok(vec![ip("10.0.0.5")]));
+        assert_eq!(peer(&both, "10.0.0.5:5432"), Ok("db.example:5432".to_owned()));
+        let other_port = peer(&both, "10.0.0.5:6432").unwrap_err();
+        assert!(other_port.contains("\"10.0.0.5:6432\"]`"), "{other_port}");
+    }
+
+    #[test]
+    fn localhost_leads_to_this_machine_without_a_grant_of_the_address() {
+        let mut policy = policy(&["localhost:6379"]);
+        assert!(peer(&policy, "127.0.0.1:6379").is_err(), "before the lookup");
+        policy.add(&host("localhost"), vec![ip("127.0.0.1"), ip("::1")]).unwrap();
+        assert!(peer(&policy, "127.0.0.1:6379").is_ok() && peer(&policy, "[::1]:6379").is_ok());
+        assert!(peer(&policy, "10.0.0.1:6379").is_err());
+    }
+
+    #[test]
+    fn of_two_names_with_one_address_the_latest_counts() {
+        let mut policy = policy(&["a.example:465/tls", "b.example:465/tls"]);
+        for name in ["a.example", "b.example", "a.example"] {
+            policy.add(&host(name), vec![ip("8.8.8.8")]).unwrap();
+            assert_eq!(peer(&policy, "8.8.8.8:465"), Ok(format!("{name}:465/tls")));
+        }
+    }
+
+    #[test]
+    fn the_addresses_that_are_remembered_are_bounded() {
+        let mut policy = policy(&["db.example:5432"]);
+        for n in 0..1_000_u32 {
+            policy.add(&host("db.example"), vec![IpAddr::from((0x0800_0000 + n).to_be_bytes())]).unwrap();
+        }
+        assert_eq!(policy.found.len(), MAX_FOUND);
+        assert!(peer(&policy, "8.0.3.231:5432").is_ok() && peer(&policy, "8.0.0.1:5432").is_err());
+    }
+}

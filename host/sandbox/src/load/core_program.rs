@@ -1,0 +1,167 @@
+//! Programs that are core modules for WASI preview 1. They run as they are, not as components.
+//!
+//! An adapter would make components of them, but it keeps its state in pages that it adds to the program's memory, and the
+//! runtimes of Go and TinyGo take all of that memory for their own heap. Compiler and cache know only components, so such a
+//! module travels through them in a component that does nothing but export it.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use wasmparser::{Import, Parser, Payload};
+use wasmtime::component::{self, Component};
+use wasmtime::{ExternType, FuncType, ImportType, InstancePre, Linker, Module, Store, UnknownImportError};
+
+use super::error::LoadError;
+use crate::attempt::state::Host;
+use crate::imports::preview1::PREVIEW1;
+
+/// The function that runs a program.
+pub(crate) const START: &str = "_start";
+
+/// The name of the module in its component.
+const NAME: &str = "program";
+
+/// The first bytes of a component.
+const PREAMBLE: &[u8] = b"\0asm\x0d\0\x01\0";
+
+/// The number of a section that holds a core module.
+const CORE_MODULE: u8 = 1;
+
+/// The last bytes of the component: a section (11) of 14 bytes with one export, called `program`, the core module (0, 17)
+/// with the index 0.
+const EXPORT: &[u8] = b"\x0b\x0e\x01\0\x07program\0\x11\0\0";
+
+/// The component that carries a module.
+///
+/// A component's modules can't import a name twice, but Go's do. The repeated ones get capital letters: after `fd_write` come
+/// `Fd_write`, `fD_write` and `FD_write`. [`link`] ignores them.
+pub(crate) fn carry(module: &[u8]) -> Vec<u8> {
+    let mut component = Vec::with_capacity(PREAMBLE.len() + module.len() + EXPORT.len() + 6);
+    component.extend(PREAMBLE);
+    component.push(CORE_MODULE);
+    let mut len = module.len();
+    while len > 0x7f {
+        component.push((len & 0x7f) as u8 | 0x80);
+        len >>= 7;
+    }
+    component.push(len as u8);
+    let start = component.len();
+    component.extend(module);
+    component.extend(EXPORT);
+    let mut names = BTreeMap::new();
+    for import in imports(module) {
+        let repetition = names.entry((import.module, import.name)).or_insert(0_usize);
+        let at = start + import.name.as_ptr().addr() - module.as_ptr().addr();
+        capitalize(&mut component[at..at + import.name.len()], *repetition);
+        *repetition += 1;
+    }
+    component
+}
+
+/// The imports of a module, as far as it is valid.
+fn imports(module: &[u8]) -> impl Iterator<Item = Import<'_>> {
+    let sections = Parser::new(0).parse_all(module).map_while(Result::ok);
+    let imports = sections.filter_map(|section| match section {
+        Payload::ImportSection(imports) => Some(imports.into_imports().map_while(Result::ok)),
+        _ => None,
+    });
+    imports.flatten()
+}
+
+/// Makes a letter a capital for each bit of `number` that is set.
+fn capitalize(name: &mut [u8], mut number: usize) {
+    for letter in name.iter_mut().filter(|letter| letter.is_ascii_lowercase()) {
+        if number & 1 == 1 {
+            letter.make_ascii_uppercase();
+        }
+        number >>= 1;
+    }
+}
+
+fn is_repeated(import: &ImportType<'_>) -> bool {
+    import.name().bytes().any(|letter| letter.is_ascii_uppercase())
+}
+
+/// The names of the functions that a program imports, each once.
+pub(crate) fn functions(module: &Module) -> Vec<String> {
+    let once = module.imports().filter(|import| !is_repeated(import));
+    once.map(|import| import.name().to_owned()).collect()
+}
+
+/// Whether a component was made by [`carry`]. No other is instantiated to get at its modules: that could run guest code.
+fn carries_module(wasm: &[u8]) -> bool {
+    let Some(Ok(Payload::ModuleSection { unchecked_range, .. })) = Parser::new(0).parse_all(wasm).nth(1) else {
+        return false;
+    };
+    wasm.get(unchecked_range.end..) == Some(EXPORT)
+}
+
+/// The module that a component carries; `None` for any other component. `wasm` is the component before it was compiled.
+pub(crate) fn carried(component: &Component, wasm: &[u8]) -> Result<Option<Module>, LoadError> {
+    if !carries_module(wasm) {
+        return Ok(None);
+    }
+    let engine = component.engine();
+    let mut store = Store::new(engine, ());
+    let instance = component::Linker::new(engine).instantiate(&mut store, component);
+    let instance = instance.map_err(|error| LoadError::from_compile(&error))?;
+    Ok(instance.get_module(&mut store, NAME))
+}
+
+/// Checks the imports and exports of a program and links it.
+pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre<Host>, LoadError> {
+    match module.get_export(START) {
+        Some(ExternType::Func(start)) if takes_and_returns_nothing(&start) => {}
+        _ => return Err(LoadError::WrongStart),
+    }
+    let mut linker = Cow::Borrowed(linker);
+    for import in module.imports().filter(is_repeated) {
+        let (module, name) = (import.module(), import.name());
+        // What doesn't exist is reported below.
+        _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
+    }
+    let linked = linker.instantiate_pre(module).map_err(|error| wrong_import(&error))?;
+    let has_memory = matches!(module.get_export("memory"), Some(ExternType::Memory(_)));
+    if module.imports().len() > 0 && !has_memory { Err(LoadError::HiddenMemory) } else { Ok(linked) }
+}
+
+fn takes_and_returns_nothing(function: &FuncType) -> bool {
+    function.params().len() == 0 && function.results().len() == 0
+}
+
+fn wrong_import(error: &wasmtime::Error) -> LoadError {
+    if let Some(unknown) = error.downcast_ref::<UnknownImportError>() {
+        return LoadError::UnknownProgramImport { what: format!("`{}` of `{}`", unknown.name(), unknown.module()) };
+    }
+    let text = format!("{error:#}");
+    let function = text.split_once(&format!("`{PREVIEW1}::")).and_then(|(_, rest)| rest.split('`').next());
+    let what = function.unwrap_or("a function").to_owned();
+    LoadError::WrongProgramImport { what, reason: error.root_cause().to_string() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_of_any_length_is_carried() {
+        for padding in [0, 100, 1 << 14, 1 << 21] {
+            let padding = "x".repeat(padding);
+            let module = wat::parse_str(format!(r#"(module (func (export "_start")) (@custom "more" "{padding}"))"#));
+            let component = carry(&module.unwrap());
+            wasmparser::validate(&component).unwrap();
+            assert!(carries_module(&component), "{}", component.len());
+        }
+    }
+
+    #[test]
+    fn a_component_that_would_run_code_is_not_taken_for_one_that_carries_a_module() {
+        let module = wat::parse_str("(module (func $begin unreachable) (start $begin))").unwrap();
+        let mut component = carry(&module);
+        // Instantiates the module (0) with index 0 without imports.
+        let instance = b"\x02\x04\x01\0\0\0";
+        component.splice(component.len() - EXPORT.len()..component.len() - EXPORT.len(), *instance);
+        wasmparser::validate(&component).unwrap();
+        assert!(!carries_module(&component));
+    }
+}

@@ -1,0 +1,8 @@
+//! Turns a `.wasm` file into a checked, linked plugin.
+
+pub(crate) mod componentize;
+pub(crate) mod core_program;
+pub(crate) mod error;
+pub(crate) mod link;
+pub(crate) mod metadata;
+pub(crate) mod plugin;

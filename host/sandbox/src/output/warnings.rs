@@ -1,0 +1,32 @@
+//! Warnings of the host about what a guest tries, in the log of its attempt.
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::Output;
+
+/// Warnings of one kind in the log of one attempt; a guest may try in a loop.
+const MAX_LINES: usize = 20;
+
+/// Adds each warning once, as soon as it occurs.
+pub(crate) struct Warnings {
+    output: Arc<Output>,
+    logged: Mutex<Vec<String>>,
+}
+
+impl Warnings {
+    pub(crate) fn new(output: Arc<Output>) -> Self {
+        Self { output, logged: Mutex::default() }
+    }
+
+    pub(crate) fn add(&self, message: impl Display) {
+        let message = message.to_string();
+        let mut logged = self.logged.lock();
+        if logged.len() < MAX_LINES && !logged.contains(&message) {
+            self.output.warn(message.clone());
+            logged.push(message);
+        }
+    }
+}

@@ -1,0 +1,282 @@
+//! Compiled functions on disk: a changed component compiles only the functions that changed.
+//!
+//! Most of a component in Python, JavaScript or Go is a runtime that stays the same. Each compilation writes what it had to
+//! compile into one file, a segment, and takes functions from the segments of earlier ones with the same settings.
+//!
+//! A function is found by Cranelift's key, a SHA-256 of its intermediate code and of everything its compilation depends on.
+//! Segments are trusted like other code in the cache, because only this user can write to the directory. Each function and
+//! each index has a SHA-256, so a damaged one is compiled again.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Seek, Write};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::SystemTime;
+
+use parking_lot::Mutex;
+use sha2::{Digest, Sha256};
+use wasmtime::CacheStore;
+
+/// The extension of a segment.
+pub(crate) const EXTENSION: &str = "functions";
+
+/// The most segments that are kept. Those that were of no use for longest are deleted first.
+const MAX_SEGMENTS: usize = 32;
+
+/// Fewer bytes of new functions aren't written: compiling them again takes a tenth of a second.
+const WORTH_WRITING: u64 = 256 << 10;
+
+/// The last bytes of a segment: the size of its index, the SHA-256 of its index, and this.
+const MAGIC: &[u8; 8] = b"jobqfn01";
+
+const FOOTER: u64 = 8 + 32 + 8;
+
+type Sum = [u8; 32];
+
+/// Where a function is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Place {
+    offset: u64,
+    len: u32,
+    sum: Sum,
+}
+
+/// Bytes of a function in an index: its key and its place.
+const RECORD: usize = 32 + 8 + 4 + 32;
+
+/// The functions that compiling one component finds and adds.
+#[derive(Debug)]
+pub(crate) struct FunctionStore {
+    dir: PathBuf,
+    settings: String,
+    segments: Vec<Segment>,
+    new: Mutex<NewSegment>,
+}
+
+/// A segment of an earlier compilation.
+#[derive(Debug)]
+struct Segment {
+    file: File,
+    functions: HashMap<Sum, Place>,
+    was_useful: AtomicBool,
+}
+
+#[derive(Debug)]
+struct NewSegment {
+    /// A file without a name, so that nothing is left if the process is killed.
+    file: BufWriter<File>,
+    len: u64,
+    index: Vec<u8>,
+    /// Whether a write has failed, such as on a full disk.
+    has_failed: bool,
+}
+
+impl FunctionStore {
+    /// Opens the segments in `dir` that were written with the same settings.
+    ///
+    /// # Errors
+    /// When no file can be created in `dir`.
+    pub(crate) fn open(dir: &Path, settings: &str) -> io::Result<Self> {
+        let new = NewSegment {
+            file: BufWriter::new(tempfile::tempfile_in(dir)?),
+            len: 0,
+            index: Vec::new(),
+            has_failed: false,
+        };
+        let prefix = format!("{settings}-");
+        let segments = segments(dir).into_iter().filter(|(_, path)| {
+            path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(&prefix))
+        });
+        let segments = segments.filter_map(|(_, path)| Segment::open(&path).ok()).collect();
+        Ok(Self { dir: dir.to_path_buf(), settings: settings.to_owned(), segments, new: Mutex::new(new) })
+    }
+
+    /// Writes the new functions, if they are worth it, and deletes the segments that were of no use for longest.
+    ///
+    /// # Errors
+    /// When the segment can't be written.
+    pub(crate) fn finish(&self) -> io::Result<()> {
+        for segment in self.segments.iter().filter(|segment| segment.was_useful.load(Ordering::Relaxed)) {
+            _ = segment.file.set_modified(SystemTime::now());
+        }
+        self.write_new()?;
+        let mut segments = segments(&self.dir);
+        let surplus = segments.len().saturating_sub(MAX_SEGMENTS);
+        segments.drain(..surplus).for_each(|(_, path)| _ = fs::remove_file(path));
+        Ok(())
+    }
+
+    fn write_new(&self) -> io::Result<()> {
+        let mut new = self.new.lock();
+        if new.len < WORTH_WRITING || new.has_failed {
+            return Ok(());
+        }
+        let index = std::mem::take(&mut new.index);
+        let sum = Sha256::digest(&index);
+        new.file.write_all(&index)?;
+        new.file.write_all(&(index.len() as u64).to_le_bytes())?;
+        new.file.write_all(&sum)?;
+        new.file.write_all(MAGIC)?;
+        new.file.flush()?;
+        let name = format!("{}-{}.{EXTENSION}", self.settings, hex::encode(&sum[..8]));
+        let mut named = tempfile::Builder::new().suffix(".tmp").tempfile_in(&self.dir)?;
+        new.file.get_mut().rewind()?;
+        io::copy(new.file.get_mut(), named.as_file_mut())?;
+        named.persist(self.dir.join(name))?;
+        Ok(())
+    }
+}
+
+impl CacheStore for FunctionStore {
+    fn get(&self, key: &[u8]) -> Option<Cow<'_, [u8]>> {
+        let key: Sum = key.try_into().ok()?;
+        self.segments.iter().find_map(|segment| segment.get(&key)).map(Cow::Owned)
+    }
+
+    fn insert(&self, key: &[u8], value: Vec<u8>) -> bool {
+        let (Ok(key), Ok(len)) = (Sum::try_from(key), u32::try_from(value.len())) else { return false };
+        let mut new = self.new.lock();
+        if new.has_failed || new.file.write_all(&value).is_err() {
+            new.has_failed = true;
+            return false;
+        }
+        let place = Place { offset: new.len, len, sum: Sha256::digest(&value).into() };
+        new.len += u64::from(len);
+        place.write(key, &mut new.index);
+        true
+    }
+}
+
+impl Segment {
+    fn open(path: &Path) -> io::Result<Self> {
+        let damaged = || io::Error::from(io::ErrorKind::InvalidData);
+        let file = File::open(path)?;
+        let end = file.metadata()?.len().checked_sub(FOOTER).ok_or_else(damaged)?;
+        let mut footer = [0; FOOTER as usize];
+        file.read_exact_at(&mut footer, end)?;
+        let (len, rest) = footer.split_first_chunk::<8>().ok_or_else(damaged)?;
+        let (sum, magic) = rest.split_at(32);
+        let len = u64::from_le_bytes(*len);
+        let start = end.checked_sub(len).ok_or_else(damaged)?;
+        let mut index = vec![0; usize::try_from(len).map_err(io::Error::other)?];
+        file.read_exact_at(&mut index, start)?;
+        if magic != MAGIC || Sha256::digest(&index).as_slice() != sum {
+            return Err(damaged());
+        }
+        let functions = index.chunks_exact(RECORD).filter_map(Place::read).collect();
+        Ok(Self { file, functions, was_useful: AtomicBool::new(false) })
+    }
+
+    fn get(&self, key: &Sum) -> Option<Vec<u8>> {
+        let place = self.functions.get(key)?;
+        let mut function = vec![0; place.len as usize];
+        self.file.read_exact_at(&mut function, place.offset).ok()?;
+        if Sum::from(Sha256::digest(&function)) != place.sum {
+            return None;
+        }
+        self.was_useful.store(true, Ordering::Relaxed);
+        Some(function)
+    }
+}
+
+impl Place {
+    fn write(self, key: Sum, index: &mut Vec<u8>) {
+        index.extend(key);
+        index.extend(self.offset.to_le_bytes());
+        index.extend(self.len.to_le_bytes());
+        index.extend(self.sum);
+    }
+
+    fn read(record: &[u8]) -> Option<(Sum, Self)> {
+        let (key, rest) = record.split_first_chunk::<32>()?;
+        let (offset, rest) = rest.split_first_chunk::<8>()?;
+        let (len, sum) = rest.split_first_chunk::<4>()?;
+        let place =
+            Self { offset: u64::from_le_bytes(*offset), len: u32::from_le_bytes(*len), sum: sum.try_into().ok()? };
+        Some((*key, place))
+    }
+}
+
+/// All segments in a directory, the one that was of no use for longest first.
+fn segments(dir: &Path) -> Vec<(SystemTime, PathBuf)> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let paths = entries.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION));
+    let mut segments: Vec<_> =
+        paths.filter_map(|path| Some((fs::metadata(&path).ok()?.modified().ok()?, path))).collect();
+    segments.sort();
+    segments
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LARGE: usize = WORTH_WRITING as usize;
+
+    fn write(dir: &Path, settings: &str, key: u8, value: u8) {
+        let store = FunctionStore::open(dir, settings).unwrap();
+        assert!(store.insert(&[key; 32], vec![value; LARGE]));
+        store.finish().unwrap();
+    }
+
+    fn first(dir: &Path, settings: &str, key: u8) -> Option<u8> {
+        FunctionStore::open(dir, settings).unwrap().get(&[key; 32]).map(|value| value[0])
+    }
+
+    #[test]
+    fn functions_are_found_in_the_segments_of_the_same_settings() {
+        let dir = tempfile::tempdir().unwrap();
+        write(dir.path(), "a", 1, 10);
+        write(dir.path(), "a", 2, 20);
+        assert_eq!([first(dir.path(), "a", 1), first(dir.path(), "a", 2)], [Some(10), Some(20)]);
+        assert_eq!([first(dir.path(), "a", 3), first(dir.path(), "b", 1)], [None, None]);
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 2, "no temporary file is left");
+    }
+
+    #[test]
+    fn a_damaged_function_or_index_is_not_found() {
+        let dir = tempfile::tempdir().unwrap();
+        for at in [0, LARGE + 1] {
+            write(dir.path(), "a", 1, 10);
+            let (_, path) = segments(dir.path()).remove(0);
+            let mut bytes = fs::read(&path).unwrap();
+            bytes[at] ^= 1;
+            fs::write(&path, bytes).unwrap();
+            assert_eq!(first(dir.path(), "a", 1), None);
+            fs::remove_file(path).unwrap();
+        }
+        fs::write(dir.path().join(format!("a-0.{EXTENSION}")), b"short").unwrap();
+        assert_eq!(first(dir.path(), "a", 1), None);
+    }
+
+    #[test]
+    fn a_few_small_functions_are_not_written() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = FunctionStore::open(dir.path(), "a").unwrap();
+        assert!(store.insert(&[1; 32], vec![1; LARGE - 1]));
+        store.finish().unwrap();
+        drop(store);
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn segments_that_were_of_no_use_for_longest_are_deleted() {
+        let dir = tempfile::tempdir().unwrap();
+        let long_ago = SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(1);
+        for key in 0..=MAX_SEGMENTS as u8 {
+            // Written by other settings, so that all are kept until the end.
+            fs::write(dir.path().join(format!("{key}.{EXTENSION}")), b"").unwrap();
+        }
+        write(dir.path(), "a", 1, 10);
+        let (_, used) = segments(dir.path()).pop().unwrap();
+        File::open(&used).unwrap().set_modified(long_ago).unwrap();
+        let store = FunctionStore::open(dir.path(), "a").unwrap();
+        assert!(store.get(&[1; 32]).is_some());
+        store.finish().unwrap();
+        assert_eq!(segments(dir.path()).len(), MAX_SEGMENTS);
+        assert!(used.exists());
+    }
+}

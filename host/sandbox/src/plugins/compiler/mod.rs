@@ -1,0 +1,279 @@
+//! Compiles components: in this process, or in a child process for each, which gives its memory back and may crash.
+
+pub(crate) mod child;
+pub(crate) mod request;
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, Read, Seek, Write};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustix::fs::{MemfdFlags, memfd_create};
+use rustix::process::Signal;
+use thiserror::Error;
+
+use self::request::{CompileLimits, CompileRequest, Functions, REFUSED, Refusal};
+use super::cache::{Cache, Compiled};
+use crate::{LoadError, Metering, Sandbox};
+
+/// Bytes of its stderr that are read for the message.
+const MAX_STDERR: u64 = 16 << 10;
+
+/// The smallest component whose functions are stored. Smaller ones compile in a second or two.
+const WORTH_STORING: u64 = 1 << 20;
+
+/// The most threads on which one component is compiled.
+const MAX_THREADS: usize = 4;
+
+/// The exit status of a Rust program that panicked.
+const PANICKED: i32 = 101;
+
+/// What the standard library prints before it aborts because an allocation failed.
+const ALLOCATION_FAILED: &str = "memory allocation of ";
+
+/// Why a component can't be compiled.
+#[derive(Debug, Error)]
+pub enum CompileError {
+    /// It isn't valid.
+    #[error(transparent)]
+    Unfit(#[from] LoadError),
+    /// Compiling it needs too much memory.
+    #[error(
+        "compiling it needs more than {}, the most memory that the compiler may use; remove code that it does not need, \
+         or split it into several handlers", bytesize::ByteSize::b(*.0).display().iec()
+    )]
+    OutOfMemory(u64),
+    /// Compiling it takes too long.
+    #[error(
+        "compiling it takes more than {} of CPU time, the most that the compiler may use; remove code that it does not \
+         need, or split it into several handlers", jobq_duration::format(*.0)
+    )]
+    TooSlow(std::time::Duration),
+    /// The kernel or a user killed the process.
+    #[error(
+        "the process that compiled it was killed (SIGKILL), usually because the machine or the cgroup had no memory left; \
+         to compile it again, copy or touch the file"
+    )]
+    Killed,
+    /// Someone asked the process to end.
+    #[error("the process that compiled it was asked to end (signal {0}); to compile it again, copy or touch the file")]
+    Interrupted(i32),
+    /// The compiler panicked, which is a bug of jobq or wasmtime.
+    #[error("the compiler panicked; please report this bug: {0}")]
+    Panicked(String),
+    /// The compiler ended in another way.
+    #[error("the process that compiled it {how}; please report this bug{}", after_colon(said))]
+    Crashed {
+        /// How it ended.
+        how: String,
+        /// What it printed.
+        said: String,
+    },
+    /// The process can't be started.
+    #[error("cannot start `{}` to compile it: {source}", program.display())]
+    NotStarted {
+        /// The program.
+        program: PathBuf,
+        /// Why.
+        source: io::Error,
+    },
+    /// Its output can't be read.
+    #[error("cannot exchange data with the process that compiles it: {0}")]
+    Io(#[from] io::Error),
+}
+
+fn after_colon(text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!(": {text}") }
+}
+
+/// Compiles components. Compiling ends when this is dropped.
+#[derive(Debug)]
+pub struct Compiler {
+    /// `None` for this process.
+    program: Option<Program>,
+    children: Mutex<Children>,
+}
+
+/// What a child process runs.
+#[derive(Debug)]
+struct Program {
+    path: PathBuf,
+    args: Vec<OsString>,
+    limits: CompileLimits,
+}
+
+/// The running children by process id.
+#[derive(Debug, Default)]
+struct Children {
+    running: BTreeMap<u32, Arc<Mutex<Child>>>,
+    is_stopped: bool,
+}
+
+impl Compiler {
+    /// Compiles in this process. A component that needs much memory to compile, or makes the compiler crash, takes this
+    /// process down.
+    pub fn in_process() -> Self {
+        Self { program: None, children: Mutex::default() }
+    }
+
+    /// Compiles each component in a process of its own: `program` with `args`, which has to call
+    /// [`compile_as_child`](super::compile_as_child) and has to be built with the same version of this crate. The process
+    /// has an empty environment, and the priority of the thread that compiles.
+    pub fn child_process(
+        program: impl Into<PathBuf>,
+        args: impl IntoIterator<Item = impl Into<OsString>>,
+        limits: CompileLimits,
+    ) -> Self {
+        let args = args.into_iter().map(Into::into).collect();
+        Self { program: Some(Program { path: program.into(), args, limits }), children: Mutex::default() }
+    }
+
+    /// Compiles a component for the engine of a sandbox.
+    ///
+    /// # Errors
+    /// When it is invalid, or when compiling it exceeds a limit or crashes.
+    pub(super) fn compile(
+        &self,
+        sandbox: &Sandbox,
+        metering: Metering,
+        component: &[u8],
+        cache: &Cache,
+    ) -> Result<Compiled, CompileError> {
+        match &self.program {
+            None => {
+                let engine = sandbox.engine(metering).map_err(LoadError::from)?;
+                Ok(Compiled::new(engine, component).map_err(|error| LoadError::from_compile(&error))?)
+            }
+            Some(program) => {
+                let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
+                let (limits, len) = (program.limits.clone(), component.len() as u64);
+                let dir = cache.dir().filter(|_| len >= WORTH_STORING);
+                let functions = dir.map(|dir| {
+                    let settings = sandbox.settings_hash(metering).map_err(LoadError::from)?;
+                    Ok::<_, CompileError>(Functions { dir: dir.to_path_buf(), settings })
+                });
+                let request = CompileRequest { settings, limits, functions: functions.transpose()?, len };
+                self.compile_in_child(program, &request, component)
+            }
+        }
+    }
+
+    fn compile_in_child(
+        &self,
+        program: &Program,
+        request: &CompileRequest,
+        component: &[u8],
+    ) -> Result<Compiled, CompileError> {
+        let mut output = File::from(memfd_create("jobq-code", MemfdFlags::CLOEXEC).map_err(io::Error::from)?);
+        let (mut child, mut stdin) = program.start(output.try_clone()?)?;
+        let stderr = child.stderr.take();
+        let (id, child) = (child.id(), Arc::new(Mutex::new(child)));
+        self.children.lock().add(id, &child);
+        // If this fails, the process has ended, and its status says why.
+        _ = send(request, component, &mut stdin);
+        let said = stderr.map(read_start).transpose()?.unwrap_or_default();
+        let status = child.lock().wait();
+        self.children.lock().running.remove(&id);
+        drop(stdin);
+        output.rewind()?;
+        let status = status?;
+        match status.code() {
+            Some(0) => Ok(Compiled::InFile(output)),
+            Some(code) if code == i32::from(REFUSED) => Err(refused(output, &request.limits)?),
+            _ => Err(ended(status, &said, &request.limits)),
+        }
+    }
+
+    /// Ends all compiling, now and later.
+    pub(super) fn stop(&self) {
+        let mut children = self.children.lock();
+        children.is_stopped = true;
+        // A child that is being waited for has closed its stderr: it is about to end.
+        children.running.values().filter_map(|child| child.try_lock()).for_each(|mut child| _ = child.kill());
+    }
+}
+
+impl Drop for Compiler {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+impl Children {
+    fn add(&mut self, id: u32, child: &Arc<Mutex<Child>>) {
+        self.running.insert(id, Arc::clone(child));
+        if self.is_stopped {
+            _ = child.lock().kill();
+        }
+    }
+}
+
+impl Program {
+    fn start(&self, output: File) -> Result<(Child, ChildStdin), CompileError> {
+        let not_started = |source| CompileError::NotStarted { program: self.path.clone(), source };
+        let mut command = Command::new(&self.path);
+        // Secrets may be in the environment. Ctrl-C in a terminal is for the parent; then the child ends with it.
+        command.arg0("jobq").args(&self.args).env_clear().current_dir("/").process_group(0);
+        if let Some(libraries) = std::env::var_os("LD_LIBRARY_PATH") {
+            command.env("LD_LIBRARY_PATH", libraries);
+        }
+        let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get().min(MAX_THREADS));
+        command.env("RAYON_NUM_THREADS", threads.to_string());
+        command.stdin(Stdio::piped()).stdout(output).stderr(Stdio::piped());
+        let mut child = command.spawn().map_err(not_started)?;
+        let stdin = child.stdin.take().ok_or_else(|| not_started(io::Error::other("it has no stdin")))?;
+        Ok((child, stdin))
+    }
+}
+
+fn send(request: &CompileRequest, component: &[u8], stdin: &mut ChildStdin) -> io::Result<()> {
+    stdin.write_all(format!("{}\n", serde_json::to_string(request)?).as_bytes())?;
+    stdin.write_all(component)
+}
+
+/// The start of what it prints. Reads all of it, so that the writer isn't blocked.
+fn read_start(mut from: impl Read) -> io::Result<String> {
+    let mut start = Vec::new();
+    from.by_ref().take(MAX_STDERR).read_to_end(&mut start)?;
+    io::copy(&mut from, &mut io::sink())?;
+    let text = String::from_utf8_lossy(&start);
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("note: "));
+    Ok(lines.collect::<Vec<_>>().join(" "))
+}
+
+fn refused(output: File, limits: &CompileLimits) -> io::Result<CompileError> {
+    let Refusal { is_out_of_memory, text, root_cause } = serde_json::from_reader(io::BufReader::new(output))?;
+    Ok(if is_out_of_memory {
+        CompileError::OutOfMemory(limits.memory)
+    } else {
+        LoadError::from_compile_text(&text, root_cause).into()
+    })
+}
+
+fn ended(status: ExitStatus, said: &str, limits: &CompileLimits) -> CompileError {
+    let is = |signal: Signal| status.signal() == Some(signal.as_raw());
+    if said.contains(ALLOCATION_FAILED) {
+        CompileError::OutOfMemory(limits.memory)
+    } else if is(Signal::XCPU) {
+        CompileError::TooSlow(limits.cpu_time)
+    } else if is(Signal::KILL) {
+        CompileError::Killed
+    } else if let Some(signal) = status.signal()
+        && [Signal::TERM, Signal::INT, Signal::HUP].into_iter().any(is)
+    {
+        CompileError::Interrupted(signal)
+    } else if status.code() == Some(PANICKED) {
+        CompileError::Panicked(said.to_owned())
+    } else {
+        let how = match (status.code(), status.signal()) {
+            (Some(code), _) => format!("exited with status {code}"),
+            (None, signal) => format!("was ended by signal {}", signal.unwrap_or_default()),
+        };
+        CompileError::Crashed { how, said: said.to_owned() }
+    }
+}

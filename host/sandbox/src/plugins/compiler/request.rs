@@ -1,0 +1,63 @@
+//! What a process that compiles is asked, and what it answers.
+//!
+//! On its stdin: the request as a line of JSON, then the component. On its stdout: the code, or a [`Refusal`] as JSON if it
+//! exits with [`REFUSED`].
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::CodeSettings;
+
+/// The exit status with a [`Refusal`] on stdout.
+pub(crate) const REFUSED: u8 = 5;
+
+/// The longest request.
+pub(crate) const MAX_REQUEST: u64 = 64 << 10;
+
+/// What a process that compiles one component may use.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompileLimits {
+    /// Memory in bytes. Default 2 GiB.
+    pub memory: u64,
+    /// CPU time. Default 10 minutes; seconds count.
+    pub cpu_time: Duration,
+}
+
+impl Default for CompileLimits {
+    fn default() -> Self {
+        Self { memory: 2 << 30, cpu_time: Duration::from_secs(600) }
+    }
+}
+
+/// A request to compile one component.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct CompileRequest {
+    pub(crate) settings: CodeSettings,
+    pub(crate) limits: CompileLimits,
+    /// Where the functions of earlier compilations are; `None` if the component is small.
+    pub(crate) functions: Option<Functions>,
+    /// The size of the component in bytes.
+    pub(crate) len: u64,
+}
+
+/// Functions of earlier compilations.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Functions {
+    /// The directory of the cache.
+    pub(crate) dir: PathBuf,
+    /// The hash of the settings that they were compiled with.
+    pub(crate) settings: String,
+}
+
+/// Why a component can't be compiled.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Refusal {
+    /// Whether the memory limit is the reason.
+    pub(crate) is_out_of_memory: bool,
+    /// The whole error.
+    pub(crate) text: String,
+    /// Its root cause.
+    pub(crate) root_cause: String,
+}

@@ -1,0 +1,32 @@
+//! Which component serves which job type: found in a directory, compiled in the background, replaced while jobs run.
+//!
+//! Start with [`Registry`]. If a file doesn't load, the previous version keeps serving. A running attempt keeps the version
+//! that it started with. A type whose file is missing isn't served until the file is back.
+
+mod admission;
+mod cache;
+mod compiler;
+mod earlier;
+mod loader;
+mod loads;
+mod options;
+mod registry;
+mod scan;
+mod state;
+mod types;
+mod version;
+mod watch;
+
+pub use self::admission::{Admission, Admitted, not_pinned};
+pub use self::cache::Cache;
+pub use self::compiler::child::compile_as_child;
+pub use self::compiler::request::CompileLimits;
+pub use self::compiler::{CompileError, Compiler};
+pub use self::loader::{LoadFileError, is_compiled, load_file, read};
+pub use self::loads::LoadResult;
+pub use self::options::{PluginOptions, Source};
+pub use self::registry::{Entry, Registry};
+pub use self::scan::{FileName, Ignored, ignored, stem};
+pub use self::state::State;
+pub use self::types::{NotServed, PluginTypes, is_type};
+pub use self::version::Version;

@@ -1,0 +1,526 @@
+//! The registry: scans the directory, loads changed files, and publishes which version serves which type.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::time::{Duration, Instant, SystemTime};
+
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::admission::{Admission, Admitted, Choice, Digest, Newest};
+use super::cache::Cache;
+use super::compiler::Compiler;
+use super::earlier::EarlierVersions;
+use super::loader::{LoadFileError, LoadFrom, LoadRequest, Loaded, Loader};
+use super::loads::{LoadCounts, LoadResult};
+use super::options::{PluginOptions, Source};
+use super::scan::{FileName, Fingerprint, Ignored, ignored, scan, stem};
+use super::state::State;
+use super::types;
+use super::types::is_type;
+use super::version::Version;
+use super::watch::Watch;
+use crate::{Metering, Sandbox};
+
+/// How often the directory is scanned without an event; not every file system sends events.
+const SCAN_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long a file must be unchanged before it is loaded; also the pause between two scans while a file is changing.
+const QUIET: Duration = Duration::from_millis(100);
+
+/// How often unused entries are deleted from the cache. The first time is after all files have been loaded, so that
+/// entries needed after a long pause aren't deleted right before.
+const COLLECT_INTERVAL: Duration = Duration::from_secs(6 * 3600);
+
+/// Versions that are kept loaded for a type: the one that serves, and the one to go back to.
+const VERSIONS: usize = 2;
+
+/// Added to the message if a file can't be loaded but an earlier version serves.
+const STILL_SERVING: &str = "the previous version keeps serving";
+
+/// One type and what serves it.
+#[derive(Clone)]
+pub struct Entry {
+    /// The file that should serve it.
+    pub file: FileName,
+    /// The state of that file.
+    pub state: State,
+    /// When the file entered that state.
+    pub since: SystemTime,
+    /// The version that serves. While the file compiles, is broken or refused, an earlier one of this file, or of the file that
+    /// the settings named before.
+    pub version: Option<Arc<Version>>,
+    /// SHA-256 of the version that the file holds, if [`Registry::admit`] decides whether it may serve.
+    pub newest: Option<[u8; 32]>,
+}
+
+impl Entry {
+    /// Its state, and the SHA-256 of the version that serves.
+    fn served(&self) -> (&State, Option<Digest>) {
+        (&self.state, self.version.as_ref().map(|version| version.digest()))
+    }
+}
+
+type Table = HashMap<String, Entry>;
+
+/// Which version serves which type, now.
+pub struct Registry {
+    table: Arc<ArcSwap<Table>>,
+    messages: Sender<Message>,
+    changes: Arc<watch::Sender<u64>>,
+    loads: Arc<LoadCounts>,
+    hinted: Arc<AtomicBool>,
+}
+
+enum Message {
+    Scan,
+    Loaded(Box<Loaded>),
+    Reconfigure(Box<PluginOptions>),
+    Admit(String, Admitted),
+    Stop,
+}
+
+impl Registry {
+    /// Scans the directory once, then keeps watching it on a separate thread until the registry is dropped.
+    /// Cached files serve within milliseconds; others are compiled by `compiler` in the background while their jobs wait.
+    ///
+    /// # Errors
+    /// When a thread can't be started.
+    pub fn start(options: PluginOptions, sandbox: Arc<Sandbox>, compiler: Compiler) -> io::Result<Arc<Self>> {
+        let (messages, inbox) = mpsc::channel();
+        let table = Arc::new(ArcSwap::default());
+        let changes = Arc::new(watch::Sender::default());
+        let loads = Arc::new(LoadCounts::default());
+        let hinted = Arc::new(AtomicBool::new(false));
+        let cache = Cache::open(&options.cache_dir).with_shared(options.shared_cache_dir.as_deref());
+        let loader = Loader::start(options.dir.clone(), sandbox, cache, compiler, {
+            let messages = Mutex::new(messages.clone());
+            let messages = Arc::new(messages);
+            move |loaded| _ = messages.lock().send(Message::Loaded(Box::new(loaded)))
+        })?;
+        let watch = Watch::new(options.dir.clone(), {
+            let (messages, hinted) = (Mutex::new(messages.clone()), hinted.clone());
+            move || {
+                if !hinted.swap(true, Ordering::AcqRel) {
+                    _ = messages.lock().send(Message::Scan);
+                }
+            }
+        });
+        let mut thread = RegistryThread {
+            options,
+            loader,
+            watch,
+            files: BTreeMap::new(),
+            ignored: BTreeSet::new(),
+            units: BTreeMap::new(),
+            types: BTreeMap::new(),
+            earlier: EarlierVersions::default(),
+            table: table.clone(),
+            changes: changes.clone(),
+            loads: loads.clone(),
+        };
+        thread.scan();
+        let registry = Arc::new(Self { table, messages, changes, loads, hinted: hinted.clone() });
+        std::thread::Builder::new().name("plugins".into()).spawn(move || thread.run(&inbox, &hinted))?;
+        Ok(registry)
+    }
+
+    /// The version that serves `job_type`.
+    pub fn current(&self, job_type: &str) -> Option<Arc<Version>> {
+        self.table.load().get(job_type)?.version.clone()
+    }
+
+    /// The types that are served.
+    pub fn serving(&self) -> Vec<String> {
+        self.table.load().iter().filter(|(_, entry)| entry.version.is_some()).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// All types by name.
+    pub fn entries(&self) -> BTreeMap<String, Entry> {
+        self.table.load().iter().map(|(name, entry)| (name.clone(), entry.clone())).collect()
+    }
+
+    /// What became of new files since the start, by type.
+    pub fn loads(&self) -> BTreeMap<(String, LoadResult), u64> {
+        self.loads.all()
+    }
+
+    /// A receiver that is notified of every change of an entry.
+    pub fn changes(&self) -> watch::Receiver<u64> {
+        self.changes.subscribe()
+    }
+
+    /// Applies new settings: the types and the file for each. The directories don't change.
+    pub fn reconfigure(&self, options: PluginOptions) {
+        _ = self.messages.send(Message::Reconfigure(Box::new(options)));
+    }
+
+    /// Says which versions may serve a type with [`Admission::Named`], until the next call.
+    pub fn admit(&self, job_type: &str, admitted: Admitted) {
+        _ = self.messages.send(Message::Admit(job_type.to_owned(), admitted));
+    }
+
+    /// Scans the directory now.
+    pub fn scan(&self) {
+        self.hinted.store(true, Ordering::Release);
+        _ = self.messages.send(Message::Scan);
+    }
+}
+
+impl Drop for Registry {
+    fn drop(&mut self) {
+        _ = self.messages.send(Message::Stop);
+    }
+}
+
+/// A file compiled for one engine.
+type Unit = (FileName, Metering);
+
+#[derive(Default)]
+struct UnitState {
+    /// The file that this state is about; `None` once it is gone.
+    fingerprint: Option<Fingerprint>,
+    state: Option<(State, SystemTime)>,
+    version: Option<Arc<Version>>,
+}
+
+impl UnitState {
+    /// Returns whether that is a change.
+    fn set(&mut self, state: State) -> bool {
+        let is_new = self.state.as_ref().is_none_or(|(old, _)| *old != state);
+        if is_new {
+            self.state = Some((state, SystemTime::now()));
+        }
+        is_new
+    }
+}
+
+/// The source of a type, and what serves the type until that is loaded.
+struct TypeSource {
+    source: Source,
+    /// The version of the previous source, until this source is loaded or its file is removed.
+    previous: Option<Arc<Version>>,
+    /// The latest decision of [`Registry::admit`].
+    admitted: Option<Admitted>,
+}
+
+/// The thread of the registry. It owns the state of every file.
+struct RegistryThread {
+    options: PluginOptions,
+    loader: Loader,
+    watch: Watch,
+    files: BTreeMap<FileName, Result<Fingerprint, String>>,
+    /// Files that look like plugins and are never loaded.
+    ignored: BTreeSet<Ignored>,
+    units: BTreeMap<Unit, UnitState>,
+    types: BTreeMap<String, TypeSource>,
+    earlier: EarlierVersions,
+    table: Arc<ArcSwap<Table>>,
+    changes: Arc<watch::Sender<u64>>,
+    loads: Arc<LoadCounts>,
+}
+
+impl RegistryThread {
+    fn run(mut self, inbox: &mpsc::Receiver<Message>, hinted: &AtomicBool) {
+        let mut next_scan = Instant::now();
+        let mut next_collect = Instant::now();
+        loop {
+            if next_collect <= Instant::now() && self.is_loaded() {
+                let table = self.table.load();
+                let versions = table.values().filter_map(|entry| entry.version.as_ref()).chain(self.earlier.all());
+                self.loader.collect(&versions.map(|version| version.key()).collect());
+                next_collect = Instant::now() + COLLECT_INTERVAL;
+            }
+            match inbox.recv_timeout(next_scan.saturating_duration_since(Instant::now())) {
+                Ok(Message::Stop) | Err(RecvTimeoutError::Disconnected) => return,
+                Ok(Message::Loaded(loaded)) => {
+                    if !self.loaded(*loaded) {
+                        next_scan = next_scan.min(Instant::now() + QUIET);
+                    }
+                    self.publish();
+                    continue;
+                }
+                Ok(Message::Admit(job_type, admitted)) => {
+                    if let Some(wanted) = self.types.get_mut(&job_type) {
+                        wanted.admitted = Some(admitted);
+                    }
+                    self.publish();
+                    continue;
+                }
+                Ok(Message::Scan) => hinted.store(false, Ordering::Release),
+                Ok(Message::Reconfigure(options)) => self.options = PluginOptions { dir: self.options.dir, ..*options },
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+            let pause = if self.scan() { SCAN_INTERVAL } else { QUIET };
+            next_scan = Instant::now() + pause;
+        }
+    }
+
+    /// Whether no version is waiting to be loaded, or to be admitted.
+    fn is_loaded(&self) -> bool {
+        !self.earlier.is_loading() && !self.table.load().values().any(|entry| entry.state == State::Compiling)
+    }
+
+    /// Scans the directory and requests changed files to be loaded. Returns false while a file is being written.
+    fn scan(&mut self) -> bool {
+        self.watch.renew();
+        let found = match scan(&self.options.dir) {
+            Ok(found) => found,
+            Err(error) => {
+                tracing::error!("cannot read the plugin directory `{}`: {error}", self.options.dir.display());
+                return true;
+            }
+        };
+        let known = std::mem::replace(&mut self.files, found);
+        for name in self.files.keys().filter(|name| !known.contains_key(*name)) {
+            if stem(name).is_some_and(|stem| !is_type(stem)) {
+                tracing::warn!(
+                    "`{}` serves nothing unless a `[jobs.*]` names it: its name is not a job type",
+                    name.escape_debug()
+                );
+            }
+        }
+        let ignored = ignored(&self.options.dir).into_iter().collect();
+        let known_ignored = std::mem::replace(&mut self.ignored, ignored);
+        self.ignored.difference(&known_ignored).for_each(|file| tracing::warn!("{file}"));
+        self.update_types(&known);
+        let wanted: BTreeSet<Unit> = self.types.values().map(|wanted| unit_of(&wanted.source)).collect();
+        self.units.retain(|unit, _| wanted.contains(unit));
+        let mut at_rest = true;
+        for unit in wanted {
+            at_rest &= self.check_file(unit, &known);
+        }
+        self.publish();
+        at_rest
+    }
+
+    /// Updates the source of each type. If a source changes, the current version serves until the new one is loaded. If the
+    /// file was removed, nothing serves.
+    fn update_types(&mut self, known: &BTreeMap<FileName, Result<Fingerprint, String>>) {
+        let mut types = BTreeMap::new();
+        for (name, source) in self.sources() {
+            let is_gone = known.contains_key(&source.file) && !self.files.contains_key(&source.file);
+            let before = self.types.remove(&name);
+            let serving = self.table.load().get(&name).and_then(|entry| entry.version.clone());
+            let admitted = before.as_ref().and_then(|wanted| wanted.admitted.clone());
+            let previous = match before {
+                _ if is_gone => None,
+                Some(wanted) if unit_of(&wanted.source) == unit_of(&source) => wanted.previous,
+                Some(_) => serving.clone(),
+                None => None,
+            };
+            // What serves when the settings begin to ask for a decision goes on until there is one.
+            let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
+            types.insert(name, TypeSource { source, previous, admitted });
+        }
+        let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
+        for file in ended.filter(|file| !self.files.contains_key(file)) {
+            tracing::warn!("plugin `{file}` was removed: its type is not served, and its jobs wait");
+        }
+    }
+
+    /// The newest version of a type: that of its source, or the previous one until that is loaded.
+    fn newest_of<'a>(&'a self, wanted: &'a TypeSource) -> Option<&'a Arc<Version>> {
+        let unit = self.units.get(&unit_of(&wanted.source));
+        unit.and_then(|unit| unit.version.as_ref()).or(wanted.previous.as_ref())
+    }
+
+    /// Which versions may serve a type; `None` if its file has none.
+    fn choose(&self, wanted: &TypeSource) -> Option<Choice> {
+        let newest = self.newest_of(wanted)?.digest();
+        Some(wanted.source.admission.choose(newest, wanted.admitted.as_ref()))
+    }
+
+    /// Whether previous versions serve all types of a unit.
+    fn has_previous(&self, unit: &Unit) -> bool {
+        let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == *unit);
+        types.all(|wanted| wanted.previous.is_some())
+    }
+
+    /// Requests a file to be loaded if it has changed. Returns false while it is being written.
+    fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
+        let has_previous = self.has_previous(&unit);
+        let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == unit);
+        let keeps_copy = types.any(|wanted| wanted.source.admission != Admission::Every);
+        let state = self.units.entry(unit.clone()).or_default();
+        let (name, metering) = unit;
+        match self.files.get(&name) {
+            None => {
+                *state = UnitState { state: state.state.take(), ..UnitState::default() };
+                if state.set(State::Missing) {
+                    let effect =
+                        if has_previous { STILL_SERVING } else { "its types are not served, and their jobs wait" };
+                    tracing::warn!("plugin `{name}` does not exist: {effect}");
+                }
+            }
+            Some(Err(reason)) => {
+                state.fingerprint = None;
+                if state.set(State::Broken(reason.clone())) {
+                    tracing::error!("plugin `{name}` does not load: {reason}");
+                }
+            }
+            Some(Ok(fingerprint)) if state.fingerprint.as_ref() != Some(fingerprint) => {
+                let unchanged = matches!(known.get(&name), Some(Ok(earlier)) if earlier == fingerprint);
+                if !unchanged && !fingerprint.is_quiet(QUIET) {
+                    return false;
+                }
+                state.fingerprint = Some(fingerprint.clone());
+                state.set(State::Compiling);
+                let from = LoadFrom::File { name, fingerprint: fingerprint.clone(), keeps_copy };
+                self.loader.request(LoadRequest { from, metering });
+            }
+            Some(Ok(_)) => {}
+        }
+        true
+    }
+
+    /// Takes the loader's result. Returns false if the file is being written.
+    fn loaded(&mut self, Loaded { request, result }: Loaded) -> bool {
+        match request.from {
+            LoadFrom::File { name, fingerprint, .. } => {
+                self.file_loaded((name, request.metering), &fingerprint, result)
+            }
+            LoadFrom::Copy(digest) => {
+                if let Err(error) = &result {
+                    tracing::warn!("an earlier plugin version cannot serve again: {error}");
+                }
+                self.earlier.loaded(digest, request.metering, result.ok());
+                true
+            }
+        }
+    }
+
+    /// Takes the version of a file, unless the file has changed again.
+    fn file_loaded(&mut self, unit: Unit, fingerprint: &Fingerprint, result: Result<Version, LoadFileError>) -> bool {
+        let has_previous = self.has_previous(&unit);
+        let name = unit.0.clone();
+        let Some(unit) = self.units.get_mut(&unit) else { return true };
+        if unit.fingerprint.as_ref() != Some(fingerprint) {
+            return true;
+        }
+        match result {
+            Ok(version) if unit.version.as_ref().is_some_and(|old| old.digest() == version.digest()) => {
+                unit.set(State::Serving);
+            }
+            Ok(version) => {
+                let replaced = unit.version.replace(Arc::new(version));
+                replaced.into_iter().for_each(|version| self.earlier.add(version));
+                unit.set(State::Serving);
+            }
+            Err(LoadFileError::Unsettled(_)) => {
+                unit.fingerprint = None;
+                return false;
+            }
+            Err(error) => {
+                let is_served = has_previous || unit.version.is_some();
+                let effect = if is_served { format!("; {STILL_SERVING}") } else { String::new() };
+                tracing::error!("plugin `{name}` does not load: {error}{effect}");
+                unit.set(State::Broken(error.to_string()));
+            }
+        }
+        true
+    }
+
+    /// All types: those in the settings, and those of files that no setting names.
+    fn sources(&self) -> BTreeMap<String, Source> {
+        types::sources(&self.options, self.files.keys().map(String::as_str))
+    }
+
+    /// Publishes what serves each type, and prepares the versions that may have to serve next.
+    fn publish(&mut self) {
+        for wanted in self.types.values_mut() {
+            if self.units.get(&unit_of(&wanted.source)).is_some_and(|unit| unit.version.is_some()) {
+                wanted.previous.take().into_iter().for_each(|version| self.earlier.add(version));
+            }
+        }
+        self.load_earlier();
+        let entries = self.types.iter().filter_map(|(name, wanted)| Some((name.clone(), self.entry(wanted)?)));
+        let table: Table = entries.collect();
+        let old = self.table.load();
+        if differs(&old, &table) {
+            for (name, entry) in &table {
+                log_change(name, old.get(name), entry);
+                self.loads.count(name, old.get(name).map(Entry::served), entry.served());
+            }
+            self.table.store(Arc::new(table));
+            self.changes.send_modify(|change| *change += 1);
+        }
+    }
+
+    fn entry(&self, wanted: &TypeSource) -> Option<Entry> {
+        let TypeSource { source, .. } = wanted;
+        let unit = self.units.get(&unit_of(source))?;
+        let (state, since) = unit.state.clone().unwrap_or((State::Compiling, SystemTime::now()));
+        let file = source.file.clone();
+        let (Some(newest), Some(choice)) = (self.newest_of(wanted), self.choose(wanted)) else {
+            return Some(Entry { file, state, since, version: None, newest: None });
+        };
+        let find = |digest: &Digest| match *digest == newest.digest() {
+            true => Some(newest),
+            false => self.earlier.get(*digest, source.metering),
+        };
+        let version = choice.versions.iter().find_map(find).cloned();
+        let state = match (state, choice.newest) {
+            (State::Serving, Newest::Undecided) => State::Compiling,
+            (State::Serving, Newest::Refused(reason)) => State::Refused(reason),
+            (state, _) => state,
+        };
+        let held = unit.version.as_ref().filter(|_| source.admission == Admission::Named);
+        Some(Entry { file, state, since, version, newest: held.map(|version| version.digest()) })
+    }
+
+    /// Requests the earlier versions that may have to serve, and drops the others.
+    fn load_earlier(&mut self) {
+        let earlier = |wanted: &TypeSource| {
+            let (newest, mut versions) = (self.newest_of(wanted)?.digest(), self.choose(wanted)?.versions);
+            let count = VERSIONS - usize::from(versions.contains(&newest));
+            versions.retain(|digest| *digest != newest);
+            Some((versions, wanted.source.metering, count))
+        };
+        let earlier: Vec<_> = self.types.values().filter_map(earlier).collect();
+        for (versions, metering, count) in &earlier {
+            for digest in self.earlier.prepare(versions, *metering, *count) {
+                self.loader.request(LoadRequest { from: LoadFrom::Copy(digest), metering: *metering });
+            }
+        }
+        self.earlier.retain(&earlier.into_iter().flat_map(|(versions, ..)| versions).collect());
+    }
+}
+
+/// Logs which version serves a type now, or why its newest one may not.
+fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
+    let serving = |entry: &Entry| entry.version.as_ref().map(|version| version.digest());
+    match (&new.state, serving(new)) {
+        (State::Refused(reason), serving) if old.is_none_or(|old| old.state != new.state) => {
+            let effect =
+                serving.map_or("its jobs wait".to_owned(), |digest| format!("version {} serves", short(digest)));
+            tracing::error!("plugin `{}` is refused for type `{job_type}`: {reason}; {effect}", new.file);
+        }
+        (_, Some(digest)) if old.and_then(serving) != Some(digest) => {
+            tracing::info!("plugin `{}` serves `{job_type}`: {}", new.file, short(digest));
+        }
+        _ => {}
+    }
+}
+
+/// The first characters of a digest, as `jobq plugin list` shows it.
+fn short(digest: Digest) -> String {
+    hex::encode(&digest[..6])
+}
+
+fn differs(old: &Table, new: &Table) -> bool {
+    let same = |a: &Entry, b: &Entry| {
+        // Two versions with one digest may run on different engines.
+        let version = |entry: &Entry| entry.version.as_ref().map(Arc::as_ptr);
+        a.state == b.state && a.file == b.file && a.newest == b.newest && version(a) == version(b)
+    };
+    old.len() != new.len() || new.iter().any(|(name, entry)| !old.get(name).is_some_and(|other| same(entry, other)))
+}
+
+fn unit_of(source: &Source) -> Unit {
+    (source.file.clone(), source.metering)
+}

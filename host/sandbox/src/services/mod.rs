@@ -1,0 +1,25 @@
+//! What the caller does for a running guest.
+
+pub(crate) mod follow_ups;
+pub(crate) mod steps;
+
+use std::sync::Arc;
+
+use self::follow_ups::FollowUps;
+use self::steps::{MemorySteps, Steps};
+
+/// Accepts the follow-ups and keeps the steps of one attempt.
+#[derive(Clone)]
+pub struct Services {
+    /// Accepts follow-ups.
+    pub follow_ups: Arc<dyn FollowUps>,
+    /// Keeps steps.
+    pub steps: Arc<dyn Steps>,
+}
+
+impl Services {
+    /// Steps are kept in memory for this attempt alone.
+    pub fn without_steps(follow_ups: Arc<dyn FollowUps>) -> Self {
+        Self { follow_ups, steps: Arc::new(MemorySteps::default()) }
+    }
+}

@@ -1,0 +1,177 @@
+//! Steps of a job: results that a guest stores so that a later attempt doesn't repeat the work.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use parking_lot::Mutex;
+
+use crate::grants::secrets::Secrets;
+
+/// Limits of the steps of one job.
+#[derive(Clone, Copy, Debug)]
+pub struct StepLimits;
+
+impl StepLimits {
+    /// Bytes of a name.
+    pub const NAME: usize = 128;
+    /// Bytes of one value.
+    pub const VALUE: usize = 256 << 10;
+    /// Steps of one job, those begun and not finished included.
+    pub const STEPS: usize = 1_000;
+    /// Bytes of all values of one job.
+    pub const TOTAL: usize = 16 << 20;
+}
+
+/// A step that an attempt has begun.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StartedStep {
+    /// The value that an earlier attempt stored. The step must not run again.
+    pub value: Option<Vec<u8>>,
+    /// Earlier attempts that began the step and didn't finish it.
+    pub interrupted: u32,
+}
+
+/// Why a call about a step failed. The guest gets this error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StepError {
+    /// The value, or all values of the job together, exceed this number of bytes.
+    TooLarge(u64),
+    /// The job has this number of steps, which is the maximum.
+    TooMany(u32),
+    /// This attempt has begun a step of this name before.
+    Duplicate,
+    /// The attempt no longer owns its job. Nothing was stored.
+    LeaseLost,
+    /// The name or the value is invalid.
+    Invalid(String),
+}
+
+/// Keeps the steps of one job. Names have been checked.
+#[async_trait]
+pub trait Steps: Send + Sync {
+    /// Begins a step, or returns what an earlier attempt stored.
+    ///
+    /// # Errors
+    /// When the job has too many steps, or the lease is lost.
+    async fn begin(&self, name: &str) -> Result<StartedStep, StepError>;
+
+    /// Stores the value of a step, durably. If another attempt has stored one, that one stays.
+    ///
+    /// # Errors
+    /// When all values together are too large, or the lease is lost.
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError>;
+
+    /// Deletes a step. Does nothing if there is none.
+    ///
+    /// # Errors
+    /// When the lease is lost.
+    async fn forget(&self, name: &str) -> Result<(), StepError>;
+}
+
+/// Steps that are kept in memory.
+#[derive(Debug, Default)]
+pub struct MemorySteps(Mutex<BTreeMap<String, MemoryStep>>);
+
+#[derive(Debug, Default)]
+struct MemoryStep {
+    value: Option<Vec<u8>>,
+    begun: u32,
+}
+
+#[async_trait]
+impl Steps for MemorySteps {
+    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
+        let mut steps = self.0.lock();
+        if steps.len() >= StepLimits::STEPS && !steps.contains_key(name) {
+            return Err(StepError::TooMany(StepLimits::STEPS as u32));
+        }
+        let step = steps.entry(name.to_owned()).or_default();
+        if step.value.is_some() {
+            return Ok(StartedStep { value: step.value.clone(), interrupted: 0 });
+        }
+        let interrupted = step.begun;
+        step.begun += 1;
+        Ok(StartedStep { value: None, interrupted })
+    }
+
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+        let mut steps = self.0.lock();
+        let total: usize = steps.values().filter_map(|step| step.value.as_ref()).map(Vec::len).sum();
+        if total + value.len() > StepLimits::TOTAL {
+            return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
+        }
+        steps.entry(name.to_owned()).or_default().value.get_or_insert(value);
+        Ok(())
+    }
+
+    async fn forget(&self, name: &str) -> Result<(), StepError> {
+        self.0.lock().remove(name);
+        Ok(())
+    }
+}
+
+/// Checks the steps of one attempt before its [`Steps`] get them.
+pub struct StepGate {
+    steps: Arc<dyn Steps>,
+    secrets: Secrets,
+    /// The steps that this attempt has begun.
+    begun: BTreeSet<String>,
+}
+
+impl StepGate {
+    pub fn new(steps: Arc<dyn Steps>, secrets: Secrets) -> Self {
+        Self { steps, secrets, begun: BTreeSet::new() }
+    }
+
+    pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
+        self.check_text("name", name.as_bytes())?;
+        check_name(&name)?;
+        if self.begun.contains(&name) {
+            return Err(StepError::Duplicate);
+        }
+        let started = self.steps.begin(&name).await?;
+        self.begun.insert(name);
+        Ok(started)
+    }
+
+    pub async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+        if !self.begun.contains(name) {
+            let name = self.secrets.redact(name.chars().take(StepLimits::NAME).collect());
+            return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
+        }
+        if value.len() > StepLimits::VALUE {
+            return Err(StepError::TooLarge(StepLimits::VALUE as u64));
+        }
+        self.check_text("value", &value)?;
+        self.steps.finish(name, value).await
+    }
+
+    pub(crate) async fn forget(&mut self, name: &str) -> Result<(), StepError> {
+        check_name(name)?;
+        self.steps.forget(name).await?;
+        self.begun.remove(name);
+        Ok(())
+    }
+
+    /// Steps are stored, and secrets must not be.
+    fn check_text(&self, what: &str, bytes: &[u8]) -> Result<(), StepError> {
+        match self.secrets.found_in(&String::from_utf8_lossy(bytes)) {
+            None => Ok(()),
+            Some(secret) => Err(StepError::Invalid(format!(
+                "the {what} of the step contains the secret {secret} and would store it"
+            ))),
+        }
+    }
+}
+
+fn check_name(name: &str) -> Result<(), StepError> {
+    let limit = StepLimits::NAME;
+    match name.len() {
+        0 => Err(StepError::Invalid("the name of the step is empty".to_owned())),
+        len if len > limit => {
+            Err(StepError::Invalid(format!("the name of the step has {len} bytes, more than {limit}")))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,148 @@
+//! Programs that are core modules: WASI preview 1 without an adapter.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use jobq_sandbox::{DirGrant, GuestOutcome, Kind, Metering};
+use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
+
+use super::support::{MIB, Run, load};
+
+/// A program that imports some functions of WASI, one of them twice like those in Go. It has one page of memory and does `body`.
+fn program(fields: &str, body: &str) -> Run {
+    let text = format!(
+        r#"(module
+            (import "wasi_snapshot_preview1" "fd_read" (func $read (param i32 i32 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "fd_write" (func $write_again (param i32 i32 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "path_open"
+                (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "path_unlink_file" (func $unlink (param i32 i32 i32) (result i32)))
+            (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+            (import "wasi_snapshot_preview1" "random_get" (func $random (param i32 i32) (result i32)))
+            (memory (export "memory") 1)
+            {fields}
+            (func (export "_start") {body}))"#
+    );
+    let plugin = load(&wat::parse_str(text).expect("the text of a module"), Metering::Time).expect("a program");
+    assert_eq!((plugin.kind(), plugin.imports()), (Kind::Program, &["wasi_snapshot_preview1".to_owned()][..]));
+    Run::of(plugin, "{}")
+}
+
+fn grant(host: &Path) -> DirGrant {
+    DirGrant { host: host.to_path_buf(), guest: "/data".into(), write: false }
+}
+
+fn messages(run: &Run) -> Vec<String> {
+    run.handle.take_lines().into_iter().map(|line| line.message).collect()
+}
+
+/// The runtimes of Go and TinyGo do this: whatever the memory grows by is their heap.
+#[test]
+async fn a_program_can_use_all_of_its_memory_as_its_heap() {
+    let run = program(
+        r#"(data (i32.const 8) "\10\00\00\00\04\00\00\00done")"#,
+        "(drop (call $random (i32.const 32) (i32.const 8)))
+         (drop (memory.grow (i32.const 16)))
+         (memory.fill (i32.const 65536) (i32.const 0xff)
+            (i32.sub (i32.mul (memory.size) (i32.const 65536)) (i32.const 65536)))
+         (drop (call $write (i32.const 1) (i32.const 8) (i32.const 1) (i32.const 24)))
+         (drop (call $write_again (i32.const 1) (i32.const 8) (i32.const 1) (i32.const 24)))",
+    );
+    let report = run.alone().await;
+    assert_eq!(report.outcome, GuestOutcome::Completed("donedone".into()));
+    assert_eq!(report.peak_memory, 17 * (64 << 10), "nothing else is in its memory");
+}
+
+/// Rust's crate `wasip2` makes such programs, for example to open a socket.
+#[test]
+async fn a_program_can_use_interfaces_beside_preview_1() {
+    let context = "jobq:handler/context@0.1.1";
+    let world = format!(r#"(component (import "{context}" (instance (export "is-cancelled" (func (result bool))))))"#);
+    let world = wit_component::decode(&wat::parse_str(world).expect("the text of a component")).expect("a world");
+    let DecodedWasm::Component(resolve, world) = world else { panic!("no component") };
+    let program = format!(
+        r#"(module
+            (import "{context}" "is-cancelled" (func $is_cancelled (result i32)))
+            (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+            (memory (export "memory") 1)
+            (func (export "_start") (call $exit (call $is_cancelled))))"#
+    );
+    let mut program = wat::parse_str(program).expect("the text of a module");
+    embed_component_metadata(&mut program, &resolve, world, StringEncoding::UTF8).expect("the world fits");
+    let plugin = load(&program, Metering::Time).expect("a program");
+    assert!(plugin.kind() == Kind::Program && plugin.imports().iter().any(|name| name == context));
+    assert_eq!(Run::of(plugin, "{}").alone().await.outcome, GuestOutcome::Completed(String::new()));
+}
+
+#[test]
+async fn every_status_but_0_is_a_failure() {
+    for (status, is_success) in [(0, true), (1, false), (125, false), (126, false), (255, false), (-1, false)] {
+        let outcome = program("", &format!("(call $exit (i32.const {status}))")).alone().await.outcome;
+        assert_eq!(matches!(outcome, GuestOutcome::Completed(_)), is_success, "{status}: {outcome:?}");
+        assert_eq!(matches!(outcome, GuestOutcome::Failed { .. }), !is_success, "{status}: {outcome:?}");
+    }
+}
+
+#[test]
+async fn a_large_file_can_be_read_at_once() {
+    let dir = tempfile::tempdir().expect("a directory");
+    File::create(dir.path().join("a")).and_then(|file| file.set_len(40 * MIB as u64)).expect("a file");
+    let mut run = program(
+        r#"(data (i32.const 0) "a") (data (i32.const 8) "\00\00\01\00\00\00\80\02")"#,
+        "(drop (memory.grow (i32.const 640)))
+         (drop (call $open (i32.const 3) (i32.const 0) (i32.const 0) (i32.const 1)
+            (i32.const 0) (i64.const 2) (i64.const 0) (i32.const 0) (i32.const 16)))
+         (drop (call $read (i32.load (i32.const 16)) (i32.const 8) (i32.const 1) (i32.const 20)))
+         (if (i32.ne (i32.load (i32.const 20)) (i32.load (i32.const 12))) (then unreachable))",
+    );
+    run.grants.dirs = vec![grant(dir.path())];
+    assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(String::new()));
+}
+
+#[test]
+async fn a_denied_path_is_logged_with_the_missing_setting() {
+    // With one directory granted, the root is the fourth descriptor after stdin. "No such file" is 44.
+    let open = |root: u32| {
+        program(
+            r#"(data (i32.const 0) "etc/passwd")"#,
+            &format!(
+                "(call $exit (call $open (i32.const {root}) (i32.const 0) (i32.const 0) (i32.const 10)
+                    (i32.const 0) (i64.const 2) (i64.const 0) (i32.const 0) (i32.const 16)))"
+            ),
+        )
+    };
+    let dir = tempfile::tempdir().expect("a directory");
+    for (mut run, dirs) in [(open(3), vec![]), (open(4), vec![grant(dir.path())])] {
+        run.grants.dirs = dirs;
+        assert!(matches!(run.alone().await.outcome, GuestOutcome::Failed { .. }));
+        let lines = messages(&run);
+        assert!(
+            lines.len() == 1 && lines[0].starts_with("denied /etc/passwd: no directory is granted there"),
+            "{lines:?}"
+        );
+    }
+}
+
+#[test]
+async fn a_denied_change_is_logged_with_the_missing_setting() {
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::write(dir.path().join("a"), "as it was").expect("written");
+    let mut run =
+        program(r#"(data (i32.const 0) "a")"#, "(call $exit (call $unlink (i32.const 3) (i32.const 0) (i32.const 1)))");
+    run.grants.dirs = vec![grant(dir.path())];
+    assert!(matches!(run.alone().await.outcome, GuestOutcome::Failed { .. }));
+    let lines = messages(&run);
+    assert!(lines.len() == 1 && lines[0].starts_with("denied a change of /data/a: /data is read-only"), "{lines:?}");
+    assert_eq!(fs::read_to_string(dir.path().join("a")).expect("there"), "as it was");
+}
+
+#[test]
+async fn the_limits_of_time_and_memory_apply() {
+    let spin = program("(func $begin (loop (br 0))) (start $begin)", "").timeout(std::time::Duration::from_millis(200));
+    let (report, _) = spin.beside_a_neighbour().await;
+    assert!(matches!(report.outcome, GuestOutcome::TimedOut(_)), "{report:?}");
+    let hog = program("", "(if (i32.eq (memory.grow (i32.const 1000)) (i32.const -1)) (then unreachable))");
+    let (report, _) = hog.memory(32 * MIB).beside_a_neighbour().await;
+    assert!(matches!(report.outcome, GuestOutcome::OutOfMemory(_)), "{report:?}");
+}

@@ -1,0 +1,207 @@
+//! TLS: which certificates are refused, and HTTP/2.
+
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, LazyLock};
+
+use http_body_util::{BodyExt, Full};
+use hyper::service::service_fn;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
+use serde_json::json;
+use tokio::io::AsyncWriteExt;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::PrivateKeyDer;
+use wasmtime_wasi_http::io::TokioIo;
+
+use super::http_send::{answer, answers, sending};
+use super::server::{Server, ok, request_of, until_closed};
+
+pub(super) type Issuer = CertifiedIssuer<'static, KeyPair>;
+
+/// The authority that the sandbox of the tests trusts.
+pub(super) static AUTHORITY: LazyLock<Issuer> = LazyLock::new(|| issuer("an authority"));
+
+pub(super) fn authority() -> Vec<u8> {
+    AUTHORITY.der().to_vec()
+}
+
+pub(super) fn issuer(name: &str) -> Issuer {
+    let mut params = CertificateParams::new(Vec::new()).expect("names");
+    params.distinguished_name.push(DnType::CommonName, name);
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("an authority")
+}
+
+/// Accepts TLS with a certificate for `name`, issued by `issuer`.
+pub(super) fn acceptor(issuer: &Issuer, name: &str, is_expired: bool, protocols: &[&str]) -> TlsAcceptor {
+    let mut params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
+    if is_expired {
+        params.not_before = date_time_ymd(2020, 1, 1);
+        params.not_after = date_time_ymd(2020, 2, 1);
+    }
+    let key = KeyPair::generate().expect("a key");
+    let certificate = params.signed_by(&key, issuer).expect("a certificate");
+    let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
+    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("versions")
+        .with_no_client_auth()
+        .with_single_cert(vec![certificate.der().clone()], key)
+        .expect("a key that fits");
+    config.alpn_protocols = protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect();
+    TlsAcceptor::from(Arc::new(config))
+}
+
+/// HTTP/1.1 over TLS: answers each request with `answer`.
+async fn secure(acceptor: TlsAcceptor, answer: String) -> Server {
+    Server::doing(move |stream, _| {
+        let (acceptor, answer) = (acceptor.clone(), answer.clone());
+        async move {
+            let Ok(mut stream) = acceptor.accept(stream).await else { return };
+            while request_of(&mut stream).await.is_some() && stream.write_all(answer.as_bytes()).await.is_ok() {}
+        }
+    })
+    .await
+}
+
+/// A server that is trusted as `name`.
+pub(super) async fn secure_server(name: &str, answer: &str) -> Server {
+    secure(acceptor(&AUTHORITY, name, false, &[]), ok(answer)).await
+}
+
+#[test]
+async fn a_certificate_of_a_trusted_authority_is_accepted() {
+    let server = secure(acceptor(&AUTHORITY, "127.0.0.1", false, &[]), ok("secure")).await;
+    let origin = server.url("https");
+    let all = answers(&sending(json!([{"url": origin, "times": 3}]), &[&origin])).await;
+    assert!(all.iter().all(|answer| answer["body"] == "secure"), "{all:?}");
+    assert_eq!(server.connections(), 1);
+}
+
+#[test]
+async fn a_certificate_that_is_not_trusted_is_refused_with_an_explanation() {
+    for (acceptor, text) in [
+        (acceptor(&issuer("another authority"), "127.0.0.1", false, &[]), "signed by an unknown certificate authority"),
+        (acceptor(&AUTHORITY, "127.0.0.1", true, &[]), "it has expired"),
+        (acceptor(&AUTHORITY, "other.example", false, &[]), "it is for another name"),
+    ] {
+        let server = secure(acceptor, ok("")).await;
+        let origin = server.url("https");
+        let run = sending(json!([{"url": origin}]), &[&origin]);
+        let answer = answers(&run).await.remove(0);
+        let own = answer["text"].as_str().unwrap_or_default();
+        assert_eq!(answer["error"], "tls", "{answer}");
+        assert!(own.contains(&format!("the certificate of {origin} isn't trusted")) && own.contains(text), "{answer}");
+        let lines = run.handle.take_lines();
+        assert!(lines.len() == 1 && lines[0].message == own, "{lines:?}");
+    }
+}
+
+#[test]
+async fn a_handshake_that_fails_is_an_error_that_says_so() {
+    let plain = Server::doing(|mut stream, _| async move {
+        _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await;
+        until_closed(&mut stream).await;
+    })
+    .await;
+    let origin = plain.url("https");
+    let answer = answer(json!({"url": origin}), &[&origin]).await;
+    assert_eq!(answer["error"], "tls", "{answer}");
+    let text = format!("the TLS handshake with {origin} failed");
+    assert!(answer["text"].as_str().is_some_and(|own| own.contains(&text)), "{answer}");
+}
+
+#[test]
+async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
+    let plain = Server::serving(|head, _| ok(head).into_bytes()).await;
+    let redirect = format!("HTTP/1.1 302 Found\r\nlocation: {}\r\ncontent-length: 0\r\n\r\n", plain.http());
+    let server = secure(acceptor(&AUTHORITY, "127.0.0.1", false, &[]), redirect).await;
+    let origin = server.url("https");
+    let request = json!({"url": origin, "headers": [["authorization", "Basic eDp5"], ["x-own", "1"]]});
+    let denied = answer(request.clone(), &[&origin]).await;
+    assert_eq!((&denied["error"], plain.connections()), (&json!("denied"), 0), "{denied}");
+    let followed = answer(request, &[&origin, &plain.http()]).await;
+    let head = followed["body"].as_str().unwrap_or_default();
+    assert!(head.contains("x-own: 1") && !head.contains("authorization"), "{followed}");
+}
+
+/// HTTP/2: answers with the version, the length of the body and the `host`, or with 1,000 headers.
+async fn http2() -> (Server, Arc<AtomicUsize>) {
+    let requests = Arc::new(AtomicUsize::new(0));
+    let (acceptor, seen) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]), Arc::clone(&requests));
+    let server = Server::doing(move |stream, tell| {
+        let (acceptor, seen) = (acceptor.clone(), Arc::clone(&seen));
+        async move {
+            let Ok(stream) = acceptor.accept(stream).await else { return };
+            let service = service_fn(move |request: http::Request<hyper::body::Incoming>| {
+                let seen = Arc::clone(&seen);
+                async move {
+                    seen.fetch_add(1, Ordering::SeqCst);
+                    let (head, body) = request.into_parts();
+                    if head.uri.path() == "/never" {
+                        std::future::pending::<()>().await;
+                    }
+                    let bytes = body.collect().await.map(|body| body.to_bytes().len()).unwrap_or_default();
+                    let host = head.headers.contains_key("host");
+                    let text = match head.uri.path() {
+                        "/long" => "x".repeat(3_000_000),
+                        _ => format!("{:?} {} {bytes} {host}", head.version, head.uri),
+                    };
+                    let mut response = http::Response::new(Full::new(bytes::Bytes::from(text)));
+                    if head.uri.path() == "/headers" {
+                        for n in 0..1000 {
+                            let name = http::HeaderName::try_from(format!("x-{n}")).expect("a name");
+                            response.headers_mut().insert(name, http::HeaderValue::from_static("1"));
+                        }
+                    }
+                    Ok::<_, Infallible>(response)
+                }
+            });
+            _ = hyper::server::conn::http2::Builder::new(Tokio).serve_connection(TokioIo::new(stream), service).await;
+            _ = tell.send(());
+        }
+    })
+    .await;
+    (server, requests)
+}
+
+#[derive(Clone)]
+struct Tokio;
+
+impl<F: Future<Output: Send> + Send + 'static> hyper::rt::Executor<F> for Tokio {
+    fn execute(&self, future: F) {
+        tokio::spawn(future);
+    }
+}
+
+#[test]
+async fn http2_is_used_where_the_server_has_it() {
+    let (server, requests) = http2().await;
+    let origin = server.url("https");
+    let post = json!({"url": format!("{origin}/post"), "method": "POST", "body_bytes": 2_000_000});
+    let long = json!({"url": format!("{origin}/long")});
+    let all = answers(&sending(json!([{"url": format!("{origin}/a?b"), "times": 3}, post, long]), &[&origin])).await;
+    assert_eq!(all[0]["body"], format!("HTTP/2.0 {origin}/a?b 0 false"));
+    assert_eq!(all[3]["body"], format!("HTTP/2.0 {origin}/post 2000000 false"));
+    assert_eq!(all[4]["bytes"], 3_000_000);
+    assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 5));
+    let headers = answer(json!({"url": format!("{origin}/headers")}), &[&origin]).await;
+    assert_eq!(headers["error"], "broken", "{headers}");
+}
+
+#[test]
+async fn a_stream_that_times_out_leaves_its_connection_alone() {
+    let (server, requests) = http2().await;
+    let origin = server.url("https");
+    let never = json!({"url": format!("{origin}/never"), "timeout_ms": 100});
+    let all = answers(&sending(json!([{"url": origin}, never, {"url": origin}]), &[&origin])).await;
+    assert_eq!(all[1]["error"], "timed-out");
+    assert!(all[0]["status"] == 200 && all[2]["status"] == 200, "{all:?}");
+    assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 3));
+    let mut run = sending(json!([{"url": origin}]), &[&origin]);
+    run.call.job_type = "other".to_owned();
+    answers(&run).await;
+    assert_eq!(server.connections(), 2, "job types never share one");
+}

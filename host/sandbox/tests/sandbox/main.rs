@@ -1,0 +1,36 @@
+//! One hostile guest for each limit, next to a neighbour that must not be affected; and every kind of invalid file.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+#[macro_use]
+extern crate jobq_harness;
+
+mod answers;
+mod contract;
+mod core_programs;
+mod follow_ups;
+mod fuel;
+mod grants;
+mod http;
+mod http_pool;
+mod http_proxy;
+mod http_redirects;
+mod http_send;
+mod http_tls;
+mod load;
+mod memory;
+mod output;
+mod programs;
+mod secrets;
+mod server;
+mod slots;
+mod steps;
+mod stop;
+mod support;
+mod tcp;
+mod time;
+mod traces;
+
+fn main() -> std::process::ExitCode {
+    jobq_harness::run(&[])
+}

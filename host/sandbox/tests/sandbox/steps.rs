@@ -1,0 +1,102 @@
+//! The interface `steps` from inside a guest: what it gets back, and the limits.
+
+use std::sync::Arc;
+
+use jobq_sandbox::{GuestOutcome, MemorySteps, Secret, Steps};
+use serde_json::{Value, json};
+
+use super::support::Run;
+
+/// Does the operations and returns what each of them gave.
+async fn results(operations: &Value) -> Vec<String> {
+    results_of(&Run::guest("steps", &operations.to_string())).await
+}
+
+async fn results_of(run: &Run) -> Vec<String> {
+    match run.alone().await.outcome {
+        GuestOutcome::Completed(results) => serde_json::from_str(&results).unwrap(),
+        other => panic!("{other:?}"),
+    }
+}
+
+fn begin(name: impl Into<Value>) -> Value {
+    json!({ "op": "begin", "name": name.into() })
+}
+
+fn finish(name: &str, value: impl Into<Value>) -> Value {
+    json!({ "op": "finish", "name": name, "value": value.into() })
+}
+
+#[test]
+async fn a_guest_gets_the_value_of_an_earlier_attempt() {
+    let operations = json!([begin("a"), finish("a", "1"), begin("b")]);
+    let mut run = Run::guest("steps", &operations.to_string());
+    assert_eq!(results_of(&run).await, ["new", "ok", "new"]);
+    run.call.payload = json!([begin("a"), begin("b"), begin("c")]).to_string();
+    assert_eq!(results_of(&run).await, ["1", "interrupted 1", "new"]);
+}
+
+#[test]
+async fn a_forgotten_step_begins_again() {
+    let forget = json!({ "op": "forget", "name": "a" });
+    let operations = json!([begin("a"), finish("a", "1"), forget, begin("a"), finish("a", "2"), forget]);
+    assert_eq!(results(&operations).await, ["new", "ok", "ok", "new", "ok", "ok"]);
+}
+
+#[test]
+async fn a_name_twice_in_one_attempt_is_a_duplicate() {
+    assert_eq!(
+        results(&json!([begin("a"), begin("a"), finish("a", ""), begin("a")])).await,
+        ["new", "duplicate", "ok", "duplicate"]
+    );
+}
+
+#[test]
+async fn a_step_that_was_not_begun_cannot_be_finished() {
+    let [error] = &results(&json!([finish("a", "")])).await[..] else { panic!() };
+    assert_eq!(error, "invalid: this attempt has not begun a step `a`");
+}
+
+#[test]
+async fn a_name_has_1_to_128_bytes() {
+    let said = results(&json!([begin(json!({ "len": 128 })), begin(json!({ "len": 129 })), begin("")])).await;
+    assert_eq!(
+        said,
+        ["new", "invalid: the name of the step has 129 bytes, more than 128", "invalid: the name of the step is empty"]
+    );
+}
+
+#[test]
+async fn a_value_has_at_most_256_kib() {
+    let operations =
+        json!([begin("a"), finish("a", json!({ "len": (256 << 10) + 1 })), finish("a", json!({ "len": 256 << 10 })),]);
+    assert_eq!(results(&operations).await, ["new", "too large: 262144", "ok"]);
+}
+
+#[test]
+async fn a_job_has_at_most_1_000_steps() {
+    assert_eq!(results(&json!([{ "op": "many", "count": 1_001 }])).await, ["1001: too many: 1000"]);
+}
+
+#[test]
+async fn all_values_of_a_job_have_at_most_16_mib() {
+    let steps = Arc::new(MemorySteps::default());
+    for number in 0..64 {
+        let name = format!("large {number}");
+        steps.begin(&name).await.unwrap();
+        steps.finish(&name, vec![0; 256 << 10]).await.unwrap();
+    }
+    let mut run = Run::guest("steps", &json!([begin("a"), finish("a", "1"), finish("a", "")]).to_string());
+    run.steps = steps;
+    assert_eq!(results_of(&run).await, ["new", "too large: 16777216", "ok"]);
+}
+
+#[test]
+async fn no_step_stores_a_secret() {
+    let operations = json!([begin("has hunter2hunter2"), begin("a"), finish("a", "hunter2hunter2")]);
+    let mut run = Run::guest("steps", &operations.to_string());
+    run.grants.secrets = [("KEY".to_owned(), Secret::new("hunter2hunter2"))].into_iter().collect();
+    let said = results_of(&run).await;
+    assert!(said[0].contains("the name of the step contains the secret KEY"), "{said:?}");
+    assert!(said[2].contains("the value of the step contains the secret KEY"), "{said:?}");
+}

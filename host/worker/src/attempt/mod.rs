@@ -1,0 +1,7 @@
+//! One attempt, from its lease to the write that records its outcome.
+
+pub(crate) mod end;
+pub(crate) mod outbox;
+pub(crate) mod record;
+pub(crate) mod run;
+pub(crate) mod steps;

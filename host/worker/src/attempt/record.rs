@@ -1,0 +1,182 @@
+//! The writes that end an attempt: its outcome, or giving back a lease whose guest never started.
+//!
+//! A full disk or a locked database must not lose an outcome, so both are retried until they succeed or cannot.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use jobq_queue::{AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, StoreError, Tries};
+use jobq_sandbox::GuestOutcome;
+
+use super::end::{AttemptEnd, decide};
+use crate::JobTypeOptions;
+use crate::state::PoolState;
+
+/// The pause before the first retry. It doubles with each retry.
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+
+/// The longest pause between two retries.
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+
+/// Decides what follows the outcome of an attempt of job `id`. `max_attempts` is the job's own limit.
+pub(crate) async fn conclude(
+    pool: &PoolState,
+    id: &Id,
+    receipt: &Receipt,
+    max_attempts: Option<u32>,
+    outcome: GuestOutcome,
+    type_options: &JobTypeOptions,
+) -> AttemptEnd {
+    let has_failed = !matches!(outcome, GuestOutcome::Completed(_));
+    let matters = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
+    let earlier = if matters { earlier_outcomes(pool, id).await } else { Vec::new() };
+    let tries = Tries { attempt: receipt.attempt, max_attempts, earlier: &earlier };
+    decide(outcome, tries, type_options, fastrand::f64())
+}
+
+/// How the earlier attempts of a job ended.
+async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
+    let mut retry = RetryPause::default();
+    loop {
+        match pool.store.attempts(id).await {
+            Ok(attempts) => return attempts.iter().map(|attempt| attempt.outcome).collect(),
+            Err(error) if error.is_transient() => {
+                pool.store_failed(format_args!("read the earlier attempts of job {id}"), &error);
+                retry.sleep().await;
+            }
+            // The outcome cannot be recorded either.
+            Err(_) => return Vec::new(),
+        }
+    }
+}
+
+/// Records the outcome of an attempt of job `id`, however long that takes. Returns whether it was recorded.
+pub(crate) async fn record(
+    pool: &PoolState,
+    id: &Id,
+    receipt: &Receipt,
+    end: &AttemptEnd,
+    follow_ups: &[NewJob],
+) -> bool {
+    let mut retry = RetryPause::default();
+    loop {
+        match try_record(pool, id, receipt, end, follow_ups).await {
+            Ok(written) => return written == AttemptWrite::Done,
+            Err(error) => {
+                pool.store_failed(format_args!("record the outcome of job {id}"), &error);
+                if !error.is_transient() {
+                    return false;
+                }
+                retry.sleep().await;
+            }
+        }
+    }
+}
+
+/// Records the outcome of an attempt of job `id`, and logs it. A job whose result the table refuses is dead.
+///
+/// # Errors
+/// When the store fails: nothing was recorded.
+pub(crate) async fn try_record(
+    pool: &PoolState,
+    id: &Id,
+    receipt: &Receipt,
+    end: &AttemptEnd,
+    follow_ups: &[NewJob],
+) -> Result<AttemptWrite, StoreError> {
+    let refused;
+    let (written, end) = match write(pool, receipt.clone(), end.clone(), follow_ups.to_vec()).await {
+        Err(StoreError::Refused(reason)) if matches!(end, AttemptEnd::Complete(_)) => {
+            let error = format!("the result cannot be stored: {reason}");
+            refused = AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead });
+            (write(pool, receipt.clone(), refused.clone(), Vec::new()).await?, &refused)
+        }
+        written => (written?, end),
+    };
+    pool.store.ended(&receipt.lease);
+    match written {
+        AttemptWrite::Done => {
+            pool.recorded.fetch_add(1, Ordering::Relaxed);
+            pool.recorded_changed.notify_waiters();
+            pool.events.recorded(id, receipt, end);
+        }
+        AttemptWrite::LeaseLost => tracing::debug!("an attempt of job {id} ended after its lease was lost"),
+    }
+    Ok(written)
+}
+
+async fn write(
+    pool: &PoolState,
+    receipt: Receipt,
+    end: AttemptEnd,
+    follow_ups: Vec<NewJob>,
+) -> Result<AttemptWrite, StoreError> {
+    match end {
+        AttemptEnd::Complete(result) => {
+            let adds_jobs = !follow_ups.is_empty();
+            let recorded = pool.store.complete(receipt, result, follow_ups).await?;
+            if adds_jobs {
+                pool.wake.notify_one();
+            }
+            Ok(recorded)
+        }
+        AttemptEnd::Fail(failure) => pool.store.fail(receipt, failure).await,
+        AttemptEnd::Snooze(delay) => pool.store.snooze(receipt, delay).await,
+        AttemptEnd::GiveBack => pool.store.give_back(receipt).await,
+    }
+}
+
+/// Gives back leases whose guests never started: their jobs are pending again, and no attempt is counted.
+pub(crate) async fn release(pool: &PoolState, leases: Vec<Lease>) {
+    let what = format!("give back {} jobs", leases.len());
+    if until_written(pool, &what, || pool.store.release(leases.clone())).await.is_some() {
+        pool.events.released(leases.len());
+    }
+    let mut held = pool.leases();
+    leases.iter().for_each(|lease| held.remove(lease));
+}
+
+/// Cancels a claimed job for whose first attempt it is too late.
+pub(crate) async fn expire(pool: &PoolState, job: &Claimed) {
+    let what = format!("cancel the expired job {}", job.id);
+    let written = until_written(pool, &what, || pool.store.expire_claimed(job.lease.clone())).await;
+    if written == Some(AttemptWrite::Done) {
+        pool.events.expired(&job.id, job.job_type.as_str());
+    }
+}
+
+/// Repeats a write until it succeeds. `None`: it never will.
+async fn until_written<T, F>(pool: &PoolState, what: &str, write: impl Fn() -> F) -> Option<T>
+where
+    F: Future<Output = Result<T, StoreError>>,
+{
+    let mut retry = RetryPause::default();
+    loop {
+        match write().await {
+            Ok(written) => return Some(written),
+            Err(error) => {
+                pool.store_failed(what, &error);
+                if !error.is_transient() {
+                    return None;
+                }
+                retry.sleep().await;
+            }
+        }
+    }
+}
+
+/// The pause before the next retry.
+pub(crate) struct RetryPause(Duration);
+
+impl Default for RetryPause {
+    fn default() -> Self {
+        Self(FIRST_PAUSE)
+    }
+}
+
+impl RetryPause {
+    pub(crate) async fn sleep(&mut self) {
+        tokio::time::sleep(self.0).await;
+        self.0 = (self.0 * 2).min(MAX_PAUSE);
+    }
+}

@@ -1,0 +1,153 @@
+//! The steps of a running job: loaded at the first call, written before the guest goes on.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use jobq_queue::{Claimed, Digest, Id, Lease, StepBegin, StepFinish, StepWrite, StoreError};
+use jobq_sandbox::{StartedStep, StepError, Steps};
+use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
+
+use super::record::RetryPause;
+use crate::machine::steps::{Begin, StepBook, StepReuse};
+use crate::state::PoolState;
+
+/// The steps of one attempt.
+pub(crate) struct JobSteps {
+    pool: Arc<PoolState>,
+    id: Id,
+    lease: Lease,
+    attempt: u32,
+    digest: Option<Digest>,
+    /// How long the lease holds after a step.
+    hold: Duration,
+    reuse: StepReuse,
+    /// Whether earlier attempts have stored steps.
+    has_stored: bool,
+    /// `None` until the first call.
+    book: Mutex<Option<StepBook>>,
+}
+
+impl JobSteps {
+    pub(crate) fn new(
+        pool: Arc<PoolState>,
+        job: &Claimed,
+        digest: Option<Digest>,
+        hold: Duration,
+        reuse: StepReuse,
+    ) -> Self {
+        let (id, lease, attempt, has_stored) = (job.id.clone(), job.lease.clone(), job.attempt, job.has_steps);
+        Self { pool, id, lease, attempt, digest, hold, reuse, has_stored, book: Mutex::default() }
+    }
+
+    /// Whether the job has steps now.
+    pub(crate) async fn has_any(&self) -> bool {
+        self.book.lock().await.as_ref().map_or(self.has_stored, |book| self.has_stored || !book.is_empty())
+    }
+
+    /// Steps that earlier attempts have stored and this one has not begun.
+    pub(crate) async fn unreached(&self) -> Vec<String> {
+        if !self.has_stored {
+            return Vec::new();
+        }
+        let Ok(book) = self.book().await else { return Vec::new() };
+        book.unreached().into_iter().map(str::to_owned).collect()
+    }
+
+    /// Loads the steps if that has not happened yet.
+    async fn book(&self) -> Result<MappedMutexGuard<'_, StepBook>, StepError> {
+        let mut book = self.book.lock().await;
+        let loaded = match book.take() {
+            Some(loaded) => loaded,
+            None if self.has_stored => self.load().await?,
+            None => StepBook::default(),
+        };
+        Ok(MutexGuard::map(book, |book| book.insert(loaded)))
+    }
+
+    async fn load(&self) -> Result<StepBook, StepError> {
+        let load = || self.pool.store.load_steps(self.lease.clone());
+        let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
+        let (book, dropped) = StepBook::load(stored, self.digest, self.reuse);
+        if !dropped.is_empty() {
+            self.forget_all(&dropped).await?;
+        }
+        Ok(book)
+    }
+
+    async fn forget_all(&self, names: &[String]) -> Result<(), StepError> {
+        let forget = || self.pool.store.forget_steps(self.lease.clone(), names.to_vec());
+        written(self.retried("delete a step", forget).await?)
+    }
+
+    /// Repeats a call of the store until it succeeds or cannot. A locked database or a full disk must not end the attempt.
+    /// Once the lease is lost, the guest is stopped and this future dropped.
+    async fn retried<T, F>(&self, what: &str, call: impl Fn() -> F) -> Result<T, StepError>
+    where
+        F: Future<Output = Result<T, StoreError>>,
+    {
+        let mut retry = RetryPause::default();
+        loop {
+            match call().await {
+                Ok(answer) => return Ok(answer),
+                Err(StoreError::Refused(reason)) => return Err(StepError::Invalid(reason)),
+                Err(error) => {
+                    self.pool.store_failed(format_args!("{what} of job {}", self.id), &error);
+                    if !error.is_transient() {
+                        return Err(StepError::LeaseLost);
+                    }
+                    retry.sleep().await;
+                }
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl Steps for JobSteps {
+    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
+        let mut book = self.book().await?;
+        let (position, started) = match book.begin(name)? {
+            Begin::Replay(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
+            Begin::Write { position, started } => (position, started),
+        };
+        let begin = || {
+            let (lease, attempt, digest) = (self.lease.clone(), self.attempt, self.digest);
+            self.pool.store.begin_step(StepBegin { lease, attempt, digest, name: name.to_owned(), position })
+        };
+        written(self.retried("begin a step", begin).await?)?;
+        book.begun(name, position);
+        Ok(started)
+    }
+
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+        let mut book = self.book().await?;
+        if !book.finish(name, value.len())? {
+            return Ok(());
+        }
+        let asked = Instant::now();
+        let finish = || {
+            let (lease, name, hold) = (self.lease.clone(), name.to_owned(), self.hold);
+            self.pool.store.finish_step(StepFinish { lease, name, value: value.clone(), hold })
+        };
+        written(self.retried("store a step", finish).await?)?;
+        book.finished(name, value.len());
+        self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.hold);
+        Ok(())
+    }
+
+    async fn forget(&self, name: &str) -> Result<(), StepError> {
+        let mut book = self.book().await?;
+        self.forget_all(&[name.to_owned()]).await?;
+        book.forgotten(name);
+        Ok(())
+    }
+}
+
+fn written(write: StepWrite) -> Result<(), StepError> {
+    match write {
+        StepWrite::Done => Ok(()),
+        StepWrite::LeaseLost => Err(StepError::LeaseLost),
+        StepWrite::NotBegun => Err(StepError::Invalid("the step was deleted from the table".to_owned())),
+    }
+}

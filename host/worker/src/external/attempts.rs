@@ -1,0 +1,114 @@
+//! The running attempts of workers outside the daemon. Everything about them is in the queue, so that any daemon can end them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{
+    AttemptWrite, Filter, HeldJob, JobSummary, Lease, LeaseState, NewJob, Receipt, Status, StoreError, Timestamp,
+    WorkerName,
+};
+use jobq_sandbox::GuestOutcome;
+
+use crate::attempt::record;
+use crate::state::PoolState;
+
+/// Between the name that a worker gives itself and its incarnation. Daemons have names without it.
+const MARK: char = '~';
+
+/// The name of a worker in the queue, which no other worker has: two may give themselves the same one.
+pub(crate) fn incarnation(name: &str) -> WorkerName {
+    WorkerName::new(format!("{name}{MARK}{:08x}", fastrand::u32(..)))
+}
+
+/// Whether this lease belongs to a worker outside the daemons.
+pub fn is_external(lease: &Lease) -> bool {
+    lease.worker.as_str().contains(MARK)
+}
+
+/// Ends an attempt like one that the daemon has run itself.
+///
+/// # Errors
+/// When the store fails: nothing was recorded.
+pub(crate) async fn end(
+    pool: &PoolState,
+    lease: &Lease,
+    job: &HeldJob,
+    outcome: GuestOutcome,
+    follow_ups: &[NewJob],
+) -> Result<AttemptWrite, StoreError> {
+    let job_types = pool.job_types.load_full();
+    let type_options = job_types.of(job.job_type.as_str());
+    let after = if let GuestOutcome::Failed { after, .. } = &outcome { *after } else { None };
+    let receipt = Receipt {
+        lease: lease.clone(),
+        job_type: job.job_type.clone(),
+        scheduled_at: job.scheduled_at,
+        attempt: job.attempt,
+        duration: Timestamp::now().since(job.started_at),
+        fuel: None,
+        peak_memory: None,
+        digest: None,
+        lines: Vec::new(),
+        drops_steps: job.has_steps && !type_options.keep_steps,
+        trial: None,
+        trace_parent: job.trace_parent.clone(),
+        group_hold: after.filter(|_| type_options.hold_key_on_retry_after),
+    };
+    let end = record::conclude(pool, &job.id, &receipt, job.max_attempts, outcome, type_options).await;
+    record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
+}
+
+/// Renews the leases of all external workers when a daemon starts: perhaps they had nobody to renew them with.
+pub(crate) async fn hold(pool: &PoolState, lease: Duration) {
+    let held = async {
+        let leases: Vec<Lease> = running(pool).await?.iter().filter_map(lease_of).collect();
+        if leases.is_empty() { Ok(Vec::new()) } else { pool.store.renew(leases, lease).await }
+    };
+    if let Err(error) = held.await {
+        tracing::warn!("cannot renew the leases of external workers, so their jobs may run again: {error}");
+    }
+}
+
+/// Ends the attempts whose time is up. One whose end cannot be written now is left for the next call.
+///
+/// # Errors
+/// When the store fails.
+pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
+    let now = Timestamp::now();
+    let job_types = pool.job_types.load_full();
+    let limit = |job: &JobSummary| job_types.of(&job.job_type).timeout(job.timeout);
+    let is_late = |job: &&JobSummary| job.started_at.is_some_and(|started_at| now.since(started_at) >= limit(job));
+    let late: Vec<Lease> = running(pool).await?.iter().filter(is_late).filter_map(lease_of).collect();
+    if late.is_empty() {
+        return Ok(());
+    }
+    let states = pool.store.lease_states(late.clone()).await?;
+    for (lease, state) in late.into_iter().zip(states) {
+        let LeaseState::Held(job) = state else { continue };
+        let limit = jobq_duration::format(job_types.of(job.job_type.as_str()).timeout(job.timeout));
+        let outcome = GuestOutcome::TimedOut(format!("it reached its time limit of {limit}"));
+        let pool = pool.clone();
+        // At the same time, so that they share a commit.
+        pool.attempts.clone().spawn(async move {
+            if let Err(error) = end(&pool, &lease, &job, outcome, &[]).await {
+                tracing::warn!("cannot end job {}, whose time is up: {error}", job.id);
+            }
+        });
+    }
+    Ok(())
+}
+
+/// The running jobs, unless no type is external.
+async fn running(pool: &PoolState) -> Result<Vec<JobSummary>, StoreError> {
+    if pool.job_types.load().external().next().is_none() {
+        return Ok(Vec::new());
+    }
+    let filter = Filter { states: vec![Status::Running], ..Filter::default() };
+    Ok(pool.store.summaries(filter).await?.jobs)
+}
+
+/// The lease of a job, if an external worker has it.
+fn lease_of(job: &JobSummary) -> Option<Lease> {
+    let worker = WorkerName::new(job.worker.as_deref()?);
+    Some(Lease { job: job.reference, token: job.lease, worker }).filter(is_external)
+}

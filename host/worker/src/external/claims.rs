@@ -1,0 +1,219 @@
+//! Claims of workers outside the daemon: they wait until there is a job, and get none that nobody will run.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Claim, Claimed, Claims, HeldJob, JobType, Lease, LeaseState, StoreError, Timestamp, Want};
+use tokio::runtime::Handle;
+use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
+
+use super::attempts::{end, incarnation};
+use super::wait_queue::{Line, Lines};
+use crate::WorkerOptions;
+use crate::attempt::{record, run};
+use crate::state::PoolState;
+
+/// How often to look for jobs while nothing says that there are any: the clock may have been set.
+const RECHECK: Duration = Duration::from_secs(5);
+
+/// The pause before another look if the last one has not seen every due job.
+const SOON: Duration = Duration::from_millis(10);
+
+/// What a worker asks for.
+#[derive(Clone, Debug)]
+pub struct Wanted {
+    /// The types, at least one, sorted and each once.
+    pub types: Vec<JobType>,
+    /// The most jobs, at least one.
+    pub most: usize,
+    /// What people call the worker.
+    pub worker: String,
+    /// How long it waits for a job.
+    pub wait: Duration,
+}
+
+/// A job for a worker.
+#[derive(Debug)]
+pub struct ExternalJob {
+    /// The job and its lease.
+    pub claimed: Claimed,
+    /// The payload, as JSON.
+    pub payload: String,
+    /// The same job as the queue has it.
+    pub held: HeldJob,
+    /// The limit that holds for it.
+    pub max_attempts: u32,
+    /// How long this attempt may take.
+    pub timeout: Duration,
+}
+
+/// Claimed jobs on their way to a worker. Those that nobody takes are given back.
+struct Granted {
+    pool: Arc<PoolState>,
+    jobs: Vec<ExternalJob>,
+}
+
+impl Granted {
+    /// Hands the jobs over.
+    fn take(mut self) -> Vec<ExternalJob> {
+        std::mem::take(&mut self.jobs)
+    }
+}
+
+impl Drop for Granted {
+    fn drop(&mut self) {
+        let leases: Vec<Lease> = self.jobs.drain(..).map(|job| job.claimed.lease).collect();
+        let (false, Ok(runtime)) = (leases.is_empty(), Handle::try_current()) else { return };
+        let pool = self.pool.clone();
+        self.pool.attempts.spawn_on(async move { record::release(&pool, leases).await }, &runtime);
+    }
+}
+
+/// The workers outside the daemon that ask for jobs.
+pub(crate) struct ExternalClaims {
+    pool: Arc<PoolState>,
+    options: watch::Receiver<Arc<WorkerOptions>>,
+    lines: Lines,
+}
+
+impl ExternalClaims {
+    pub(crate) fn new(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
+        Self { pool, options, lines: Lines::default() }
+    }
+
+    /// Claims jobs as soon as at least one may run, or none if that takes too long. `changes` says when the queue has changed.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub(crate) async fn wait(
+        &self,
+        wanted: &Wanted,
+        changes: watch::Receiver<u64>,
+    ) -> Result<Vec<ExternalJob>, StoreError> {
+        Ok(self.granted(wanted, changes).await?.map(Granted::take).unwrap_or_default())
+    }
+
+    async fn granted(&self, wanted: &Wanted, mut changes: watch::Receiver<u64>) -> Result<Option<Granted>, StoreError> {
+        let (line, deadline) = (self.lines.of(&wanted.types), Instant::now() + wanted.wait);
+        if wanted.wait.is_zero() || line.has_more() {
+            let (granted, _) = self.look(wanted, &line).await?;
+            if granted.is_some() || wanted.wait.is_zero() {
+                return Ok(granted);
+            }
+        }
+        let Ok(_turn) = tokio::time::timeout_at(deadline, line.turn()).await else { return Ok(None) };
+        loop {
+            changes.mark_unchanged();
+            let (granted, pause) = self.look(wanted, &line).await?;
+            if granted.is_some() {
+                return Ok(granted);
+            }
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                () = tokio::time::sleep(pause) => {}
+                () = tokio::time::sleep_until(deadline) => return Ok(None),
+            }
+        }
+    }
+
+    /// Claims what may run now. If that is nothing, the time until it is worth another look is returned too.
+    async fn look(&self, wanted: &Wanted, line: &Line) -> Result<(Option<Granted>, Duration), StoreError> {
+        let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.most, ahead: 0 };
+        let claim = Claim {
+            wants: wanted.types.iter().map(want).collect(),
+            slots: wanted.most,
+            lease: self.options.borrow().lease,
+            worker: incarnation(&wanted.worker),
+        };
+        let (answer, answered) = oneshot::channel();
+        let pool = self.pool.clone();
+        // A task of its own: if the worker hangs up meanwhile, its jobs are given back.
+        tokio::spawn(async move { answer.send(grant(pool, claim).await) });
+        let (granted, claims) = answered.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
+            self.pool.stop_if_fatal(error);
+        })?;
+        let has_more = claims.exhausted.len() < wanted.types.len();
+        line.set_more(has_more);
+        let next = claims.exhausted.iter().filter_map(|exhausted| exhausted.next_in).min();
+        let pause = if has_more { SOON } else { next.unwrap_or(RECHECK).min(RECHECK) };
+        Ok((Some(granted).filter(|granted| !granted.jobs.is_empty()), pause))
+    }
+}
+
+/// Claims jobs, and ends those that no worker can run.
+async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), StoreError> {
+    let mut claims = pool.store.claim(claim).await?;
+    let mut granted = Granted { pool: pool.clone(), jobs: Vec::new() };
+    if claims.jobs.is_empty() {
+        return Ok((granted, claims));
+    }
+    let job_types = pool.job_types.load_full();
+    let jobs = std::mem::take(&mut claims.jobs);
+    let leases: Vec<Lease> = jobs.iter().map(|job| job.lease.clone()).collect();
+    let states = match pool.store.lease_states(leases.clone()).await {
+        Ok(states) => states,
+        Err(error) => {
+            record::release(&pool, leases).await;
+            return Err(error);
+        }
+    };
+    for (claimed, state) in jobs.into_iter().zip(states) {
+        // Otherwise it was cancelled at once.
+        let LeaseState::Held(held) = state else { continue };
+        let type_options = job_types.of(claimed.job_type.as_str());
+        if claimed.is_expired(type_options.start_within, Timestamp::now()) {
+            record::expire(&pool, &claimed).await;
+            continue;
+        }
+        match claimed.payload.clone() {
+            Ok(payload) => granted.jobs.push(ExternalJob {
+                payload,
+                max_attempts: claimed.max_attempts.unwrap_or(type_options.policy.max_attempts),
+                timeout: type_options.timeout(claimed.timeout),
+                held: *held,
+                claimed,
+            }),
+            Err(error) => _ = end(&pool, &claimed.lease, &held, run::unreadable(&error), &[]).await?,
+        }
+    }
+    Ok((granted, claims))
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_memory::MemoryStore;
+    use jobq_queue::prelude::*;
+    use jobq_queue::{NewJob, Payload, Status};
+    use tokio::sync::mpsc;
+
+    use super::*;
+    use crate::{JobTypeOptions, NativeHandlers};
+
+    #[tokio::test]
+    async fn a_job_that_reaches_no_worker_is_given_back_without_an_attempt() {
+        let invoice = JobType::parse("invoice").unwrap();
+        let mut options = WorkerOptions::default();
+        let external = JobTypeOptions { is_external: true, ..JobTypeOptions::default() };
+        options.job_types.by_type.insert(invoice.clone(), Arc::new(external));
+        let store = Arc::new(MemoryStore::new());
+        let (dispatcher, _inbox) = mpsc::unbounded_channel();
+        let handlers = Arc::new(NativeHandlers::new());
+        let pool = Arc::new(PoolState::new(store.clone(), handlers, options.job_types.clone(), dispatcher, None));
+        let (_sender, options) = watch::channel(Arc::new(options));
+        let claims = ExternalClaims::new(pool, options);
+        let job = NewJob::new(invoice.clone(), Payload::parse("{}".into(), 9).unwrap());
+        let id = job.id.clone();
+        store.enqueue(vec![job]).await.unwrap();
+        let wanted = Wanted { types: vec![invoice], most: 1, worker: "web-1".into(), wait: Duration::ZERO };
+        let line = claims.lines.of(&wanted.types);
+        let (granted, _) = claims.look(&wanted, &line).await.unwrap();
+        let job = store.find(&id).await.unwrap().unwrap();
+        assert_eq!((job.status, job.lease), (Status::Running, 1));
+        drop(granted);
+        while store.find(&id).await.unwrap().unwrap().status != Status::Pending {
+            tokio::task::yield_now().await;
+        }
+        assert_eq!(store.attempts(&id).await.unwrap(), [], "nobody has started it");
+    }
+}

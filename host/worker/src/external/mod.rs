@@ -1,0 +1,7 @@
+//! Jobs that run in other processes, which claim them and report back through the daemon.
+
+pub(crate) mod attempts;
+pub(crate) mod claims;
+pub(crate) mod steps;
+pub(crate) mod wait_queue;
+pub(crate) mod workers;

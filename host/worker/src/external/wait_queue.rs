@@ -1,0 +1,92 @@
+//! Workers outside the daemon that wait for jobs of the same types.
+//!
+//! Only the first in line looks for jobs, so that the others cost nothing, and each gets its turn. While there is more than one
+//! worker can take, nobody has to wait for a turn.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+use jobq_queue::JobType;
+use parking_lot::Mutex;
+use tokio::sync::MutexGuard;
+
+/// The line for each set of types.
+#[derive(Debug, Default)]
+pub(crate) struct Lines(Mutex<BTreeMap<Vec<JobType>, Weak<Line>>>);
+
+/// The workers that wait for the same types.
+#[derive(Debug)]
+pub(crate) struct Line {
+    /// Tokio's mutex is fair: whoever has waited longest is next.
+    turn: tokio::sync::Mutex<()>,
+    /// Whether the last claim left jobs that are due.
+    has_more: AtomicBool,
+}
+
+impl Lines {
+    /// The line for these types, which must be sorted.
+    pub(crate) fn of(&self, types: &[JobType]) -> Arc<Line> {
+        let mut lines = self.0.lock();
+        lines.retain(|_, line| line.strong_count() > 0);
+        if let Some(line) = lines.get(types).and_then(Weak::upgrade) {
+            return line;
+        }
+        let line = Arc::new(Line { turn: tokio::sync::Mutex::default(), has_more: AtomicBool::new(true) });
+        lines.insert(types.to_vec(), Arc::downgrade(&line));
+        line
+    }
+}
+
+impl Line {
+    /// Waits until everybody who came before has got something or given up.
+    pub(crate) async fn turn(&self) -> MutexGuard<'_, ()> {
+        self.turn.lock().await
+    }
+
+    /// Whether to claim without waiting for a turn.
+    pub(crate) fn has_more(&self) -> bool {
+        self.has_more.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_more(&self, has_more: bool) {
+        self.has_more.store(has_more, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    fn types(names: &[&str]) -> Vec<JobType> {
+        names.iter().map(|name| JobType::parse(name).unwrap()).collect()
+    }
+
+    #[test]
+    fn workers_that_want_the_same_take_turns_in_order() {
+        let lines = Lines::default();
+        let line = lines.of(&types(&["a", "b"]));
+        let first = line.turn().now_or_never().unwrap();
+        let (mut second, mut third) = (Box::pin(line.turn()), Box::pin(line.turn()));
+        assert!(second.as_mut().now_or_never().is_none() && third.as_mut().now_or_never().is_none());
+        assert!(lines.of(&types(&["a"])).turn().now_or_never().is_some(), "others don't wait for them");
+        drop(first);
+        assert!(third.as_mut().now_or_never().is_none(), "it came later");
+        assert!(second.now_or_never().is_some());
+        assert!(third.now_or_never().is_some());
+    }
+
+    #[test]
+    fn a_line_without_workers_is_forgotten() {
+        let lines = Lines::default();
+        let line = lines.of(&types(&["a"]));
+        line.set_more(false);
+        assert!(!lines.of(&types(&["a"])).has_more());
+        drop(line);
+        assert!(lines.of(&types(&["a"])).has_more(), "nobody knows");
+        lines.of(&types(&["b"]));
+        assert_eq!(lines.0.lock().len(), 1);
+    }
+}

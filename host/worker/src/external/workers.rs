@@ -1,0 +1,261 @@
+//! Jobs that programs outside the daemon run: they claim them, and report what happens.
+//!
+//! Their claims go through the same gates as those of the pool, and their attempts end in the same way. A lease belongs to the
+//! worker, not to the daemon that has answered it, and nothing about it is kept in memory.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{
+    AttemptWrite, HeldJob, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress, StoreError, Timestamp,
+};
+use jobq_sandbox::GuestOutcome;
+use tokio::sync::watch;
+
+use super::attempts::end;
+use super::claims::{ExternalClaims, ExternalJob, Wanted};
+use crate::WorkerOptions;
+use crate::state::PoolState;
+
+/// The workers outside the daemon.
+pub struct ExternalWorkers {
+    pub(crate) pool: Arc<PoolState>,
+    options: watch::Receiver<Arc<WorkerOptions>>,
+    claims: ExternalClaims,
+}
+
+/// How a worker ends an attempt.
+#[derive(Clone, Debug)]
+pub enum Report {
+    /// With this result, as JSON, and these follow-up jobs, which are added in the same transaction.
+    Completed(String, Vec<NewJob>),
+    /// With this error. It runs again, after this time if there is one, unless its attempts are used up.
+    Failed(String, Option<Duration>),
+    /// With an error that no retry can help.
+    Fatal(String),
+    /// Not at all: the job runs again after this time, and the attempt does not count.
+    Snoozed(Duration),
+}
+
+/// Why a lease is over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Over {
+    /// The job was cancelled.
+    Cancelled,
+    /// The attempt has reached its time limit.
+    TimedOut,
+    /// It was not renewed in time, the attempt was ended before, or the job is gone.
+    Lost,
+}
+
+impl From<&LeaseState> for Over {
+    fn from(state: &LeaseState) -> Self {
+        match state {
+            LeaseState::Ended(Outcome::Cancelled) => Self::Cancelled,
+            LeaseState::Ended(Outcome::TimedOut) => Self::TimedOut,
+            _ => Self::Lost,
+        }
+    }
+}
+
+/// What became of a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reported {
+    /// It is recorded, perhaps by an earlier request.
+    Recorded,
+    /// Nothing was recorded: the lease is over.
+    Over(Over),
+    /// Nothing was recorded: the result is longer than the type allows. The attempt goes on.
+    TooLarge {
+        /// Bytes allowed.
+        most: usize,
+    },
+}
+
+impl ExternalWorkers {
+    pub(crate) fn new(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
+        Self { claims: ExternalClaims::new(pool.clone(), options.clone()), pool, options }
+    }
+
+    /// How long a lease holds without renewal.
+    pub fn lease(&self) -> Duration {
+        self.options.borrow().lease
+    }
+
+    /// Whether an operator has drained this daemon. Then it gives out no jobs.
+    pub fn is_drained(&self) -> bool {
+        *self.pool.is_drained.borrow()
+    }
+
+    /// Waits until an operator drains this daemon.
+    pub async fn drained(&self) {
+        _ = self.pool.is_drained.subscribe().wait_for(|is_drained| *is_drained).await;
+    }
+
+    /// Claims jobs as soon as at least one may run, or none if that takes too long. `changes` says when the queue has changed.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn claim(&self, wanted: &Wanted, changes: watch::Receiver<u64>) -> Result<Vec<ExternalJob>, StoreError> {
+        self.pool.demand.asked(&wanted.types);
+        let claimed = self.claims.wait(wanted, changes).await;
+        self.pool.demand.asked(&wanted.types);
+        claimed
+    }
+
+    /// Extends leases. Returns those that are over.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<(Lease, Over)>, StoreError> {
+        if leases.is_empty() {
+            return Ok(Vec::new());
+        }
+        let stale = self.pool.store.renew(leases, self.lease()).await?;
+        let stale: Vec<Lease> = stale.into_iter().map(|stale| stale.lease).collect();
+        let states = if stale.is_empty() { Vec::new() } else { self.pool.store.lease_states(stale.clone()).await? };
+        Ok(stale.into_iter().zip(states.iter().map(Over::from)).collect())
+    }
+
+    /// Stores log lines, as many as the type allows, and progress.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn progress(
+        &self,
+        lease: Lease,
+        lines: Vec<(&'static str, String)>,
+        progress: Option<(u8, String)>,
+    ) -> Result<Reported, StoreError> {
+        let job = match self.state(&lease).await? {
+            LeaseState::Held(job) => job,
+            state => return Ok(Reported::Over(Over::from(&state))),
+        };
+        let max_log = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_log;
+        let lines = within(lines, max_log, job.logged);
+        if !lines.is_empty() || progress.is_some() {
+            self.pool.store.save_progress(vec![Progress { lease, lines, progress }]).await?;
+        }
+        Ok(Reported::Recorded)
+    }
+
+    /// Ends an attempt. A report that is repeated, because its answer was lost, is answered like the first.
+    ///
+    /// # Errors
+    /// When the store fails: nothing was recorded.
+    pub async fn report(&self, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
+        let job = match self.state(lease).await? {
+            LeaseState::Held(job) => job,
+            state => return Ok(answered(&report, &state)),
+        };
+        let most = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_result;
+        let mut follow_ups = Vec::new();
+        let outcome = match report.clone() {
+            Report::Completed(result, _) if result.len() > most => return Ok(Reported::TooLarge { most }),
+            Report::Completed(result, jobs) => {
+                let trace = |own: Option<_>| own.or_else(|| job.trace_parent.clone());
+                let continued =
+                    jobs.into_iter().map(|new| NewJob { trace_parent: trace(new.trace_parent.clone()), ..new });
+                follow_ups = continued.collect();
+                GuestOutcome::Completed(result)
+            }
+            Report::Failed(error, after) => GuestOutcome::Failed { message: cut(error, most), after },
+            Report::Fatal(error) => GuestOutcome::Fatal(cut(error, most)),
+            Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
+        };
+        let written = end(&self.pool, lease, &job, outcome, &follow_ups)
+            .await
+            .inspect_err(|error| self.pool.stop_if_fatal(error))?;
+        if written == AttemptWrite::Done {
+            return Ok(Reported::Recorded);
+        }
+        // It has ended since it was looked up, perhaps by the same report.
+        Ok(answered(&report, &self.state(lease).await?))
+    }
+
+    /// What became of a lease.
+    pub(crate) async fn state(&self, lease: &Lease) -> Result<LeaseState, StoreError> {
+        let states = self.pool.store.lease_states(vec![lease.clone()]).await?;
+        Ok(states.into_iter().next().unwrap_or(LeaseState::Unknown))
+    }
+}
+
+/// The answer to a report about an attempt that has ended: the same as before if this report has ended it.
+fn answered(report: &Report, state: &LeaseState) -> Reported {
+    let reported = match report {
+        Report::Completed(..) => Outcome::Completed,
+        Report::Failed(..) | Report::Fatal(_) => Outcome::Failed,
+        Report::Snoozed(_) => Outcome::Snoozed,
+    };
+    if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::Over(state.into()) }
+}
+
+/// The lines that fit into `max_log` after `logged` bytes. The last one says that there may have been more.
+fn within(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Vec<LogLine> {
+    let mut left = max_log.saturating_sub(usize::try_from(logged).unwrap_or(usize::MAX));
+    let line = |level, message| LogLine {
+        attempt: 0,
+        lease: 0,
+        time: Timestamp::now(),
+        source: LogSource::Log,
+        level: Some(level),
+        message,
+    };
+    let mut kept = Vec::new();
+    for (level, message) in lines {
+        if left == 0 {
+            break;
+        }
+        let message = message[..message.floor_char_boundary(left)].to_owned();
+        left = left.saturating_sub(message.len().max(HeldJob::MIN_LINE as usize));
+        kept.push(line(level, message));
+        if left == 0 {
+            let limit = bytesize::ByteSize::b(max_log as u64);
+            kept.push(line("warn", format!("no more lines of this attempt are kept: `max_log` is {limit}")));
+        }
+    }
+    kept
+}
+
+fn cut(mut text: String, most: usize) -> String {
+    text.truncate(text.floor_char_boundary(most));
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_report_is_answered_like_the_first() {
+        let (done, failed) = (Report::Completed("1".into(), Vec::new()), Report::Failed("no".into(), None));
+        let ended = LeaseState::Ended;
+        for (report, state, expected) in [
+            (&done, ended(Outcome::Completed), Reported::Recorded),
+            (&failed, ended(Outcome::Failed), Reported::Recorded),
+            (&Report::Fatal("no".into()), ended(Outcome::Failed), Reported::Recorded),
+            (&Report::Snoozed(Duration::ZERO), ended(Outcome::Snoozed), Reported::Recorded),
+            (&failed, ended(Outcome::Completed), Reported::Over(Over::Lost)),
+            (&done, ended(Outcome::Cancelled), Reported::Over(Over::Cancelled)),
+            (&done, ended(Outcome::TimedOut), Reported::Over(Over::TimedOut)),
+            (&done, ended(Outcome::Lost), Reported::Over(Over::Lost)),
+            (&done, LeaseState::Unknown, Reported::Over(Over::Lost)),
+        ] {
+            assert_eq!(answered(report, &state), expected, "{report:?} {state:?}");
+        }
+    }
+
+    #[test]
+    fn the_log_of_an_attempt_ends_at_its_limit() {
+        let texts = |lines: &[&str], logged| {
+            let lines = lines.iter().map(|text| ("info", (*text).to_owned())).collect();
+            within(lines, 40, logged).into_iter().map(|line| line.message).collect::<Vec<_>>()
+        };
+        let warning = "no more lines of this attempt are kept: `max_log` is 40 B";
+        assert_eq!(texts(&["a", "b"], 0), ["a", "b"]);
+        assert_eq!(texts(&["a", "b", "c", "d"], 0), ["a", "b", "c", warning]);
+        assert_eq!(texts(&["ééé"], 35), ["éé", warning], "no character is cut");
+        assert_eq!(texts(&["a"], 40), [""; 0], "it was said before");
+        assert_eq!(texts(&["a"], u64::MAX), [""; 0]);
+    }
+}

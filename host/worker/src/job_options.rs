@@ -1,0 +1,222 @@
+//! The options of a new job that are written as text: in a line of `jobq enqueue --bulk`, and for a follow-up job.
+//!
+//! For follow-up jobs they are a JSON object, so that a new one is a field here and needs no change of the contract or the SDKs.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_duration::ParseDurationError;
+use jobq_queue::{
+    Dependency, Group, GroupError, Id, NewJob, OnHeldKey, ParseIdError, TagError, Tags, TraceParent, TraceParentError,
+};
+use serde::Deserialize;
+use thiserror::Error;
+
+use crate::JobTypes;
+
+/// The options, by the names of a bulk line. What is left out is decided by the type of the job.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct JobOptions {
+    /// Time limit of one attempt.
+    pub timeout: Option<String>,
+    /// The group whose turns and limits it shares.
+    pub group: Option<String>,
+    /// Names with values, by which it can be found.
+    pub tags: BTreeMap<String, String>,
+    /// It is cancelled if its first attempt has not started this long after it is due.
+    pub start_within: Option<String>,
+    /// Whether it takes the place of a waiting job that holds its key, or waits for the end of a running one.
+    pub replace: bool,
+    /// With `replace`: it starts at the latest this long after the job was first enqueued.
+    pub max_wait: Option<String>,
+    /// It holds its key for this long, even if it completes before.
+    pub unique_for: Option<String>,
+    /// Ids of jobs that must complete before it starts.
+    pub after: Vec<String>,
+    /// Ids of jobs that must end before it starts.
+    pub after_settled: Vec<String>,
+    /// The trace that it continues.
+    pub traceparent: Option<String>,
+}
+
+/// Why an option is refused.
+#[derive(Debug, Error)]
+pub enum JobOptionError {
+    /// Not a duration.
+    #[error("`{0}` is not a duration: {1}")]
+    Duration(String, ParseDurationError),
+    /// No attempt could do anything.
+    #[error("timeout `{0}` is too short: expected at least 1ms")]
+    ShortTimeout(String),
+    /// More than its type allows.
+    #[error("timeout `{0}` is more than the {max} that `max_timeout` allows", max = jobq_duration::format(*.1))]
+    LongTimeout(String, Duration),
+    /// Not a group.
+    #[error(transparent)]
+    Group(#[from] GroupError),
+    /// Not a tag, or too many.
+    #[error(transparent)]
+    Tag(#[from] TagError),
+    /// It would be cancelled at once.
+    #[error("`{0}` leaves no time to start the job: expected at least 1s")]
+    StartWithin(String),
+    /// Without a key, there is no job to replace.
+    #[error("`replace` needs a `key`: the job that holds it is replaced")]
+    ReplaceWithoutKey,
+    /// The job that is replaced may have other parents.
+    #[error("`replace` and `after` exclude each other")]
+    ReplaceWithParents,
+    /// A limit for something that does not happen.
+    #[error("`max_wait` is only for jobs that `replace` others")]
+    MaxWaitWithoutReplace,
+    /// Without a key, there is nothing to hold.
+    #[error("`unique_for` needs a `key`")]
+    UniqueForWithoutKey,
+    /// A completed job holds its key no longer than it is kept.
+    #[error("`{0}` is longer than completed jobs are kept, which is {kept}", kept = jobq_duration::format(*.1))]
+    UniqueForDeletedJob(String, Duration),
+    /// Not the id of a job.
+    #[error(transparent)]
+    Parent(#[from] ParseIdError),
+    /// Not a trace.
+    #[error(transparent)]
+    TraceParent(#[from] TraceParentError),
+}
+
+impl JobOptionError {
+    /// What the user can do, if the message does not say it.
+    pub fn hint(&self) -> Option<&'static str> {
+        match self {
+            Self::LongTimeout(..) => Some("raise `max_timeout` of the type in jobq.toml, or choose a shorter timeout"),
+            Self::UniqueForDeletedJob(..) => Some("raise `completed` in [retention] of jobq.toml, or ask for less"),
+            _ => None,
+        }
+    }
+}
+
+impl JobOptions {
+    /// Adds the options to a job that has its type and its key.
+    ///
+    /// # Errors
+    /// When one is malformed, out of range, or makes no sense without another.
+    pub fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
+        let max_timeout = job_types.of(job.job_type.as_str()).max_timeout;
+        let mut tags = Tags::default();
+        self.tags.iter().try_for_each(|(name, value)| tags.set(name, value))?;
+        Ok(NewJob {
+            timeout: self.timeout.as_deref().map(|text| timeout(text, max_timeout)).transpose()?,
+            group: self.group.as_deref().map(Group::parse).transpose()?,
+            tags,
+            start_within: self.start_within.as_deref().map(start_within).transpose()?,
+            on_held_key: self.on_held_key(job.key.is_some())?,
+            unique_for: self.unique_for(job.key.is_some(), job_types.completed_kept)?,
+            after: self.parents()?,
+            trace_parent: self.traceparent.as_deref().map(TraceParent::parse).transpose()?,
+            ..job
+        })
+    }
+
+    fn on_held_key(&self, has_key: bool) -> Result<OnHeldKey, JobOptionError> {
+        let max_wait = self.max_wait.as_deref().map(parse_duration).transpose()?;
+        match self.replace {
+            false if max_wait.is_some() => Err(JobOptionError::MaxWaitWithoutReplace),
+            false => Ok(OnHeldKey::Keep),
+            true if !has_key => Err(JobOptionError::ReplaceWithoutKey),
+            true if !self.after.is_empty() || !self.after_settled.is_empty() => Err(JobOptionError::ReplaceWithParents),
+            true => Ok(OnHeldKey::Replace { max_wait }),
+        }
+    }
+
+    fn unique_for(&self, has_key: bool, kept: Option<Duration>) -> Result<Option<Duration>, JobOptionError> {
+        let Some(text) = &self.unique_for else { return Ok(None) };
+        let hold = parse_duration(text)?;
+        match kept {
+            _ if !has_key => Err(JobOptionError::UniqueForWithoutKey),
+            Some(kept) if hold > kept => Err(JobOptionError::UniqueForDeletedJob(text.clone(), kept)),
+            _ => Ok(Some(hold)),
+        }
+    }
+
+    fn parents(&self) -> Result<Vec<Dependency>, JobOptionError> {
+        let completed = self.after.iter().map(|parent| (parent, false));
+        let parents = completed.chain(self.after_settled.iter().map(|parent| (parent, true)));
+        parents.map(|(parent, any_end)| Ok(Dependency { parent: Id::parse(parent)?, any_end })).collect()
+    }
+}
+
+fn parse_duration(text: &str) -> Result<Duration, JobOptionError> {
+    jobq_duration::parse(text).map_err(|error| JobOptionError::Duration(text.to_owned(), error))
+}
+
+/// The time limit of one attempt, at most `max`.
+///
+/// # Errors
+/// When it is not a duration, or out of range.
+pub fn timeout(text: &str, max: Duration) -> Result<Duration, JobOptionError> {
+    match parse_duration(text)? {
+        timeout if timeout < Duration::from_millis(1) => Err(JobOptionError::ShortTimeout(text.to_owned())),
+        timeout if timeout > max => Err(JobOptionError::LongTimeout(text.to_owned(), max)),
+        timeout => Ok(timeout),
+    }
+}
+
+fn start_within(text: &str) -> Result<Duration, JobOptionError> {
+    match parse_duration(text)? {
+        within if within < Duration::from_secs(1) => Err(JobOptionError::StartWithin(text.to_owned())),
+        within => Ok(within),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{JobType, Key, Payload};
+
+    use super::*;
+
+    fn with(key: Option<&str>, options: &str) -> Result<NewJob, String> {
+        let key = key.map(|key| Key::parse(key).unwrap());
+        let payload = Payload::parse("{}".to_owned(), 2).unwrap();
+        let job = NewJob { key, ..NewJob::new(JobType::parse("next").unwrap(), payload) };
+        let options: JobOptions = serde_json::from_str(options).map_err(|error| error.to_string())?;
+        let job_types = JobTypes { completed_kept: Some(Duration::from_secs(3600)), ..JobTypes::default() };
+        options.apply(job, &job_types).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn every_option_reaches_the_job() {
+        let minutes = |count: u64| Some(Duration::from_secs(60 * count));
+        let job = with(None, r#"{"timeout": "10m", "group": "g", "tags": {"a": "1"}, "start_within": "2m"}"#).unwrap();
+        assert_eq!((job.timeout, job.group, job.start_within), (minutes(10), Group::parse("g").ok(), minutes(2)));
+        assert_eq!(job.tags.get("a"), Some("1"));
+        let job = with(Some("k"), r#"{"replace": true, "max_wait": "5m", "unique_for": "1h"}"#).unwrap();
+        assert_eq!((job.on_held_key, job.unique_for), (OnHeldKey::Replace { max_wait: minutes(5) }, minutes(60)));
+        let after = with(None, r#"{"after": ["a"], "after_settled": ["b"]}"#).unwrap().after;
+        let parent = |id: &str, any_end| Dependency { parent: Id::parse(id).unwrap(), any_end };
+        assert_eq!(after, [parent("a", false), parent("b", true)]);
+    }
+
+    #[test]
+    fn a_wrong_option_is_named_with_what_is_expected() {
+        for (key, options, expected) in [
+            (None, r#"{"timeuot": "10m"}"#, "unknown field `timeuot`, expected one of `timeout`, "),
+            (None, r#"{"timeout": 10}"#, "expected a string"),
+            (None, r#"{"timeout": "soon"}"#, "`soon` is not a duration: "),
+            (None, r#"{"timeout": "2h"}"#, "timeout `2h` is more than the 1h that `max_timeout` allows"),
+            (None, r#"{"timeout": "0s"}"#, "timeout `0s` is too short: expected at least 1ms"),
+            (None, r#"{"group": ""}"#, "the group is not valid: expected 1 to 255 bytes"),
+            (None, r#"{"tags": {"a b": "1"}}"#, "`a b` is not the name of a tag"),
+            (None, r#"{"start_within": "10ms"}"#, "leaves no time to start the job"),
+            (None, r#"{"replace": true}"#, "`replace` needs a `key`"),
+            (Some("k"), r#"{"max_wait": "1m"}"#, "`max_wait` is only for jobs that `replace` others"),
+            (Some("k"), r#"{"replace": true, "after": ["a"]}"#, "`replace` and `after` exclude each other"),
+            (None, r#"{"unique_for": "1m"}"#, "`unique_for` needs a `key`"),
+            (Some("k"), r#"{"unique_for": "2h"}"#, "`2h` is longer than completed jobs are kept, which is 1h"),
+            (None, r#"{"after": [""]}"#, "`` is not a job id"),
+            (None, r#"{"traceparent": "00-1-2-3"}"#, "the traceparent is not valid: expected 00, a trace id"),
+        ] {
+            let error = with(key, options).unwrap_err();
+            assert!(error.contains(expected), "{options}: {error}");
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! What a hook has to tell now. Pure: from its state and the incidents since then to its next state and a message.
+
+use std::time::Duration;
+
+use jobq_queue::{HookNews, HookState, Incident, IncidentKind, Timestamp};
+
+use crate::options::{HookEvent, HookOptions};
+
+/// Older incidents are no news: the hook was not in the settings for a while.
+const STALE: Duration = Duration::from_secs(86_400);
+
+/// What has happened.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Message {
+    pub(crate) died: Vec<Incident>,
+    pub(crate) quarantined: Vec<Incident>,
+    /// The type whose job has been due for longest, and for how long, if that was not told yet.
+    pub(crate) late: Option<(String, Duration)>,
+}
+
+/// What to do about a hook.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// Nothing until something happens.
+    Rest,
+    /// There is something to tell, but not before this time has passed.
+    Wait(Duration),
+    /// Move the hook on, and send the message if there is one.
+    Tell(HookState, Option<Message>),
+}
+
+/// `oldest_due`: for how long the oldest due job of each type has been due; `None` if nobody has looked yet.
+pub(crate) fn decide(hook: &HookOptions, news: &HookNews, oldest_due: Option<&[(String, Duration)]>) -> Decision {
+    let Some(state) = news.state else {
+        return Decision::Tell(HookState { told: news.newest, ..HookState::default() }, None);
+    };
+    let late = oldest_due.filter(|_| hook.on.contains(&HookEvent::Late)).map(|ages| longest(hook, ages));
+    let is_late = late.as_ref().map_or(state.is_late, Option::is_some);
+    let message = Message {
+        died: incidents(hook, news, HookEvent::Dead, IncidentKind::Died),
+        quarantined: incidents(hook, news, HookEvent::Quarantined, IncidentKind::Quarantined),
+        late: late.flatten().filter(|_| !state.is_late),
+    };
+    let told = news.incidents.last().map_or(state.told, |incident| incident.number);
+    if message == Message::default() {
+        let next = HookState { told, is_late, ..state };
+        return if next == state { Decision::Rest } else { Decision::Tell(next, None) };
+    }
+    match wait(state.last_at, hook.every, news.now) {
+        Some(wait) => Decision::Wait(wait),
+        None => Decision::Tell(HookState { told, last_at: Some(news.now), is_late }, Some(message)),
+    }
+}
+
+/// How long the next message has to wait for the distance to the last one. Not at all if the clock was set back since.
+fn wait(last_at: Option<Timestamp>, every: Duration, now: Timestamp) -> Option<Duration> {
+    let last_at = last_at.filter(|last_at| *last_at <= now)?;
+    every.checked_sub(now.since(last_at)).filter(|wait| !wait.is_zero())
+}
+
+fn incidents(hook: &HookOptions, news: &HookNews, event: HookEvent, kind: IncidentKind) -> Vec<Incident> {
+    let is_wanted = |incident: &&Incident| {
+        let is_news = news.now.since(incident.at) < STALE;
+        incident.kind == kind && is_news && hook.types.includes(&incident.job_type)
+    };
+    let all = news.incidents.iter().filter(|_| hook.on.contains(&event));
+    all.filter(is_wanted).cloned().collect()
+}
+
+/// The type that is latest, if it is later than it may be.
+fn longest(hook: &HookOptions, ages: &[(String, Duration)]) -> Option<(String, Duration)> {
+    let late = ages.iter().filter(|(job_type, age)| hook.types.includes(job_type) && *age >= hook.late_after);
+    late.max_by_key(|(_, age)| *age).cloned()
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::JobType;
+
+    use super::*;
+    use crate::ServedTypes;
+
+    const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    fn hook() -> HookOptions {
+        HookOptions {
+            name: "oncall".into(),
+            url: "https://hooks.example.com/".into(),
+            on: HookEvent::WORDS.iter().map(|(_, event)| *event).collect(),
+            types: ServedTypes::All,
+            late_after: 5 * MINUTE,
+            every: MINUTE,
+            job_type: JobType::parse("webhook").unwrap(),
+        }
+    }
+
+    fn died(number: i64, job_type: &str) -> Incident {
+        let (kind, at) = (IncidentKind::Died, NOW.before(Duration::from_secs(1)));
+        Incident { number, kind, at, job_type: job_type.into(), subject: number.to_string(), error: None }
+    }
+
+    fn news(state: HookState, incidents: Vec<Incident>) -> HookNews {
+        let newest = incidents.last().map_or(state.told, |incident| incident.number);
+        HookNews { now: NOW, state: Some(state), incidents, newest }
+    }
+
+    fn numbers(message: Option<Message>) -> Vec<i64> {
+        message.unwrap_or_default().died.iter().map(|incident| incident.number).collect()
+    }
+
+    #[test]
+    fn a_new_hook_tells_nothing_that_was_before() {
+        let new = HookNews { now: NOW, state: None, incidents: vec![], newest: 7 };
+        let next = HookState { told: 7, ..HookState::default() };
+        assert_eq!(decide(&hook(), &new, None), Decision::Tell(next, None));
+        assert_eq!(decide(&hook(), &news(next, vec![]), None), Decision::Rest);
+    }
+
+    #[test]
+    fn what_happens_within_a_minute_of_a_message_is_told_together_after_it() {
+        let state = HookState { told: 7, ..HookState::default() };
+        let Decision::Tell(next, message) = decide(&hook(), &news(state, vec![died(8, "a")]), None) else {
+            panic!("the first is told at once")
+        };
+        assert_eq!((next.told, next.last_at, numbers(message)), (8, Some(NOW), vec![8]));
+        let more = || (9..2_000).map(|number| died(number, "a")).collect();
+        let soon = HookNews { now: NOW.after(MINUTE / 4), ..news(next, more()) };
+        assert_eq!(decide(&hook(), &soon, None), Decision::Wait(MINUTE * 3 / 4));
+        let later = HookNews { now: NOW.after(MINUTE), ..news(next, more()) };
+        let Decision::Tell(next, message) = decide(&hook(), &later, None) else { panic!("it is time") };
+        assert_eq!((next.told, numbers(message).len()), (1_999, 1_991));
+        let set_back = HookNews { now: NOW.before(MINUTE * 999), ..news(next, vec![died(2_000, "a")]) };
+        assert!(matches!(decide(&hook(), &set_back, None), Decision::Tell(..)));
+    }
+
+    #[test]
+    fn incidents_of_other_types_and_old_ones_are_left_out_for_good() {
+        let only = |name| ServedTypes::Only([JobType::parse(name).unwrap()].into());
+        let state = HookState::default();
+        let old = Incident { at: NOW.before(STALE), ..died(1, "a") };
+        let both = news(state, vec![old, died(2, "b")]);
+        let next = HookState { told: 2, ..state };
+        assert_eq!(decide(&HookOptions { types: only("a"), ..hook() }, &both, None), Decision::Tell(next, None));
+        let Decision::Tell(_, message) = decide(&HookOptions { types: only("b"), ..hook() }, &both, None) else {
+            panic!("it is wanted")
+        };
+        assert_eq!(numbers(message), [2]);
+    }
+
+    #[test]
+    fn a_late_queue_is_told_once_until_it_has_caught_up() {
+        let ages = |minutes: u32| [("a".to_owned(), MINUTE), ("b".to_owned(), minutes * MINUTE)];
+        let look = |state, minutes| decide(&hook(), &news(state, vec![]), Some(&ages(minutes)));
+        let state = HookState::default();
+        assert_eq!(look(state, 4), Decision::Rest);
+        let late = Message { late: Some(("b".into(), 5 * MINUTE)), ..Message::default() };
+        let told = HookState { last_at: Some(NOW), is_late: true, ..state };
+        assert_eq!(look(state, 5), Decision::Tell(told, Some(late)));
+        assert_eq!(look(told, 60), Decision::Rest);
+        assert_eq!(decide(&hook(), &news(told, vec![]), None), Decision::Rest, "nobody has looked");
+        assert_eq!(look(told, 1), Decision::Tell(HookState { is_late: false, ..told }, None));
+    }
+}

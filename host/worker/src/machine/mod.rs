@@ -1,0 +1,18 @@
+//! The worker's decisions as pure state machines: an event and an instant go in, actions come out.
+//!
+//! Nothing here reads a clock, waits, or calls the store; `tests/tidy` enforces that. The loops in the parent module perform
+//! the actions, and `simulation` runs the machines against a store in memory with a fake clock.
+
+pub(crate) mod clock_jump;
+pub(crate) mod dispatch;
+pub(crate) mod drain;
+pub(crate) mod heartbeat;
+pub(crate) mod hooks;
+pub(crate) mod leases;
+pub(crate) mod log_limit;
+pub(crate) mod prefetch;
+pub(crate) mod retention;
+pub(crate) mod schedule;
+pub(crate) mod shutdown;
+pub(crate) mod steps;
+pub(crate) mod trials;

@@ -1,0 +1,220 @@
+//! The steps of one attempt: what is replayed, what has to be written, and the limits of a job.
+
+use std::collections::BTreeMap;
+
+use jobq_queue::{Digest, StoredStep};
+use jobq_sandbox::{StartedStep, StepError, StepLimits};
+
+/// The steps of a job, as its running attempt knows them. Only that attempt may change them.
+#[derive(Debug, Default)]
+pub(crate) struct StepBook {
+    steps: BTreeMap<String, Known>,
+    /// The position of the next new step.
+    next: u32,
+    /// Bytes of all values.
+    total: usize,
+}
+
+#[derive(Debug)]
+struct Known {
+    position: u32,
+    /// Attempts that had begun it before this one.
+    begun: u32,
+    value: Value,
+    is_reached: bool,
+}
+
+#[derive(Debug)]
+enum Value {
+    None,
+    /// Stored by an earlier attempt and not asked for yet.
+    Stored(Vec<u8>),
+    /// Stored; only its length is still known.
+    Known(usize),
+}
+
+/// What a `begin` leads to.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Begin {
+    /// An earlier attempt has finished the step.
+    Replay(Vec<u8>),
+    /// The beginning must be stored before the guest goes on.
+    Write {
+        /// The position of the step, if it is new.
+        position: u32,
+        /// What the guest gets then.
+        started: StartedStep,
+    },
+}
+
+/// Which stored values an attempt may use.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum StepReuse {
+    /// All.
+    #[default]
+    AnyVersion,
+    /// Those of the same `.wasm`.
+    SameVersion,
+}
+
+impl StepBook {
+    /// The steps that earlier attempts have stored. Also returns the names of those that must be deleted, because another
+    /// version of the handler finished them. What another version didn't finish is kept: its effects may have happened.
+    pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
+        let (mut book, mut dropped) = (Self::default(), Vec::new());
+        for StoredStep { name, position, begun, digest: of, value } in stored {
+            book.next = book.next.max(position.saturating_add(1));
+            if reuse == StepReuse::SameVersion && value.is_some() && of != digest {
+                dropped.push(name);
+                continue;
+            }
+            book.total += value.as_ref().map_or(0, Vec::len);
+            let value = value.map_or(Value::None, Value::Stored);
+            book.steps.insert(name, Known { position, begun, value, is_reached: false });
+        }
+        (book, dropped)
+    }
+
+    /// Begins a step. The gate in front has refused a name that this attempt has begun before.
+    pub(crate) fn begin(&mut self, name: &str) -> Result<Begin, StepError> {
+        let is_full = self.steps.len() >= StepLimits::STEPS;
+        let step = match self.steps.get_mut(name) {
+            Some(known) => known,
+            None if is_full => return Err(StepError::TooMany(StepLimits::STEPS as u32)),
+            None => return Ok(Begin::Write { position: self.next, started: StartedStep::default() }),
+        };
+        match std::mem::replace(&mut step.value, Value::None) {
+            Value::Stored(value) => {
+                step.value = Value::Known(value.len());
+                step.is_reached = true;
+                Ok(Begin::Replay(value))
+            }
+            value => {
+                step.value = value;
+                let started = StartedStep { value: None, interrupted: step.begun };
+                Ok(Begin::Write { position: step.position, started })
+            }
+        }
+    }
+
+    /// The beginning of a step was stored.
+    pub(crate) fn begun(&mut self, name: &str, position: u32) {
+        self.next = self.next.max(position.saturating_add(1));
+        let new = Known { position, begun: 0, value: Value::None, is_reached: true };
+        self.steps.entry(name.to_owned()).or_insert(new).is_reached = true;
+    }
+
+    /// Whether a value of this length has to be stored; it doesn't if the step has one.
+    pub(crate) fn finish(&self, name: &str, len: usize) -> Result<bool, StepError> {
+        if self.steps.get(name).is_some_and(|step| !matches!(step.value, Value::None)) {
+            return Ok(false);
+        }
+        match self.total + len > StepLimits::TOTAL {
+            true => Err(StepError::TooLarge(StepLimits::TOTAL as u64)),
+            false => Ok(true),
+        }
+    }
+
+    /// A value was stored.
+    pub(crate) fn finished(&mut self, name: &str, len: usize) {
+        if let Some(step) = self.steps.get_mut(name) {
+            step.value = Value::Known(len);
+            self.total += len;
+        }
+    }
+
+    /// A step was deleted.
+    pub(crate) fn forgotten(&mut self, name: &str) {
+        match self.steps.remove(name).map(|step| step.value) {
+            Some(Value::Stored(value)) => self.total -= value.len(),
+            Some(Value::Known(len)) => self.total -= len,
+            Some(Value::None) | None => {}
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// The stored steps that this attempt has not begun, in the order in which they were first begun.
+    pub(crate) fn unreached(&self) -> Vec<&str> {
+        let mut steps: Vec<_> = self.steps.iter().filter(|(_, step)| !step.is_reached).collect();
+        steps.sort_by_key(|(_, step)| step.position);
+        steps.into_iter().map(|(name, _)| name.as_str()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stored(name: &str, position: u32, value: Option<&[u8]>) -> StoredStep {
+        let digest = Some(Digest([1; 32]));
+        StoredStep { name: name.to_owned(), position, begun: 2, digest, value: value.map(<[u8]>::to_vec) }
+    }
+
+    fn book(stored: Vec<StoredStep>) -> StepBook {
+        StepBook::load(stored, None, StepReuse::AnyVersion).0
+    }
+
+    fn written(position: u32, interrupted: u32) -> Begin {
+        Begin::Write { position, started: StartedStep { value: None, interrupted } }
+    }
+
+    #[test]
+    fn a_finished_step_is_replayed_and_an_interrupted_one_says_how_often() {
+        let mut book = book(vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)]);
+        assert_eq!(book.begin("fetch").unwrap(), Begin::Replay(b"7".to_vec()));
+        assert_eq!(book.begin("charge").unwrap(), written(1, 2));
+        assert_eq!(book.begin("mail").unwrap(), written(2, 0));
+    }
+
+    #[test]
+    fn steps_that_were_not_begun_are_unreached_in_their_order() {
+        let mut book = book(vec![stored("z", 0, Some(b"")), stored("b", 1, Some(b"")), stored("a", 2, None)]);
+        book.begin("b").unwrap();
+        assert_eq!(book.unreached(), ["z", "a"]);
+        book.begin("a").unwrap();
+        book.begun("a", 2);
+        assert_eq!(book.unreached(), ["z"]);
+    }
+
+    #[test]
+    fn step_1_001_of_a_job_is_refused_and_a_known_one_is_not() {
+        let mut book = StepBook::default();
+        for number in 0..StepLimits::STEPS {
+            let Begin::Write { position, .. } = book.begin(&number.to_string()).unwrap() else { panic!() };
+            book.begun(&number.to_string(), position);
+        }
+        assert_eq!(book.begin("one more"), Err(StepError::TooMany(1_000)));
+        assert!(book.begin("7").is_ok());
+        book.forgotten("7");
+        assert!(book.begin("one more").is_ok());
+    }
+
+    #[test]
+    fn the_values_of_a_job_are_limited_together() {
+        let most = StepLimits::TOTAL - 10;
+        let mut book = book(vec![stored("large", 0, Some(&vec![0; most]))]);
+        book.begun("a", 1);
+        assert_eq!(book.finish("a", 11), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
+        assert_eq!(book.finish("a", 10), Ok(true));
+        book.finished("a", 10);
+        book.begun("b", 2);
+        assert_eq!(book.finish("b", 1), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
+        book.forgotten("large");
+        assert_eq!(book.finish("b", most), Ok(true));
+        assert_eq!(book.finish("a", 1), Ok(false), "the first value stays");
+    }
+
+    #[test]
+    fn same_version_drops_what_another_version_finished_and_keeps_what_it_interrupted() {
+        let all = || vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)];
+        let (mut book, dropped) = StepBook::load(all(), Some(Digest([2; 32])), StepReuse::SameVersion);
+        assert_eq!(dropped, ["fetch"]);
+        assert_eq!(book.begin("fetch").unwrap(), written(2, 0));
+        assert_eq!(book.begin("charge").unwrap(), written(1, 2));
+        let (_, dropped) = StepBook::load(all(), Some(Digest([1; 32])), StepReuse::SameVersion);
+        assert_eq!(dropped, [""; 0]);
+    }
+}

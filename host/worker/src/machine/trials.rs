@@ -1,0 +1,240 @@
+//! Which versions of a plugin may serve: a new one is on trial, a quarantined one is replaced by the one before.
+//!
+//! The facts are the versions table, which all daemons of a queue share. Attempts are counted there, in the transactions that end
+//! them; [`Trial`](jobq_queue::Trial) decides when a trial is over. Here each daemon decides what follows from that for itself.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use jobq_queue::{AfterTrip, Digest, JobType, TrialRules, VersionRecord, VersionState};
+
+/// How many versions may serve a type after the newest.
+const EARLIER: usize = 4;
+
+/// What a daemon knows about the versions of the types that it serves.
+#[derive(Debug, Default)]
+pub(crate) struct Trials {
+    types: BTreeMap<JobType, Known>,
+    /// Whether attempts of quarantined versions are still to be given back, because their jobs run.
+    is_owing: bool,
+}
+
+/// The newest version of a type.
+#[derive(Debug, PartialEq, Eq)]
+struct Known {
+    newest: Digest,
+    /// Whether the table knows it as the newest one.
+    is_activated: bool,
+    decision: Option<Decision>,
+    /// Whether its row of bad attempts was reported.
+    is_reported: bool,
+}
+
+/// The versions that may serve a type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Decision {
+    /// The version that the plugin file holds.
+    pub(crate) newest: Digest,
+    /// Those that may serve, the preferred one first.
+    pub(crate) versions: Vec<Digest>,
+    /// The state of the newest version.
+    pub(crate) state: VersionState,
+}
+
+/// What the daemon has to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Action {
+    /// Store that this is the newest version of its type. Then look again.
+    Activate(JobType, Digest),
+    /// Let these versions serve.
+    Admit(JobType, Decision),
+    /// Give back the attempts that this version has spent.
+    GiveBack(JobType, Digest),
+    /// Log that this version has passed its trial.
+    Passed(JobType, Digest),
+    /// Log that the attempts of this version end badly, and that the settings ask for no more than that.
+    Report(JobType, Digest),
+}
+
+impl Trials {
+    /// Decides from the newest version of each type, the versions table, and the rules of each type.
+    pub(crate) fn look<'r>(
+        &mut self,
+        newest: &BTreeMap<JobType, Digest>,
+        records: &[VersionRecord],
+        rules: impl Fn(&JobType) -> Option<&'r TrialRules>,
+    ) -> Vec<Action> {
+        self.types.retain(|job_type, known| newest.get(job_type) == Some(&known.newest));
+        let mut actions = Vec::new();
+        for (job_type, digest) in newest {
+            let mut versions: Vec<_> = records.iter().filter(|record| record.job_type == job_type.as_str()).collect();
+            versions.sort_by_key(|record| Reverse(record.activated_at));
+            let known = self.types.entry(job_type.clone()).or_insert_with(|| Known::new(*digest));
+            known.look(job_type, &versions, rules(job_type), &mut actions);
+        }
+        let give_back =
+            |record: &VersionRecord| Some(Action::GiveBack(JobType::parse(&record.job_type).ok()?, record.digest));
+        let given_back = actions.len();
+        actions.extend(records.iter().filter(|record| record.owes).filter_map(give_back));
+        self.is_owing = actions.len() > given_back;
+        actions
+    }
+
+    /// Whether another look may decide otherwise although no plugin and no setting has changed: a version is on trial, or it is
+    /// quarantined, from which `jobq plugin release` frees it.
+    pub(crate) fn is_open(&self) -> bool {
+        let is_good = |known: &Known| known.decision.as_ref().is_some_and(|it| it.state == VersionState::Good);
+        self.is_owing || !self.types.values().all(is_good)
+    }
+}
+
+impl Known {
+    const fn new(newest: Digest) -> Self {
+        Self { newest, is_activated: false, decision: None, is_reported: false }
+    }
+
+    /// `versions`: those of the type, the one that was activated last first.
+    fn look(
+        &mut self,
+        job_type: &JobType,
+        versions: &[&VersionRecord],
+        rules: Option<&TrialRules>,
+        actions: &mut Vec<Action>,
+    ) {
+        let newest = versions.iter().find(|record| record.digest == self.newest);
+        let is_last = versions.first().is_some_and(|record| record.digest == self.newest);
+        // Once for each start and each new file: daemons with different files must not take turns.
+        let Some(record) = newest.filter(|_| self.is_activated || is_last) else {
+            self.is_activated = newest.is_some();
+            actions.push(Action::Activate(job_type.clone(), self.newest));
+            return;
+        };
+        self.is_activated = true;
+        let decision = decide(record, versions, rules);
+        if self.decision.as_ref() != Some(&decision) {
+            let was_on_trial = self.decision.as_ref().is_some_and(|old| old.state == VersionState::Trial);
+            if was_on_trial && decision.state == VersionState::Good {
+                actions.push(Action::Passed(job_type.clone(), self.newest));
+            }
+            actions.push(Action::Admit(job_type.clone(), decision.clone()));
+            self.decision = Some(decision);
+        }
+        let is_bad = rules.filter(|rules| rules.then == AfterTrip::Report).is_some_and(|rules| {
+            let before = VersionRecord::trial_before(record.digest, versions.iter().copied());
+            record.trial.is_tripped(rules, before)
+        });
+        if is_bad && !self.is_reported {
+            actions.push(Action::Report(job_type.clone(), self.newest));
+        }
+        self.is_reported = is_bad;
+    }
+}
+
+fn decide(newest: &VersionRecord, versions: &[&VersionRecord], rules: Option<&TrialRules>) -> Decision {
+    let earlier = versions.iter().filter(|record| record.digest != newest.digest);
+    let earlier = earlier.filter(|record| record.state != VersionState::Quarantined).map(|record| record.digest);
+    let is_paused = rules.is_some_and(|rules| rules.then == AfterTrip::Pause);
+    let versions = match newest.state {
+        VersionState::Good => vec![newest.digest],
+        VersionState::Trial => std::iter::once(newest.digest).chain(earlier).take(1 + EARLIER).collect(),
+        VersionState::Quarantined if is_paused => Vec::new(),
+        VersionState::Quarantined => earlier.take(EARLIER).collect(),
+    };
+    Decision { newest: newest.digest, versions, state: newest.state }
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{JobRef, Outcome, Timestamp, Trial};
+
+    use super::*;
+
+    const OLD: Digest = Digest([1; 32]);
+    const NEW: Digest = Digest([2; 32]);
+
+    fn work() -> JobType {
+        JobType::parse("work").unwrap()
+    }
+
+    /// Versions in the order of their activation.
+    fn records(versions: &[(Digest, VersionState)]) -> Vec<VersionRecord> {
+        let record = |(at, (digest, state)): (i64, &(Digest, VersionState))| VersionRecord {
+            job_type: "work".to_owned(),
+            digest: *digest,
+            activated_at: Timestamp::from_millis(at),
+            state: *state,
+            since: Timestamp::from_millis(at),
+            trial: Trial::default(),
+            owes: false,
+        };
+        (0..).zip(versions).map(record).collect()
+    }
+
+    fn look(trials: &mut Trials, newest: Digest, then: AfterTrip, records: &[VersionRecord]) -> Vec<Action> {
+        let rules = TrialRules { then, ..TrialRules::default() };
+        trials.look(&BTreeMap::from([(work(), newest)]), records, |_| Some(&rules))
+    }
+
+    fn admit(newest: Digest, state: VersionState, versions: &[Digest]) -> Vec<Action> {
+        vec![Action::Admit(work(), Decision { newest, state, versions: versions.to_vec() })]
+    }
+
+    #[test]
+    fn a_new_version_is_stored_before_it_serves() {
+        let mut trials = Trials::default();
+        let activate = vec![Action::Activate(work(), NEW)];
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &[]), activate);
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &[]), activate, "the store has failed");
+        let records = records(&[(OLD, VersionState::Good), (NEW, VersionState::Trial)]);
+        let admitted = admit(NEW, VersionState::Trial, &[NEW, OLD]);
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &records), admitted);
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &records), []);
+        assert!(trials.is_open());
+    }
+
+    #[test]
+    fn a_good_version_needs_no_further_look() {
+        let mut trials = Trials::default();
+        look(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Trial)]));
+        let actions = look(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Good)]));
+        assert_eq!(actions, [vec![Action::Passed(work(), NEW)], admit(NEW, VersionState::Good, &[NEW])].concat());
+        assert!(!trials.is_open());
+    }
+
+    #[test]
+    fn the_version_before_a_quarantined_one_serves_unless_the_type_is_to_be_paused() {
+        let older = Digest([0; 32]);
+        let states = [(older, VersionState::Good), (OLD, VersionState::Trial), (NEW, VersionState::Quarantined)];
+        for (then, versions) in [(AfterTrip::Rollback, vec![OLD, older]), (AfterTrip::Pause, vec![])] {
+            let mut trials = Trials::default();
+            let actions = look(&mut trials, NEW, then, &records(&states));
+            assert_eq!(actions, admit(NEW, VersionState::Quarantined, &versions));
+            assert!(trials.is_open(), "it may be released");
+        }
+    }
+
+    #[test]
+    fn daemons_with_different_files_do_not_take_turns() {
+        let (mut one, mut two) = (Trials::default(), Trials::default());
+        let old_is_last = records(&[(NEW, VersionState::Good), (OLD, VersionState::Good)]);
+        let new_is_last = records(&[(OLD, VersionState::Good), (NEW, VersionState::Good)]);
+        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &old_is_last), [Action::Activate(work(), NEW)]);
+        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &new_is_last), admit(NEW, VersionState::Good, &[NEW]));
+        assert_eq!(look(&mut two, OLD, AfterTrip::Rollback, &new_is_last), [Action::Activate(work(), OLD)]);
+        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &old_is_last), []);
+    }
+
+    #[test]
+    fn a_bad_row_is_reported_once() {
+        let mut trials = Trials::default();
+        let mut records = records(&[(NEW, VersionState::Trial)]);
+        look(&mut trials, NEW, AfterTrip::Report, &records);
+        let rules = TrialRules { then: AfterTrip::Report, ..TrialRules::default() };
+        for job in 0..i64::from(rules.trip) {
+            let (job, now) = (JobRef::from_seq(job), Timestamp::from_millis(0));
+            records[0].trial.count(&rules, job, Outcome::Trapped, None, now);
+        }
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Report, &records), [Action::Report(work(), NEW)]);
+        assert_eq!(look(&mut trials, NEW, AfterTrip::Report, &records), []);
+    }
+}

@@ -1,0 +1,43 @@
+//! Deletes finished jobs after their retention time, in small batches so that other writers don't wait.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Instant, SystemTime};
+
+use tokio::sync::watch;
+
+use crate::WorkerOptions;
+use crate::machine::retention::Retention;
+use crate::state::PoolState;
+
+/// The most jobs deleted in one transaction.
+const BATCH: usize = 500;
+
+/// Runs until it is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
+    let mut machine = Retention::new(SystemTime::now(), Instant::now());
+    let mut logged = BTreeSet::new();
+    loop {
+        tokio::time::sleep_until(machine.next().into()).await;
+        if !machine.may_delete(options.borrow().lease, SystemTime::now(), Instant::now()) {
+            continue;
+        }
+        let retention = options.borrow().retention;
+        let more = match pool.store.prune(retention, BATCH).await {
+            Ok(pruned) => {
+                pool.events.pruned(&pruned);
+                for obstacle in pruned.obstacles {
+                    if logged.insert(obstacle.clone()) {
+                        tracing::warn!("some old jobs cannot be deleted and are kept: {obstacle}");
+                    }
+                }
+                pruned.more
+            }
+            Err(error) => {
+                pool.store_failed("delete old jobs", &error);
+                false
+            }
+        };
+        machine.deleted(more, Instant::now());
+    }
+}

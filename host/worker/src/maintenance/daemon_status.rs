@@ -1,0 +1,121 @@
+//! Publishes what only this daemon knows, its slots and the state of its plugins, for the commands to read, and logs what the
+//! store reports about its own health.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use jobq_queue::{Daemon, JobType, PluginReport, Timestamp};
+use tokio::sync::watch;
+
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::state::PoolState;
+
+/// How often to check whether the status has changed.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// After this time an unchanged status is written again. Commands treat a daemon as gone after missing a few of these. Every
+/// write wakes all daemons on the queue, so that an idle one should seldom write.
+const REFRESH: Duration = Duration::from_secs(30);
+
+/// Changes within this time are written together.
+const DEBOUNCE: Duration = Duration::from_millis(250);
+
+/// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
+pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    let (mut last_remark, mut errors, mut published) = (None, RepeatedError::default(), None);
+    let mut changes = pool.handlers.changes();
+    loop {
+        match pool.store.health().await {
+            Ok(remark) => {
+                if let (Some(text), None) = (&remark, &last_remark) {
+                    tracing::warn!("{text}");
+                }
+                last_remark = remark;
+            }
+            Err(error) if error.is_fatal() => return pool.stop_if_fatal(&error),
+            // Writes fail. Another one shows whether they still do.
+            Err(_) => published = None,
+        }
+        let daemon = current_status(&pool, &options.borrow_and_update().clone());
+        if is_news(published.as_ref(), &daemon, Instant::now()) {
+            let announced = pool.store.announce(daemon.clone()).await;
+            published = announced.is_ok().then(|| (daemon, Instant::now()));
+            match announced {
+                Ok(()) => errors.succeeded(),
+                Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
+            }
+        }
+        // A reload may change which types are served and how many slots there are.
+        tokio::select! {
+            _ = changes.changed() => {}
+            Ok(()) = options.changed() => {}
+            () = tokio::time::sleep(INTERVAL) => continue,
+        }
+        tokio::time::sleep(DEBOUNCE).await;
+    }
+}
+
+/// Whether a status has to be written, after this one was written at this time.
+fn is_news(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> bool {
+    published
+        .is_none_or(|(last, at)| now - *at >= REFRESH || Daemon { seen_at: last.seen_at, ..daemon.clone() } != *last)
+}
+
+fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
+    let mut plugins = pool.handlers.report();
+    plugins.retain(|plugin| options.runs(&plugin.job_type));
+    plugins.extend(options.job_types.external().map(|job_type| external(pool, job_type)));
+    let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
+    Daemon {
+        worker: pool.worker.to_string(),
+        pid: std::process::id(),
+        started_at: pool.started_at,
+        seen_at: Timestamp::now(),
+        slots: options.concurrency.get(),
+        // An attempt whose end is being written still holds its lease, but no longer a slot.
+        busy: running.min(options.concurrency.get()),
+        drained_at: None,
+        plugins,
+    }
+}
+
+/// What serves an external type, since a worker has last asked for its jobs, or else since the daemon has started.
+fn external(pool: &PoolState, job_type: &JobType) -> PluginReport {
+    let asked = pool.demand.last(job_type);
+    PluginReport {
+        job_type: job_type.to_string(),
+        file: PluginReport::NO_FILE.to_owned(),
+        state: PluginReport::EXTERNAL.to_owned(),
+        digest: None,
+        reason: asked.is_none().then(|| "no worker has asked for jobs since this daemon has started".to_owned()),
+        since: asked.unwrap_or(pool.started_at).max(pool.started_at),
+        attempts: 0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unchanged_status_is_written_again_after_a_while() {
+        let (start, now) = (Instant::now(), Timestamp::now());
+        let daemon = |busy, seen_at| Daemon {
+            worker: "w".into(),
+            pid: 1,
+            started_at: now,
+            seen_at,
+            slots: 8,
+            busy,
+            drained_at: None,
+            plugins: Vec::new(),
+        };
+        assert!(is_news(None, &daemon(0, now), start));
+        let published = (daemon(0, now), start);
+        let later = now.after(INTERVAL);
+        assert!(!is_news(Some(&published), &daemon(0, later), start + INTERVAL));
+        assert!(is_news(Some(&published), &daemon(1, later), start + INTERVAL));
+        assert!(is_news(Some(&published), &daemon(0, later), start + REFRESH));
+    }
+}

@@ -1,0 +1,179 @@
+//! Renews the leases of this pool, stores logs and progress of running attempts, stops cancelled guests, and has the reaper
+//! rescue the jobs of other daemons.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use jobq_queue::{Lease, LogLine, LogSource, Progress, StaleLease, StoreError, Timestamp};
+use jobq_sandbox::{AttemptHandle, Line, Source};
+use tokio::sync::watch;
+
+use super::reaper;
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::external::attempts;
+use crate::machine::clock_jump::Jump;
+use crate::machine::heartbeat::{Beat, Heartbeat};
+use crate::state::PoolState;
+
+/// How long a handler may continue after its job was cancelled.
+const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
+
+/// Runs until it is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
+    let mut machine = Heartbeat::new(options.borrow().lease, SystemTime::now(), Instant::now());
+    let lease = options.borrow().lease;
+    attempts::hold(&pool, lease).await;
+    let mut progress_errors = RepeatedError::default();
+    loop {
+        let lease = options.borrow().lease;
+        let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
+        // After a jump of the clock, nothing counts as late.
+        let has_expired = !may_rescue_expired() || end_late(&pool).await.is_ok();
+        // The store may have been blocked meanwhile, and other daemons couldn't renew their leases.
+        let expired = may_rescue_expired().then_some(lease);
+        if reaper::reap(&pool, expired).await.is_err() || !has_expired {
+            machine.failed(Instant::now());
+        } else {
+            machine.set_idle(is_idle(&pool).await);
+        }
+        wait(&pool, &machine).await;
+        let lease = options.borrow().lease;
+        machine.set_lease(lease);
+        store_progress(&pool, &mut progress_errors).await;
+        let asked = Instant::now();
+        let beat = machine.beat(SystemTime::now(), asked);
+        report(&pool, beat, lease).await;
+        let leases = pool.leases().all();
+        match check(&pool, &leases, beat.renew.then_some(lease)).await {
+            Ok(stale) => {
+                stale.into_iter().for_each(|stale| end(&pool, &stale));
+                if beat.renew {
+                    machine.renewed(asked);
+                    pool.leases().renewed(&leases, asked, lease);
+                }
+            }
+            Err(error) => {
+                machine.failed(Instant::now());
+                pool.store_failed("check on running attempts", &error);
+            }
+        }
+    }
+}
+
+/// Cancels the jobs that had to start by now, and ends the attempts of external workers whose time is up.
+async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
+    reaper::expire(pool).await?;
+    let timed_out = attempts::time_out(pool).await;
+    timed_out.inspect_err(|error| pool.store_failed("check how long external workers take", error))
+}
+
+/// Whether no job runs, neither here nor under another daemon. If the store fails, something may be running.
+async fn is_idle(pool: &PoolState) -> bool {
+    pool.leases().all().is_empty() && matches!(pool.store.has_running().await, Ok(false))
+}
+
+/// Waits until the next heartbeat is due. A write to the queue ends an idle pause.
+async fn wait(pool: &PoolState, machine: &Heartbeat) {
+    let pause = tokio::time::sleep(machine.pause());
+    if !machine.is_idle() {
+        return pause.await;
+    }
+    tokio::select! {
+        () = pause => {}
+        () = pool.queue_changed.notified() => tokio::time::sleep(machine.busy_pause()).await,
+    }
+}
+
+/// Logs what is unusual about a heartbeat, and wakes the dispatcher if other jobs are due now.
+async fn report(pool: &PoolState, beat: Beat, lease: Duration) {
+    if beat.jump.is_some() {
+        pool.wake.notify_one();
+    }
+    match beat.jump {
+        Some(Jump::Ahead(by)) => {
+            tracing::warn!(
+                "the system clock was set ahead by {by:.0?}: expired leases and old jobs are left alone for {lease:?}"
+            );
+        }
+        Some(Jump::Back(by)) => {
+            let jobs = pool.store.due_within(by).await.map_or("jobs".to_owned(), |count| format!("{count} jobs"));
+            tracing::warn!(
+                "the system clock was set back by {by:.0?}: {jobs} that were due within that time start that much later"
+            );
+        }
+        None if beat.postpones_rescue => {
+            tracing::warn!("this process or its database was blocked: expired leases are left alone for {lease:?}");
+        }
+        None => {}
+    }
+}
+
+/// Returns the leases that are no longer valid. With `renew`, extends the others by that much.
+async fn check(pool: &PoolState, leases: &[Lease], renew: Option<Duration>) -> Result<Vec<StaleLease>, StoreError> {
+    match renew {
+        _ if leases.is_empty() => Ok(Vec::new()),
+        Some(lease) => pool.store.renew(leases.to_vec(), lease).await,
+        None => pool.store.stale(leases.to_vec()).await,
+    }
+}
+
+/// Tells a cancelled guest to end and stops it after a grace period. Stops a guest whose job was taken over at once.
+fn end(pool: &PoolState, stale: &StaleLease) {
+    let Some(handle) = pool.leases().lost(&stale.lease) else { return };
+    if !stale.cancelled {
+        handle.stop();
+    } else if handle.cancel(Instant::now() + GRACE_AFTER_CANCEL) {
+        tokio::spawn(async move {
+            tokio::time::sleep(GRACE_AFTER_CANCEL).await;
+            handle.stop();
+        });
+    }
+}
+
+/// Stores what running attempts have logged and reported since the last heartbeat. What can't be stored now is kept for the next one;
+/// `max_log` limits how much that is.
+async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
+    let mut taken: Vec<_> = pool
+        .leases()
+        .running()
+        .map(|(lease, handle)| (lease.clone(), handle.clone(), handle.take_lines(), handle.take_progress()))
+        .collect();
+    taken.retain(|(.., lines, progress)| !lines.is_empty() || progress.is_some());
+    if taken.is_empty() {
+        return;
+    }
+    let progress = taken.iter().map(|(lease, _, lines, progress)| Progress {
+        lease: lease.clone(),
+        lines: lines.iter().cloned().map(log_line).collect(),
+        progress: progress.clone(),
+    });
+    match pool.store.save_progress(progress.collect()).await {
+        Ok(()) => errors.succeeded(),
+        Err(error) => {
+            taken.into_iter().for_each(|(_, handle, lines, progress)| handle.put_back(lines, progress));
+            errors.failed(pool, "store the log lines of running attempts", &error);
+        }
+    }
+}
+
+/// Takes the lines that a guest has logged, in the store's form.
+pub(crate) fn lines(handle: &AttemptHandle) -> Vec<LogLine> {
+    handle.take_lines().into_iter().map(log_line).collect()
+}
+
+fn log_line(line: Line) -> LogLine {
+    let since_epoch = line.time.duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    LogLine {
+        attempt: 0,
+        lease: 0,
+        time: Timestamp::from_millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)),
+        source: match line.source {
+            Source::Log => LogSource::Log,
+            Source::Stdout => LogSource::Stdout,
+            Source::Stderr => LogSource::Stderr,
+        },
+        level: line.level,
+        message: line.message,
+    }
+}

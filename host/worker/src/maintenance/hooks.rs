@@ -1,0 +1,169 @@
+//! Tells the URLs of the settings what has gone wrong. [`decide`] says what and when; the plugin `webhook` delivers it, so with
+//! retries, signature and record.
+//!
+//! Every daemon does this. [`Maintenance::tell`](jobq_queue::Maintenance::tell) lets only the first one enqueue a message.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{HookState, Incident, NewJob, Payload, Priority, StoreError, Tags, Telling};
+use serde_json::{Value, json};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::repeated_error::RepeatedError;
+use crate::machine::hooks::{Decision, Message, decide};
+use crate::state::PoolState;
+use crate::telemetry::headline::headline;
+use crate::{HookOptions, WorkerOptions};
+
+/// How long changes of the queue are ignored after a look, and the pause after an error.
+const REST: Duration = Duration::from_secs(1);
+
+/// The longest pause between two looks.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+/// The most jobs or versions that a message lists one by one.
+const LISTED: usize = 20;
+
+/// Bytes that no message has.
+const MAX_MESSAGE: usize = 1 << 20;
+
+/// Runs until it is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    let (mut written, mut oldest_due) = (pool.written.subscribe(), pool.oldest_due.subscribe());
+    let mut errors = RepeatedError::default();
+    loop {
+        let hooks = options.borrow_and_update().hooks.clone();
+        if hooks.is_empty() {
+            if options.changed().await.is_err() {
+                return;
+            }
+            continue;
+        }
+        let looked = Instant::now();
+        written.mark_unchanged();
+        let ages = oldest_due.borrow_and_update().clone();
+        let mut pause = LONGEST_PAUSE;
+        for hook in &hooks {
+            match look(&pool, hook, ages.as_deref()).await {
+                Ok(wait) => pause = pause.min(wait),
+                Err(error) => {
+                    errors.failed(&pool, format_args!("tell the hook `{}` what happens", hook.name), &error);
+                    pause = REST;
+                }
+            }
+        }
+        tokio::select! {
+            Ok(()) = written.changed() => sleep_until(looked + REST).await,
+            Ok(()) = oldest_due.changed() => {}
+            Ok(()) = options.changed() => {}
+            () = sleep(pause) => {}
+        }
+    }
+}
+
+/// Tells a hook what is new, and returns when it is worth another look.
+async fn look(
+    pool: &PoolState,
+    hook: &HookOptions,
+    oldest_due: Option<&[(String, Duration)]>,
+) -> Result<Duration, StoreError> {
+    let news = pool.store.hook_news(&hook.name).await?;
+    let (after, message) = match decide(hook, &news, oldest_due) {
+        Decision::Rest => return Ok(LONGEST_PAUSE),
+        Decision::Wait(wait) => return Ok(wait),
+        Decision::Tell(after, message) => (after, message),
+    };
+    let job = message.and_then(|message| job(hook, &message, pool.worker.as_str()));
+    let is_message = job.is_some();
+    let telling = Telling { hook: hook.name.clone(), before: news.state, after, job };
+    if pool.store.tell(telling).await? && is_message {
+        tracing::info!(hook = %hook.name, "told what has gone wrong, by a job of type `{}`", hook.job_type);
+        pool.wake.notify_one();
+    }
+    Ok(REST)
+}
+
+/// The job that carries a message. It is claimed before all others, because they may be what is wrong.
+fn job(hook: &HookOptions, message: &Message, daemon: &str) -> Option<NewJob> {
+    let payload = json!({ "url": hook.url, "body": body(hook, message, daemon) }).to_string();
+    let mut tags = Tags::default();
+    tags.set(HookState::TAG, &hook.name).ok()?;
+    let payload = Payload::parse(payload, MAX_MESSAGE).ok()?;
+    Some(NewJob { tags, priority: Priority::MAX, ..NewJob::new(hook.job_type.clone(), payload) })
+}
+
+/// What is posted.
+fn body(hook: &HookOptions, message: &Message, daemon: &str) -> Value {
+    let listed = |incidents: &[Incident], subject: &str| -> Vec<Value> {
+        let one = |incident: &Incident| {
+            let Incident { job_type, error, at, .. } = incident;
+            json!({ "type": job_type, subject: incident.subject, "at": at.to_string(), "error": error })
+        };
+        incidents.iter().rev().take(LISTED).map(one).collect()
+    };
+    let late = message.late.as_ref();
+    json!({
+        "text": text(message),
+        "hook": hook.name,
+        "daemon": daemon,
+        "dead": { "count": message.died.len(), "last": listed(&message.died, "id") },
+        "quarantined": { "count": message.quarantined.len(), "last": listed(&message.quarantined, "digest") },
+        "late": late.map(|(job_type, age)| json!({ "type": job_type, "due_for_ms": age.as_millis() as u64 })),
+    })
+}
+
+/// The message for people, in a line.
+fn text(message: &Message) -> String {
+    let mut parts = Vec::new();
+    let error = |incident: &Incident| {
+        let error = incident.error.as_deref().map(headline).filter(|error| !error.is_empty());
+        error.map_or(String::new(), |error| format!(": {error}"))
+    };
+    if let Some(last) = message.died.last() {
+        parts.push(match message.died.len() {
+            1 => format!("job {} of {} is dead{}", last.subject, last.job_type, error(last)),
+            count => format!("{count} jobs are dead, the last {} of {}{}", last.subject, last.job_type, error(last)),
+        });
+    }
+    for version in &message.quarantined {
+        let digest = version.subject.get(..12).unwrap_or_default();
+        parts.push(format!("version {digest} of {} is quarantined{}", version.job_type, error(version)));
+    }
+    if let Some((job_type, age)) = &message.late {
+        let age = jobq_duration::format(Duration::from_secs(age.as_secs()));
+        parts.push(format!("a job of {job_type} has been due for {age}"));
+    }
+    parts.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{IncidentKind, Timestamp};
+
+    use super::*;
+
+    fn incident(kind: IncidentKind, subject: &str, error: &str) -> Incident {
+        let (at, job_type) = (Timestamp::from_millis(1_800_000_000_000), "mail".to_owned());
+        Incident { number: 1, kind, at, job_type, subject: subject.into(), error: Some(error.into()) }
+    }
+
+    #[test]
+    fn the_text_says_everything_in_a_line() {
+        let died = incident(IncidentKind::Died, "0193a5c2", "no such user\nat mail.rs:3");
+        let quarantined = incident(IncidentKind::Quarantined, &"5f".repeat(32), "panicked");
+        let message = Message {
+            died: vec![died.clone(); 3],
+            quarantined: vec![quarantined],
+            late: Some(("report".into(), Duration::from_millis(300_512))),
+        };
+        assert_eq!(
+            text(&message),
+            "3 jobs are dead, the last 0193a5c2 of mail: no such user; version 5f5f5f5f5f5f of mail is quarantined: \
+             panicked; a job of report has been due for 5m"
+        );
+        let one = Message { died: vec![died], ..Message::default() };
+        assert_eq!(text(&one), "job 0193a5c2 of mail is dead: no such user");
+    }
+}

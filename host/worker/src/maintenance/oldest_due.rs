@@ -1,0 +1,34 @@
+//! Notes how long the oldest due job of each type has been due, for charts and hooks. A job that nobody starts leaves no other
+//! trace.
+
+use std::sync::Arc;
+
+use jobq_queue::{Activities, StoreError, Timestamp};
+use tokio::time::{Instant, sleep};
+
+use crate::state::PoolState;
+
+/// A sample counts every waiting job. With millions of them, samples are rarer, so that they take at most a hundredth of the time.
+const SHARE: u32 = 100;
+
+/// Takes a sample for each period of the charts, until it is cancelled.
+pub(crate) async fn sample(pool: Arc<PoolState>) {
+    let mut pause = Activities::PERIOD;
+    loop {
+        sleep(pause).await;
+        let began = Instant::now();
+        if let Err(error) = note(&pool).await {
+            tracing::debug!("cannot note how long jobs have been due: {error}");
+            pool.stop_if_fatal(&error);
+        }
+        pause = Activities::PERIOD.max(began.elapsed() * SHARE);
+    }
+}
+
+/// Writes only if a job is due: a write would wake every daemon of an idle queue.
+async fn note(pool: &PoolState) -> Result<(), StoreError> {
+    let (backlog, now) = (pool.store.backlog().await?, Timestamp::now());
+    let ages: Vec<_> = backlog.into_iter().filter_map(|it| Some((it.job_type, now.since(it.oldest_due?)))).collect();
+    pool.oldest_due.send_replace(Some(ages.clone()));
+    if ages.is_empty() { Ok(()) } else { pool.store.note_oldest_due(ages).await }
+}

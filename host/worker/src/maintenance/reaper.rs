@@ -1,0 +1,53 @@
+//! Ends the attempts of daemons that died or stopped renewing their leases, and jobs that had to start by now.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::StoreError;
+
+use crate::state::PoolState;
+
+/// The most jobs changed in one transaction.
+const BATCH: usize = 200;
+
+/// A lease that expires later than this many of our own leases from now was granted before the clock was set back.
+/// Daemons on one queue can have different lease settings, but hardly ones that differ by this factor.
+pub(crate) const MAX_LEASE_FACTOR: u32 = 10;
+
+/// Cancels every pending job whose first attempt had to start by now, also of types that are not served.
+///
+/// # Errors
+/// When the store fails. The error is already logged.
+pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
+    let start_within = pool.job_types.load().start_within();
+    loop {
+        let expired = pool.store.expire(start_within.clone(), BATCH).await;
+        let expired =
+            expired.inspect_err(|error| pool.store_failed("check for jobs that had to start by now", error))?;
+        expired.iter().for_each(|expired| pool.events.expired(&expired.id, &expired.job_type));
+        if expired.len() < BATCH {
+            return Ok(());
+        }
+    }
+}
+
+/// Ends every attempt whose daemon is proved dead and, with `expired`, every attempt whose lease has expired. `expired` is the
+/// length of this daemon's leases. Wakes the pool if a job can run again.
+///
+/// # Errors
+/// When the store fails. The error is already logged.
+pub(crate) async fn reap(pool: &PoolState, expired: Option<Duration>) -> Result<(), StoreError> {
+    let policies = Arc::new(pool.job_types.load().policies());
+    let max_lease = expired.map(|lease| lease * MAX_LEASE_FACTOR);
+    loop {
+        let rescued = pool.store.rescue(policies.clone(), max_lease, BATCH).await;
+        let rescued = rescued.inspect_err(|error| pool.store_failed("check for lost jobs", error))?;
+        rescued.iter().for_each(|rescued| pool.events.rescued(rescued));
+        if !rescued.is_empty() {
+            pool.wake.notify_one();
+        }
+        if rescued.len() < BATCH {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The error of a loop that tries again and again.
+
+use std::fmt;
+
+use jobq_queue::StoreError;
+
+use crate::state::PoolState;
+
+/// Logs an error once, until another one follows or the loop succeeds.
+#[derive(Debug, Default)]
+pub(crate) struct RepeatedError(Option<String>);
+
+impl RepeatedError {
+    pub(crate) fn failed(&mut self, pool: &PoolState, what: impl fmt::Display, error: &StoreError) {
+        let text = Some(error.to_string());
+        if self.0 != text {
+            pool.store_failed(what, error);
+        }
+        self.0 = text;
+    }
+
+    pub(crate) fn succeeded(&mut self) {
+        self.0 = None;
+    }
+}

@@ -1,0 +1,135 @@
+//! Enqueues the jobs of schedules, and takes over the schedules of the settings.
+//!
+//! Every daemon does this. [`Scheduler::tick`](jobq_queue::Scheduler::tick) lets only the first one enqueue a slot.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Due, Enqueued, Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::machine::schedule::{Decision, DueSlots, decide};
+use crate::state::PoolState;
+
+/// How long changes of the queue are ignored after a look, and the pause after an error.
+const REST: Duration = Duration::from_secs(1);
+
+/// The longest pause: the clock may be set meanwhile.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+/// Runs until it is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    let mut taken = None;
+    let mut errors = RepeatedError::default();
+    loop {
+        let looked = Instant::now();
+        let settings = options.borrow_and_update().schedules.clone();
+        let next = match look(&pool, &mut taken, settings).await {
+            Ok(pause) => {
+                errors.succeeded();
+                pool.schedules_ready.cancel();
+                looked + pause
+            }
+            Err(error) => {
+                errors.failed(&pool, "enqueue the jobs of schedules", &error);
+                Instant::now() + REST
+            }
+        };
+        let changed = async {
+            pool.schedules_changed.notified().await;
+            tokio::time::sleep_until(looked + REST).await;
+        };
+        tokio::select! {
+            () = tokio::time::sleep_until(next) => {}
+            () = changed => {}
+            Ok(()) = options.changed() => {}
+        }
+    }
+}
+
+/// Enqueues what is due, and returns how long nothing will be. Takes over the schedules of the settings if they are new.
+async fn look(
+    pool: &Arc<PoolState>,
+    taken: &mut Option<Vec<ScheduleSpec>>,
+    settings: Option<Vec<ScheduleSpec>>,
+) -> Result<Duration, StoreError> {
+    if let Some(specs) = settings.filter(|specs| taken.as_ref() != Some(specs)) {
+        log_changes(&pool.store.set_schedules(specs.clone()).await?);
+        *taken = Some(specs);
+    }
+    let Schedules { now, all } = pool.store.schedules().await?;
+    let mut pause = LONGEST_PAUSE;
+    let mut ticks = JoinSet::new();
+    for schedule in all {
+        let next_at = match decide(&schedule, now) {
+            Decision::Wait(next_at) => next_at,
+            Decision::Tick(due) => {
+                let next_at = due.next_at;
+                ticks.spawn(tick(pool.clone(), schedule, due));
+                next_at
+            }
+            Decision::Refuse(error) => {
+                note_error(pool, &schedule.spec.name, &error).await?;
+                None
+            }
+        };
+        pause = next_at.map_or(pause, |next_at| pause.min(next_at.since(now)));
+    }
+    let mut looked = Ok(pause);
+    while let Some(ticked) = ticks.join_next().await {
+        looked = ticked.unwrap_or(Err(StoreError::Closed)).and(looked);
+    }
+    looked
+}
+
+async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result<(), StoreError> {
+    let DueSlots { plan, slots, missed_since, last_at, next_at } = due;
+    let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
+    let jobs = slots.into_iter().map(|slot| plan.job(Due::At(plan.due(slot)), priority)).collect();
+    let name = schedule.spec.name.clone();
+    let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {
+        Ok(Ticked::Done(jobs)) => jobs,
+        Ok(Ticked::Outdated) => return Ok(()),
+        Err(StoreError::Refused(reason)) => {
+            return note_error(&pool, &name, &format!("the table refuses its job: {reason}")).await;
+        }
+        Err(error) => return Err(error),
+    };
+    let added = jobs.iter().filter(|job| matches!(job, Enqueued::Added(_))).count();
+    if added > 0 {
+        pool.wake.notify_one();
+    }
+    if let Some(since) = missed_since {
+        tracing::info!(schedule = %name, jobs = added, "no daemon ran at the times of this schedule since {since}");
+    }
+    for job in jobs {
+        match job {
+            Enqueued::Added(id) => tracing::debug!(schedule = %name, job = %id, "job of a schedule enqueued"),
+            Enqueued::Held(id) | Enqueued::Replaced(id) => {
+                tracing::debug!(schedule = %name, job = %id, "slot of a schedule left out: its job is unfinished");
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Notes in the queue why a schedule cannot be used. The daemon that does so first logs it.
+async fn note_error(pool: &PoolState, name: &str, error: &str) -> Result<(), StoreError> {
+    if pool.store.note_schedule_error(name, error).await? {
+        tracing::warn!("schedule `{name}` enqueues nothing: {error}");
+    }
+    Ok(())
+}
+
+fn log_changes(changes: &ScheduleChanges) {
+    let ScheduleChanges { added, changed, removed } = changes;
+    for (what, names) in [("added", added), ("changed", changed), ("removed", removed)] {
+        if !names.is_empty() {
+            tracing::info!("schedules of the settings {what}: {}", names.join(", "));
+        }
+    }
+}

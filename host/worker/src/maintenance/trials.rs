@@ -1,0 +1,153 @@
+//! Has the right version of each plugin serve: looks at the versions table and carries out what
+//! [`Trials`](crate::machine::trials::Trials) decides.
+//!
+//! While every version is good, nothing is read or written. A version on trial costs a look after each of its attempts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Digest, GivenBack, JobType, StoreError, VersionRecord, VersionState};
+use jobq_sandbox::plugins::Admitted;
+use tokio::sync::watch;
+
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::attempt::record::RetryPause;
+use crate::machine::trials::{Action, Decision, Trials};
+use crate::state::PoolState;
+use crate::telemetry::headline::headline;
+
+/// The pause between two looks at what other daemons have found out.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Runs until it is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    let mut handlers = pool.handlers.changes();
+    let mut machine = Trials::default();
+    let mut retry = RetryPause::default();
+    let mut errors = RepeatedError::default();
+    loop {
+        let newest: BTreeMap<JobType, Digest> = pool.handlers.newest().into_iter().collect();
+        match look(&pool, &mut machine, &newest).await {
+            Ok(Look::Again) => continue,
+            Ok(Look::Done) => {
+                retry = RetryPause::default();
+                errors.succeeded();
+            }
+            Err(error) => {
+                errors.failed(&pool, "look at the trials of plugins", &error);
+                retry.sleep().await;
+                continue;
+            }
+        }
+        let is_open = machine.is_open();
+        tokio::select! {
+            Ok(()) = handlers.changed() => {}
+            Ok(()) = options.changed() => {}
+            () = pool.counted_versions.counted.notified(), if is_open => {}
+            () = others(&pool), if is_open => {}
+        }
+    }
+}
+
+/// Waits until another daemon or a command may have changed the versions table.
+async fn others(pool: &PoolState) {
+    tokio::time::sleep(PAUSE).await;
+    pool.counted_versions.written.notified().await;
+}
+
+/// Whether the versions table has to be read again.
+enum Look {
+    Again,
+    Done,
+}
+
+async fn look(pool: &PoolState, machine: &mut Trials, newest: &BTreeMap<JobType, Digest>) -> Result<Look, StoreError> {
+    let records = if newest.is_empty() { Vec::new() } else { pool.store.versions().await? };
+    pool.counted_versions.set(&records);
+    let job_types = pool.job_types.load_full();
+    let mut next = Look::Done;
+    for action in machine.look(newest, &records, |job_type| job_types.of(job_type.as_str()).trial.as_ref()) {
+        match action {
+            Action::Activate(job_type, digest) => {
+                pool.store.activate_version(job_type, digest).await?;
+                next = Look::Again;
+            }
+            Action::Admit(job_type, decision) => {
+                let record = record(&records, &job_type, decision.newest);
+                pool.handlers.admit(job_type.as_str(), admitted(decision, record));
+            }
+            Action::GiveBack(job_type, digest) => {
+                let given_back = pool.store.give_back_spent(job_type.clone(), digest).await?;
+                log_given_back(&job_type, digest, given_back);
+            }
+            Action::Passed(job_type, digest) => {
+                tracing::info!("type" = %job_type, digest = short(digest), "the new version has passed its trial");
+            }
+            Action::Report(job_type, digest) => {
+                if let Some(record) = record(&records, &job_type, digest) {
+                    tracing::warn!("type" = %job_type, digest = short(digest), "version on trial: {}", evidence(record));
+                }
+            }
+        }
+    }
+    Ok(next)
+}
+
+fn record<'r>(records: &'r [VersionRecord], job_type: &JobType, digest: Digest) -> Option<&'r VersionRecord> {
+    records.iter().find(|record| record.job_type == job_type.as_str() && record.digest == digest)
+}
+
+fn admitted(decision: Decision, newest: Option<&VersionRecord>) -> Admitted {
+    let quarantined = newest.filter(|record| record.state == VersionState::Quarantined);
+    Admitted {
+        newest: decision.newest.0,
+        versions: decision.versions.into_iter().map(|digest| digest.0).collect(),
+        refusal: quarantined.map(quarantine),
+    }
+}
+
+/// Why a version is quarantined, in one line.
+pub fn quarantine(record: &VersionRecord) -> String {
+    let (digest, since, job_type) = (short(record.digest), record.since, &record.job_type);
+    let evidence = evidence(record);
+    format!(
+        "version {digest} is quarantined since {since}: {evidence}; `jobq plugin release {job_type}` tries it again"
+    )
+}
+
+/// What speaks against a version, with an error.
+fn evidence(record: &VersionRecord) -> String {
+    let (in_a_row, jobs) = (record.trial.bad_in_a_row, record.trial.all_bad_jobs());
+    let (what, which) = if jobs > in_a_row as usize {
+        (format!("{jobs} jobs ended badly"), "one")
+    } else {
+        (format!("{in_a_row} attempts in a row ended badly"), "the first")
+    };
+    match &record.trial.first_bad {
+        Some(first) => format!("{what}, {which} {}: {}", first.outcome, headline(&first.error)),
+        None => what,
+    }
+}
+
+fn log_given_back(job_type: &JobType, digest: Digest, given_back: GivenBack) {
+    let GivenBack { attempts, revived, key_taken } = given_back;
+    if attempts > 0 {
+        tracing::info!(
+            "type" = %job_type, digest = short(digest),
+            "{attempts} attempts of the quarantined version no longer count; {revived} dead jobs run again"
+        );
+    }
+    if key_taken > 0 {
+        tracing::warn!(
+            "type" = %job_type, digest = short(digest),
+            "{key_taken} jobs that died on the quarantined version stay dead: other jobs hold their keys"
+        );
+    }
+}
+
+/// The first characters of a digest, as `jobq plugin list` shows it.
+fn short(digest: Digest) -> String {
+    hex::encode(&digest.0[..6])
+}

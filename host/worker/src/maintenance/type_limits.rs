@@ -1,0 +1,91 @@
+//! Limits that count the jobs of all daemons: what this daemon's settings say is written to the queue, where the claims of all
+//! daemons read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{JobType, StoreError, TypeLimits};
+use tokio::sync::watch;
+
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::attempt::record::RetryPause;
+use crate::state::PoolState;
+
+/// How often to check whether another daemon has set other limits.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// Writes the limits of the settings where the queue has others, however long that takes. The latest start or reload of a daemon
+/// decides.
+pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions) {
+    let (mut errors, mut retry) = (RepeatedError::default(), RetryPause::default());
+    while let Err(error) = try_to_publish(pool, options).await {
+        errors.failed(pool, "write the limits of job types to the queue", &error);
+        if !error.is_transient() {
+            return;
+        }
+        retry.sleep().await;
+    }
+}
+
+async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(), StoreError> {
+    let changed = different(pool, options).await?;
+    if !changed.is_empty() {
+        let limits = changed.iter().map(|(job_type, difference)| (job_type.clone(), difference.here)).collect();
+        pool.store.set_limits(limits).await?;
+    }
+    for (job_type, Difference { here, queue }) in changed {
+        tracing::info!("`{job_type}` has new limits on this queue: {here} (before: {queue})");
+    }
+    Ok(())
+}
+
+/// Publishes the limits after each reload, and warns when another daemon has set others.
+pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    let mut reported = BTreeMap::new();
+    loop {
+        tokio::select! {
+            changed = options.changed() => {
+                if changed.is_err() {
+                    return;
+                }
+                let options = options.borrow_and_update().clone();
+                publish(&pool, &options).await;
+                reported.clear();
+            }
+            () = tokio::time::sleep(INTERVAL) => {
+                let options = options.borrow().clone();
+                // The next one may succeed.
+                let Ok(found) = different(&pool, &options).await else { continue };
+                for (job_type, Difference { here, queue }) in &found {
+                    if reported.get(job_type) != Some(queue) {
+                        tracing::warn!("`{job_type}` has other limits on this queue than in these settings: {queue} (here: {here})");
+                    }
+                }
+                reported = found.into_iter().map(|(job_type, difference)| (job_type, difference.queue)).collect();
+            }
+        }
+    }
+}
+
+/// The limits of a type, here and on the queue.
+struct Difference {
+    here: TypeLimits,
+    queue: TypeLimits,
+}
+
+/// The types of this daemon whose limits on the queue are others than those of the settings.
+async fn different(pool: &PoolState, options: &WorkerOptions) -> Result<BTreeMap<JobType, Difference>, StoreError> {
+    let queue = pool.store.types().await?;
+    let job_types = &options.job_types;
+    let known = pool.handlers.report().into_iter().map(|plugin| plugin.job_type);
+    let named = job_types.by_type.keys().map(|job_type| job_type.as_str().to_owned());
+    let own: BTreeSet<String> = known.chain(named).filter(|name| options.types.includes(name)).collect();
+    let differences = own.into_iter().filter_map(|name| {
+        let here = job_types.of(&name).queue_limits;
+        let queue = queue.by_type.get(&name).map_or_else(TypeLimits::default, |state| state.limits);
+        Some((JobType::parse(&name).ok()?, Difference { here, queue })).filter(|(_, found)| found.here != found.queue)
+    });
+    Ok(differences.collect())
+}

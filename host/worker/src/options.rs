@@ -1,0 +1,231 @@
+//! The settings of a pool: concurrency, polling, leases, retention, and the options of each job type.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{JobType, Priority, Retention, RetryPolicies, RetryPolicy, ScheduleSpec, TrialRules, TypeLimits};
+use jobq_sandbox::{Grants, Limits};
+
+use crate::machine::steps::StepReuse;
+
+/// The settings of a pool.
+#[derive(Clone, Debug, PartialEq)]
+pub struct WorkerOptions {
+    /// Attempts at once. Default: 4 x cores.
+    pub concurrency: NonZeroU32,
+    /// The types whose jobs it runs. Default: all.
+    pub types: ServedTypes,
+    /// How often to check for writes by other processes where the system doesn't report them. Default 50 ms.
+    pub poll_interval: Duration,
+    /// How often to check for writes that the system should have reported. Default 1 s.
+    pub max_poll_interval: Duration,
+    /// How long a claim holds without renewal. After that, the attempt counts as lost. Default 15 s.
+    pub lease: Duration,
+    /// How long running attempts may continue after a request to stop. Default 25 s.
+    pub shutdown_grace: Duration,
+    /// How long finished jobs are kept.
+    pub retention: Retention,
+    /// The schedules of the settings, which replace those that earlier settings have left in the queue. `None` leaves the queue's
+    /// schedules as they are.
+    pub schedules: Option<Vec<ScheduleSpec>>,
+    /// Who is told when something goes wrong. Default: nobody.
+    pub hooks: Vec<HookOptions>,
+    /// The options of the job types.
+    pub job_types: JobTypes,
+}
+
+impl Default for WorkerOptions {
+    /// The defaults of `jobq.toml`, except that finished jobs are kept forever.
+    fn default() -> Self {
+        Self {
+            concurrency: auto_concurrency(),
+            types: ServedTypes::All,
+            poll_interval: Duration::from_millis(50),
+            max_poll_interval: Duration::from_secs(1),
+            lease: Duration::from_secs(15),
+            shutdown_grace: Duration::from_secs(25),
+            retention: Retention::default(),
+            schedules: None,
+            hooks: Vec::new(),
+            job_types: JobTypes::default(),
+        }
+    }
+}
+
+/// The value of `concurrency = "auto"`: four attempts per core available to this process.
+pub fn auto_concurrency() -> NonZeroU32 {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    u32::try_from(cores.saturating_mul(4)).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN)
+}
+
+impl WorkerOptions {
+    /// Whether this daemon may run jobs of `job_type`.
+    pub fn runs(&self, job_type: &str) -> bool {
+        self.types.includes(job_type) && !self.job_types.of(job_type).is_external
+    }
+}
+
+/// The job types that a daemon serves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ServedTypes {
+    /// Every type that has a handler.
+    All,
+    /// Only these.
+    Only(BTreeSet<JobType>),
+}
+
+impl ServedTypes {
+    /// Whether `job_type` is served.
+    pub fn includes(&self, job_type: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only(types) => types.contains(job_type),
+        }
+    }
+}
+
+/// A URL that is told when something goes wrong.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HookOptions {
+    /// Its unique name.
+    pub name: String,
+    /// Where its messages are posted.
+    pub url: String,
+    /// What it tells. Default: everything.
+    pub on: BTreeSet<HookEvent>,
+    /// The job types that it tells about. Default: all.
+    pub types: ServedTypes,
+    /// How long a job may be due before the queue is late. Default 5 min.
+    pub late_after: Duration,
+    /// The shortest time between two messages. What happens meanwhile is told in the next one. Default 1 min.
+    pub every: Duration,
+    /// The type of the jobs that carry its messages. Its handler is the plugin `webhook`, and so is its name by default.
+    pub job_type: JobType,
+}
+
+/// What a hook can tell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HookEvent {
+    /// Jobs died.
+    Dead,
+    /// Versions of plugins were quarantined.
+    Quarantined,
+    /// A job has been due for too long.
+    Late,
+}
+
+impl HookEvent {
+    /// How they are written.
+    pub const WORDS: &[(&'static str, Self)] =
+        &[("dead", Self::Dead), ("quarantined", Self::Quarantined), ("late", Self::Late)];
+}
+
+/// The options of all job types.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JobTypes {
+    /// For types without options of their own.
+    pub default: Arc<JobTypeOptions>,
+    /// Options by type.
+    pub by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
+    /// The longest payload of a follow-up, in bytes. Default 1 MiB.
+    pub max_payload: usize,
+    /// How long completed jobs are kept, which is the longest that they can hold their key. Default: forever.
+    pub completed_kept: Option<Duration>,
+}
+
+impl Default for JobTypes {
+    fn default() -> Self {
+        Self { default: Arc::default(), by_type: BTreeMap::new(), max_payload: 1 << 20, completed_kept: None }
+    }
+}
+
+impl JobTypes {
+    /// The options of `job_type`.
+    pub fn of(&self, job_type: &str) -> &Arc<JobTypeOptions> {
+        self.by_type.get(job_type).unwrap_or(&self.default)
+    }
+
+    /// The types whose jobs programs outside the daemon run.
+    pub fn external(&self) -> impl Iterator<Item = &JobType> {
+        self.by_type.iter().filter(|(_, options)| options.is_external).map(|(name, _)| name)
+    }
+
+    /// How long after it is due a job may start, for the types that limit it.
+    pub fn start_within(&self) -> BTreeMap<JobType, Duration> {
+        let limit = |(name, rule): (&JobType, &Arc<JobTypeOptions>)| Some((name.clone(), rule.start_within?));
+        self.by_type.iter().filter_map(limit).collect()
+    }
+
+    /// The retry policies, for store operations that decide about jobs of any type.
+    pub fn policies(&self) -> RetryPolicies {
+        RetryPolicies {
+            default: self.default.policy.clone(),
+            by_type: self
+                .by_type
+                .iter()
+                .map(|(name, type_options)| (name.clone(), type_options.policy.clone()))
+                .collect(),
+        }
+    }
+}
+
+/// The options of one job type.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JobTypeOptions {
+    /// Whether programs outside the daemon run its jobs: they claim them over HTTP, and no daemon starts any. Default: no.
+    pub is_external: bool,
+    /// The resources that one attempt may use.
+    pub limits: Limits,
+    /// The files, environment and network it may access.
+    pub grants: Grants,
+    /// When a failed job runs again, and when it is dead.
+    pub policy: RetryPolicy,
+    /// The priority of jobs enqueued without one. Default 0.
+    pub priority: Priority,
+    /// The longest timeout that a job may set for itself. Default 1 h.
+    pub max_timeout: Duration,
+    /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. Default: no.
+    pub hold_key_on_retry_after: bool,
+    /// Whether the steps of a job are kept when it completes. Default: no.
+    pub keep_steps: bool,
+    /// Which stored steps a new version of the handler may use. Default: all.
+    pub step_reuse: StepReuse,
+    /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
+    pub start_within: Option<Duration>,
+    /// How a new version of the plugin proves itself; `None`: it serves at once, whatever happens. Default: on trial.
+    pub trial: Option<TrialRules>,
+    /// Attempts of this type at once, within [`WorkerOptions::concurrency`]. `None`: all slots, or seven of eight if other types
+    /// are served too.
+    pub concurrency: Option<NonZeroU32>,
+    /// Limits that count the jobs of all daemons. Default: none.
+    pub queue_limits: TypeLimits,
+}
+
+impl Default for JobTypeOptions {
+    fn default() -> Self {
+        Self {
+            is_external: false,
+            limits: Limits::default(),
+            grants: Grants::default(),
+            policy: RetryPolicy::default(),
+            priority: 0,
+            max_timeout: Duration::from_secs(3600),
+            hold_key_on_retry_after: false,
+            keep_steps: false,
+            step_reuse: StepReuse::AnyVersion,
+            start_within: None,
+            trial: Some(TrialRules::default()),
+            concurrency: None,
+            queue_limits: TypeLimits::default(),
+        }
+    }
+}
+
+impl JobTypeOptions {
+    /// The time limit of an attempt: that of the type, or the job's own one, up to [`max_timeout`](Self::max_timeout).
+    pub(crate) fn timeout(&self, own: Option<Duration>) -> Duration {
+        own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
+    }
+}

@@ -1,0 +1,227 @@
+//! The loop that claims jobs and starts attempts. [`Dispatch`](crate::machine::dispatch::Dispatch) decides, this loop performs.
+//!
+//! Claims and attempts run as separate tasks and report back by [`DispatcherMessage`].
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use jobq_queue::{Claim, Claimed, Claims, JobType, ParkedClaim, StoreError};
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::WorkerOptions;
+use crate::attempt::{record, run};
+use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, default_share};
+use crate::machine::drain::{Drain, Step};
+use crate::maintenance::type_limits;
+use crate::state::{DispatcherMessage, PoolState};
+
+/// The state machine and what its actions need.
+pub(crate) struct Dispatcher {
+    pool: Arc<PoolState>,
+    options: watch::Receiver<Arc<WorkerOptions>>,
+    /// Changes when other types can be served. Subscribed before the types are first read, so that no change is missed.
+    handlers: watch::Receiver<u64>,
+    /// Whether an operator wants nothing more to be claimed.
+    is_drained: watch::Receiver<bool>,
+    machine: Dispatch,
+    parked: Option<ParkedClaim>,
+    /// Set once a drain was requested.
+    drain: Option<Drain>,
+    actions: Vec<Action>,
+}
+
+impl Dispatcher {
+    pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let (handlers, is_drained) = (pool.handlers.changes(), pool.is_drained.subscribe());
+        let capacity = capacity(&pool, &options.borrow_and_update());
+        let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
+        Self { pool, options, handlers, is_drained, machine, parked: None, drain: None, actions: Vec::new() }
+    }
+
+    /// Runs until `stopping` is cancelled, then gives back jobs that have not started.
+    pub(crate) async fn run(
+        mut self,
+        mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>,
+        stopping: CancellationToken,
+    ) {
+        let pool = self.pool.clone();
+        if let Err(error) = pool.store.register(&pool.worker).await {
+            tracing::warn!("if this daemon is killed, its jobs wait for their leases to expire: {error}");
+        }
+        let options = self.options.borrow().clone();
+        // Without them, the first claims could exceed a limit.
+        stopping.run_until_cancelled(type_limits::publish(&pool, &options)).await;
+        let mut messages = Vec::new();
+        loop {
+            self.act();
+            self.look_drained();
+            let wake_at = self.machine.wake_at(Instant::now());
+            tokio::select! {
+                () = stopping.cancelled() => break,
+                _ = inbox.recv_many(&mut messages, 1024) => messages.drain(..).for_each(|message| self.take(message)),
+                () = pool.wake.notified() => self.machine.take(Event::Changed, Instant::now()),
+                Ok(()) = self.handlers.changed() => self.take_capacity(),
+                Ok(()) = self.options.changed() => self.take_capacity(),
+                Ok(()) = self.is_drained.changed() => self.take_capacity(),
+                () = pool.drain_requested.cancelled(), if self.drain.is_none() => {
+                    self.drain = Some(Drain::default());
+                    self.take_capacity();
+                }
+                () = sleep_until(wake_at) => {}
+            }
+        }
+        self.wind_down(inbox).await;
+    }
+
+    /// Waits for the pending claim and gives back its jobs.
+    async fn wind_down(mut self, mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>) {
+        self.machine.take(Event::Stop, Instant::now());
+        self.act();
+        while !self.machine.is_wound_down() {
+            let Some(message) = inbox.recv().await else { return };
+            self.take(message);
+            self.act();
+        }
+    }
+
+    /// While draining: finds out whether anything is left to do.
+    fn look_drained(&mut self) {
+        let Some(drain) = &mut self.drain else { return };
+        let is_quiet = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
+        match drain.look(is_quiet, self.pool.recorded.load(Ordering::Relaxed)) {
+            Step::Wait => {}
+            Step::Claim => {
+                self.machine.take(Event::Changed, Instant::now());
+                self.act();
+            }
+            Step::Drained => self.pool.drained.cancel(),
+        }
+    }
+
+    fn take_capacity(&mut self) {
+        let capacity = capacity(&self.pool, &self.options.borrow_and_update());
+        self.machine.take(Event::Capacity(capacity), Instant::now());
+    }
+
+    fn take(&mut self, message: DispatcherMessage) {
+        match message {
+            DispatcherMessage::Event(event) => self.machine.take(event, Instant::now()),
+            DispatcherMessage::Claimed { number, asked, answer } => self.claimed(number, asked, answer),
+        }
+    }
+
+    fn claimed(&mut self, number: u64, asked: Instant, answer: Result<Claims, StoreError>) {
+        let answer = match answer {
+            Ok(claims) => Some(claims),
+            Err(error) => {
+                self.pool.store_failed("claim", &error);
+                None
+            }
+        };
+        let lease = self.options.borrow().lease;
+        for job in answer.iter().flat_map(|claims| &claims.jobs) {
+            if let Some(earlier) = self.pool.leases().add(&job.lease, asked, lease) {
+                earlier.stop();
+            }
+        }
+        if answer.as_ref().is_some_and(|claims| !claims.jobs.is_empty()) {
+            // Ends an idle pause of the heartbeat, which has leases to renew now.
+            self.pool.queue_changed.notify_one();
+        }
+        self.machine.take(Event::Claimed(number, answer), Instant::now());
+    }
+
+    fn act(&mut self) {
+        let mut actions = std::mem::take(&mut self.actions);
+        self.machine.act(Instant::now(), &mut actions);
+        actions.drain(..).for_each(|action| self.perform(action));
+        self.actions = actions;
+    }
+
+    fn perform(&mut self, action: Action) {
+        match action {
+            Action::Claim(number, claim) => self.claim(number, claim),
+            Action::Park(number, claim) => self.park_claim(number, claim),
+            Action::Withdraw(number) => self.withdraw(number),
+            Action::Start(job) => self.start(job),
+            Action::Release(leases) => {
+                let pool = self.pool.clone();
+                self.pool.attempts.spawn(async move { record::release(&pool, leases).await });
+            }
+        }
+    }
+
+    fn claim(&self, number: u64, claim: Claim) {
+        let pool = self.pool.clone();
+        tokio::spawn(async move {
+            let asked = Instant::now();
+            let answer = pool.store.claim(claim).await;
+            _ = pool.dispatcher.send(DispatcherMessage::Claimed { number, asked, answer });
+        });
+    }
+
+    fn park_claim(&mut self, number: u64, claim: Claim) {
+        let (parked, answer) = ParkedClaim::new(claim);
+        self.pool.store.park_claim(parked.clone());
+        self.parked = Some(parked.clone());
+        let pool = self.pool.clone();
+        tokio::spawn(async move {
+            let answer = answer.await.unwrap_or(Err(StoreError::Closed));
+            let message = match parked.taken_at() {
+                Some(asked) => DispatcherMessage::Claimed { number, asked, answer },
+                None => DispatcherMessage::Event(Event::Withdrawn(number)),
+            };
+            _ = pool.dispatcher.send(message);
+        });
+    }
+
+    /// If the claim was already taken, its answer is on the way.
+    fn withdraw(&mut self, number: u64) {
+        if self.parked.take().is_some_and(|parked| parked.withdraw()) {
+            self.machine.take(Event::Withdrawn(number), Instant::now());
+            self.act();
+        }
+    }
+
+    fn start(&mut self, job: Claimed) {
+        match self.pool.handlers.current(job.job_type.as_str()) {
+            Some(handler) => {
+                let lease = self.options.borrow().lease;
+                self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler, lease));
+            }
+            None => {
+                self.machine.take(Event::NotStarted(job.job_type), Instant::now());
+                self.perform(Action::Release(vec![job.lease]));
+                self.act();
+            }
+        }
+    }
+}
+
+async fn sleep_until(instant: Option<Instant>) {
+    match instant {
+        Some(instant) => tokio::time::sleep_until(instant.into()).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// What the pool may run now.
+fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
+    let slots = options.concurrency.get() as usize;
+    let job_types = pool.job_types.load();
+    let is_drained = *pool.is_drained.borrow();
+    let served = pool.handlers.serving().into_iter().filter(|name| !is_drained && options.runs(name));
+    let served: Vec<JobType> = served.filter_map(|name| JobType::parse(&name).ok()).collect();
+    let share = default_share(slots, served.len());
+    let limit =
+        |job_type: &JobType| job_types.of(job_type.as_str()).concurrency.map_or(share, |limit| limit.get() as usize);
+    Capacity {
+        slots,
+        types: served.into_iter().map(|name| (name.clone(), limit(&name))).collect(),
+        lease: options.lease,
+        poll: (options.poll_interval, options.max_poll_interval),
+    }
+}

@@ -1,0 +1,37 @@
+//! How long the last writes of a stopping daemon may take.
+
+use std::time::{Duration, Instant};
+
+use tokio_util::sync::CancellationToken;
+
+/// Returns at the end of the grace period, or at once when `at_once` is cancelled, but not before `least` has passed.
+///
+/// If the attempts end early, a slow disk may use the rest of their time. The daemon ends in time all the same (I13).
+pub async fn last_moments(grace_end: Instant, at_once: &CancellationToken, least: Duration) {
+    let least = tokio::time::sleep(least);
+    tokio::select! {
+        () = tokio::time::sleep_until(grace_end.into()) => {}
+        () = at_once.cancelled() => {}
+    }
+    least.await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_rest_of_the_grace_period_may_be_used_unless_somebody_hurries() {
+        let (at_once, grace_end) = (CancellationToken::new(), Instant::now() + Duration::from_secs(3600));
+        let moments = last_moments(grace_end, &at_once, Duration::ZERO);
+        tokio::pin!(moments);
+        tokio::select! {
+            biased;
+            () = &mut moments => panic!("there is an hour left"),
+            () = tokio::task::yield_now() => {}
+        }
+        at_once.cancel();
+        moments.await;
+        last_moments(Instant::now(), &CancellationToken::new(), Duration::ZERO).await;
+    }
+}

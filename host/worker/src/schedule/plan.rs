@@ -1,0 +1,232 @@
+//! A schedule whose texts have been checked.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jobq_queue::{
+    Due, JobType, Key, KeyError, NewJob, Payload, PayloadError, Priority, ScheduleSpec, Timestamp, TypeError,
+};
+use sha2::{Digest, Sha256};
+use thiserror::Error;
+
+use super::cron::{CronExpression, ExpressionError};
+use super::recurrence::Recurrence;
+
+/// What happens to slots that passed while no daemon ran.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Missed {
+    /// The last one is enqueued.
+    Last,
+    /// Each is enqueued, but at most the last 100.
+    All,
+    /// None is enqueued.
+    Skip,
+}
+
+impl Missed {
+    /// The words of the settings and the table.
+    pub const WORDS: &'static [(&'static str, Self)] =
+        &[(Self::Last.as_str(), Self::Last), (Self::All.as_str(), Self::All), (Self::Skip.as_str(), Self::Skip)];
+
+    /// Its word.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Last => "last",
+            Self::All => "all",
+            Self::Skip => "skip",
+        }
+    }
+}
+
+/// What happens to a slot while the job of an earlier one is unfinished.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Overlap {
+    /// It is enqueued.
+    Allow,
+    /// It is left out.
+    Skip,
+}
+
+impl Overlap {
+    /// The words of the settings and the table.
+    pub const WORDS: &'static [(&'static str, Self)] =
+        &[(Self::Allow.as_str(), Self::Allow), (Self::Skip.as_str(), Self::Skip)];
+
+    /// Its word.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Allow => "allow",
+            Self::Skip => "skip",
+        }
+    }
+}
+
+/// A checked schedule.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    name: String,
+    job_type: JobType,
+    payload: Payload,
+    recurrence: Recurrence,
+    pub(crate) missed: Missed,
+    /// Held by its unfinished job, if slots must not overlap.
+    key: Option<Key>,
+    jitter: Duration,
+}
+
+/// Why a schedule cannot be used.
+#[derive(Debug, Error)]
+pub enum PlanError {
+    /// Its type is not the name of one.
+    #[error("type: {0}")]
+    Type(#[from] TypeError),
+    /// Its payload is not JSON.
+    #[error(transparent)]
+    Payload(#[from] PayloadError),
+    /// Its name is too long for a key.
+    #[error("name: {0}")]
+    Name(#[from] KeyError),
+    /// It has no times, or two kinds of them.
+    #[error("expected either cron or every_ms")]
+    Times,
+    /// Not a cron expression.
+    #[error("cron `{0}`: {1}")]
+    Cron(String, ExpressionError),
+    /// Not the name of a time zone.
+    #[error("zone: `{0}` is not a time zone: expected an IANA name such as Europe/Madrid")]
+    Zone(String),
+    /// A number that is out of range.
+    #[error("{column} is {value}: expected {min} to {max}")]
+    Number {
+        /// The column.
+        column: &'static str,
+        /// Its value.
+        value: i64,
+        /// The least that is allowed.
+        min: u128,
+        /// The most that is allowed.
+        max: u128,
+    },
+    /// A word that has no meaning.
+    #[error("{column} is `{value}`: expected {expected}")]
+    Word {
+        /// The column.
+        column: &'static str,
+        /// Its value.
+        value: String,
+        /// The words that have one.
+        expected: String,
+    },
+}
+
+impl Plan {
+    /// The intervals that a schedule may have.
+    pub const EVERY: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
+
+    /// The jitter that a schedule may have.
+    pub const JITTER: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(86_400);
+
+    /// Checks a schedule.
+    ///
+    /// # Errors
+    /// See [`PlanError`].
+    pub fn of(spec: &ScheduleSpec) -> Result<Self, PlanError> {
+        let recurrence = match (&spec.cron, spec.every_ms) {
+            (Some(cron), None) => {
+                let expression = CronExpression::parse(cron).map_err(|error| PlanError::Cron(cron.clone(), error))?;
+                let zone = TimeZone::get(&spec.zone).map_err(|_| PlanError::Zone(spec.zone.clone()))?;
+                Recurrence::Cron(expression, zone)
+            }
+            (None, Some(every_ms)) => Recurrence::Every(millis("every_ms", every_ms, &Self::EVERY)?),
+            _ => return Err(PlanError::Times),
+        };
+        let key = match word("overlap", &spec.overlap, Overlap::WORDS)? {
+            Overlap::Allow => None,
+            Overlap::Skip => Some(Key::parse(&format!("schedule:{}", spec.name))?),
+        };
+        Ok(Self {
+            name: spec.name.clone(),
+            job_type: JobType::parse(&spec.job_type)?,
+            payload: Payload::parse(spec.payload.clone(), usize::MAX)?,
+            recurrence,
+            missed: word("missed", &spec.missed, Missed::WORDS)?,
+            key,
+            jitter: millis("jitter_ms", spec.jitter_ms, &Self::JITTER)?,
+        })
+    }
+
+    /// When it enqueues a job.
+    pub fn recurrence(&self) -> &Recurrence {
+        &self.recurrence
+    }
+
+    /// The time zone of its cron expression; UTC for an interval.
+    pub fn zone(&self) -> TimeZone {
+        match &self.recurrence {
+            Recurrence::Cron(_, zone) => zone.clone(),
+            Recurrence::Every(_) => TimeZone::UTC,
+        }
+    }
+
+    /// The type of its jobs.
+    pub fn job_type(&self) -> &JobType {
+        &self.job_type
+    }
+
+    /// A new job of this schedule.
+    pub fn job(&self, due: Due, priority: Priority) -> NewJob {
+        NewJob { due, priority, key: self.key.clone(), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
+    }
+
+    /// When the job of a slot is due: later than the slot by up to the jitter, by the same time on every machine.
+    pub(crate) fn due(&self, slot: Timestamp) -> Timestamp {
+        let hash = Sha256::digest(format!("{} {}", self.name, slot.as_millis()));
+        let random = hash.iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte));
+        let jitter = u64::try_from(self.jitter.as_millis()).unwrap_or(u64::MAX);
+        slot.after(Duration::from_millis(random % jitter.saturating_add(1)))
+    }
+}
+
+fn millis(column: &'static str, value: i64, range: &RangeInclusive<Duration>) -> Result<Duration, PlanError> {
+    let duration = u64::try_from(value).ok().map(Duration::from_millis).filter(|duration| range.contains(duration));
+    let (min, max) = (range.start().as_millis(), range.end().as_millis());
+    duration.ok_or(PlanError::Number { column, value, min, max })
+}
+
+fn word<T: Copy>(column: &'static str, value: &str, words: &[(&str, T)]) -> Result<T, PlanError> {
+    let known = words.iter().find(|(word, _)| *word == value);
+    let expected = || words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(" or ");
+    known.map(|(_, meaning)| *meaning).ok_or_else(|| PlanError::Word {
+        column,
+        value: value.chars().take(40).collect(),
+        expected: expected(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn jitter_spreads_the_slots_the_same_way_everywhere() {
+        let spec = ScheduleSpec {
+            name: "s".into(),
+            job_type: "work".into(),
+            payload: "{}".into(),
+            cron: None,
+            every_ms: Some(60_000),
+            zone: "UTC".into(),
+            missed: "last".into(),
+            overlap: "skip".into(),
+            jitter_ms: 1_000,
+        };
+        let plan = Plan::of(&spec).unwrap();
+        let slot = |number: i64| Timestamp::from_millis(1_800_000_000_000 + number * 60_000);
+        let delays: Vec<u128> =
+            (0..1_000).map(|number| plan.due(slot(number)).since(slot(number)).as_millis()).collect();
+        assert!(delays.iter().all(|delay| *delay <= 1_000));
+        assert!(delays.iter().filter(|delay| **delay < 500).count().abs_diff(500) < 100);
+        assert_eq!(delays[..3], [321, 481, 108]);
+    }
+}

@@ -1,0 +1,102 @@
+//! The slots of a schedule: the instants at which it enqueues a job.
+
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jobq_queue::Timestamp;
+
+use super::cron::CronExpression;
+
+/// What the slots of a schedule follow from.
+#[derive(Clone, Debug)]
+pub enum Recurrence {
+    /// A cron expression and its time zone.
+    Cron(CronExpression, TimeZone),
+    /// An interval. Slots are its multiples since 1970, so that they are the same on every machine and after every restart.
+    Every(Duration),
+}
+
+impl Recurrence {
+    /// The first slot after an instant; `None` if there is none before the year 5000.
+    pub fn next_after(&self, after: Timestamp) -> Option<Timestamp> {
+        let after = after.max(Timestamp::EARLIEST_DUE);
+        let next = match self {
+            Self::Cron(expression, zone) => {
+                let after = jiff::Timestamp::from_millisecond(after.as_millis()).ok()?;
+                Timestamp::from_millis(expression.next_after(after, zone)?.as_millisecond())
+            }
+            Self::Every(interval) => {
+                let interval = i64::try_from(interval.as_millis()).ok()?.max(1);
+                Timestamp::from_millis((after.as_millis() / interval + 1).checked_mul(interval)?)
+            }
+        };
+        (next <= Timestamp::LATEST_DUE).then_some(next)
+    }
+
+    /// The slots after an instant.
+    pub fn after(&self, instant: Timestamp) -> impl Iterator<Item = Timestamp> {
+        std::iter::successors(self.next_after(instant), |slot| self.next_after(*slot))
+    }
+
+    /// Of the slots from `first` to `now`, the last `most`, in order. `first` counts as a slot.
+    pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, most: usize) -> Vec<Timestamp> {
+        // Looks at a short time before `now` first, because there may be years of slots.
+        let mut window = Duration::from_secs(most as u64);
+        loop {
+            let start = first.max(now.before(window));
+            let slots = (start == first).then_some(first).into_iter();
+            let slots: Vec<_> = slots.chain(self.after(start).take_while(|slot| *slot <= now)).collect();
+            if start == first || slots.len() >= most {
+                return slots[slots.len().saturating_sub(most)..].to_vec();
+            }
+            window = window.saturating_mul(10);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(text: &str) -> Timestamp {
+        Timestamp::from_millis(text.parse::<jiff::Timestamp>().unwrap().as_millisecond())
+    }
+
+    fn cron(expression: &str) -> Recurrence {
+        Recurrence::Cron(CronExpression::parse(expression).unwrap(), TimeZone::UTC)
+    }
+
+    #[test]
+    fn slots_are_later_than_the_instant_they_follow() {
+        let daily = cron("30 2 * * *");
+        let slot = at("2026-12-01T02:30:00Z");
+        assert_eq!(daily.next_after(slot.before(Duration::from_millis(1))), Some(slot));
+        assert_eq!(daily.next_after(slot), Some(at("2026-12-02T02:30:00Z")));
+        assert_eq!(daily.next_after(slot.after(Duration::from_millis(999))), Some(at("2026-12-02T02:30:00Z")));
+    }
+
+    #[test]
+    fn intervals_are_multiples_since_1970() {
+        let quarters = Recurrence::Every(Duration::from_secs(900));
+        assert_eq!(quarters.next_after(at("2026-12-01T02:31:07.5Z")), Some(at("2026-12-01T02:45:00Z")));
+        assert_eq!(quarters.next_after(at("2026-12-01T02:45:00Z")), Some(at("2026-12-01T03:00:00Z")));
+    }
+
+    #[test]
+    fn the_end_of_time_is_no_slot() {
+        assert_eq!(cron("30 2 * * *").next_after(Timestamp::from_millis(i64::MAX)), None);
+        assert_eq!(Recurrence::Every(Duration::from_secs(1)).next_after(Timestamp::LATEST_DUE), None);
+        assert!(cron("30 2 * * *").next_after(Timestamp::from_millis(i64::MIN)).unwrap() > Timestamp::EARLIEST_DUE);
+    }
+
+    #[test]
+    fn the_latest_slots_are_found_among_years_of_them() {
+        let (first, now) = (at("2006-12-01T00:00:00.5Z"), at("2026-12-01T02:31:07.5Z"));
+        let seconds = Recurrence::Every(Duration::from_secs(1));
+        let latest = seconds.latest(first, now, 3);
+        assert_eq!(latest, ["2026-12-01T02:31:05Z", "2026-12-01T02:31:06Z", "2026-12-01T02:31:07Z"].map(at));
+        assert_eq!(cron("0 0 1 12 *").latest(first, now, 100).len(), 21);
+        assert_eq!(cron("0 0 1 12 *").latest(first, now, 100)[0], first);
+        assert_eq!(seconds.latest(now, now, 100), [now]);
+    }
+}

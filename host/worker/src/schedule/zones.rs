@@ -1,0 +1,145 @@
+//! The slots of 2020 to 2035 in time zones with unusual changes, compared with a walk through all these years.
+
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jobq_queue::Timestamp;
+
+use super::cron::CronExpression;
+use super::recurrence::Recurrence;
+
+const MINUTE: i64 = 60_000;
+const DAY: i64 = 1440;
+
+/// All times below, and all changes of clocks, are at multiples of this many minutes.
+const STEP: i64 = 10;
+
+/// Whether an expression names a time.
+type Names = fn(Minute) -> bool;
+
+/// Expressions and the times that they name. All clocks change on weekends.
+const SCHEDULES: [(&str, HourKind, Names); 9] = [
+    ("30 2 * * *", HourKind::Named, |at| (at.hour, at.minute) == (2, 30)),
+    ("0 0 * * *", HourKind::Named, |at| (at.hour, at.minute) == (0, 0)),
+    ("40 1,2 * * SUN", HourKind::Named, |at| matches!((at.weekday, at.hour, at.minute), (0, 1 | 2, 40))),
+    ("*/20 0-3 * * 6,7", HourKind::Named, |at| matches!(at.weekday, 0 | 6) && at.hour <= 3 && at.minute % 20 == 0),
+    ("10 23 * * SAT", HourKind::Named, |at| (at.weekday, at.hour, at.minute) == (6, 23, 10)),
+    ("0 */2 * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.hour % 2 == 0 && at.minute == 0),
+    ("30 1-23/2 * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.hour % 2 == 1 && at.minute == 30),
+    ("50 * * * 6,7", HourKind::Any, |at| matches!(at.weekday, 0 | 6) && at.minute == 50),
+    ("*/30 * * * SUN", HourKind::Any, |at| at.weekday == 0 && at.minute % 30 == 0),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum HourKind {
+    /// Fires once a day for each time that it names.
+    Named,
+    /// Fires whenever the clock shows such a time.
+    Any,
+}
+
+/// What a clock shows.
+#[derive(Clone, Copy)]
+struct Minute {
+    weekday: i64,
+    hour: i64,
+    minute: i64,
+}
+
+impl Minute {
+    /// The time on a clock, in minutes since 1970, which began on a Thursday.
+    fn of(local: i64) -> Self {
+        let time = local.rem_euclid(DAY);
+        Self { weekday: (local.div_euclid(DAY) + 4).rem_euclid(7), hour: time / 60, minute: time % 60 }
+    }
+}
+
+/// The slots of every schedule between two instants, in minutes since 1970.
+fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
+    let offset = |minute: i64| {
+        i64::from(zone.to_offset(jiff::Timestamp::from_second(minute * 60).unwrap()).seconds()).div_euclid(60)
+    };
+    let mut slots = vec![Vec::new(); SCHEDULES.len()];
+    // The clock shows everything up to here for the second time.
+    let mut shown_until = i64::MIN;
+    let mut before = offset(from - STEP);
+    for now in (from..to).step_by(STEP as usize) {
+        // Clocks change at half hours of UTC.
+        let current = if now % 30 == 0 { offset(now) } else { before };
+        let local = now + current;
+        if current < before {
+            shown_until = now + before;
+        }
+        // The time that the clock shows, and those that it has just skipped.
+        let passed = (now + before.min(current)..=local).step_by(STEP as usize);
+        for (slots, (_, kind, names)) in slots.iter_mut().zip(SCHEDULES) {
+            let fires = match kind {
+                HourKind::Any => names(Minute::of(local)),
+                HourKind::Named => passed.clone().any(|local| local >= shown_until && names(Minute::of(local))),
+            };
+            if fires {
+                slots.push(now);
+            }
+        }
+        before = current;
+    }
+    slots
+}
+
+fn compare(name: &str) {
+    let zone = TimeZone::get(name).unwrap();
+    let minute = |date: &str| date.parse::<jiff::Timestamp>().unwrap().as_second() / 60;
+    let (from, to) = (minute("2020-01-01T00:00Z"), minute("2036-01-01T00:00Z"));
+    for ((expression, ..), expected) in SCHEDULES.iter().zip(walk(&zone, from, to)) {
+        let recurrence = Recurrence::Cron(CronExpression::parse(expression).unwrap(), zone.clone());
+        let start = Timestamp::from_millis(from * MINUTE).before(Duration::from_millis(1));
+        let slots = recurrence.after(start).map(|slot| slot.as_millis()).take_while(|slot| *slot < to * MINUTE);
+        let slots: Vec<i64> = slots.collect();
+        let expected: Vec<i64> = expected.iter().map(|slot| slot * MINUTE).collect();
+        let differs = slots.iter().zip(&expected).position(|(slot, expected)| slot != expected);
+        let shown = |slots: &[i64]| {
+            slots.get(differs.unwrap_or_default()).map(|slot| Timestamp::from_millis(*slot).to_string())
+        };
+        assert_eq!(
+            (differs, slots.len()),
+            (None, expected.len()),
+            "{expression} in {name}: {:?}, expected {:?}",
+            shown(&slots),
+            shown(&expected)
+        );
+    }
+}
+
+#[test]
+fn berlin() {
+    compare("Europe/Berlin");
+}
+
+/// Clocks change at midnight.
+#[test]
+fn santiago() {
+    compare("America/Santiago");
+}
+
+/// Clocks change by half an hour.
+#[test]
+fn lord_howe() {
+    compare("Australia/Lord_Howe");
+}
+
+/// Clocks are set back for Ramadan.
+#[test]
+fn casablanca() {
+    compare("Africa/Casablanca");
+}
+
+/// The skipped hour is the last one of a Saturday.
+#[test]
+fn nuuk() {
+    compare("America/Nuuk");
+}
+
+#[test]
+fn utc() {
+    compare("UTC");
+}

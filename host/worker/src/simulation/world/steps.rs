@@ -1,0 +1,201 @@
+//! Guests with steps: each step has an effect, which happens between its beginning and its end in the store.
+//!
+//! Checked here: a recorded value never changes; no stale lease records one; after a step was finished, no later attempt
+//! repeats its effect; and `interrupted` counts every earlier attempt whose effect may have happened.
+
+use jobq_queue::{StepBegin, StepFinish, StepWrite, StoredStep};
+
+use super::*;
+use crate::StepReuse;
+use crate::machine::steps::{Begin, StepBook};
+
+/// A call of a guest about the step that it is at.
+pub(super) struct StepCall {
+    lease: Lease,
+    attempt: u32,
+    step: usize,
+    what: What,
+}
+
+#[derive(Clone, Copy)]
+enum What {
+    Load,
+    Begin { position: u32 },
+    Finish,
+}
+
+pub(super) enum StepReply {
+    Loaded(Option<Vec<StoredStep>>),
+    Written(StepWrite),
+}
+
+/// What really happened to a step, whatever the table says.
+#[derive(Default)]
+pub(super) struct StepTruth {
+    /// The attempts that had its effect.
+    effects: BTreeSet<i64>,
+    /// The attempt that recorded its value, which is its token.
+    recorded: Option<i64>,
+}
+
+impl World<'_> {
+    /// Goes on with the steps of a guest, until it has to wait for the store.
+    pub(super) fn step_on(&mut self, daemon: usize, key: Key) -> Check {
+        loop {
+            let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
+            let Some(guest) = process.guests.get_mut(&key) else { return Ok(()) };
+            if guest.steps.are_done(guest.kind) {
+                return Ok(());
+            }
+            let (step, has_steps) = (guest.steps.at, guest.job.has_steps);
+            if guest.steps.book.is_none() && has_steps {
+                self.call_step(daemon, key, What::Load);
+                return Ok(());
+            }
+            let book = guest.steps.book.get_or_insert_default();
+            match book.begin(&name(step)).map_err(|error| format!("steps: {error:?}"))? {
+                Begin::Replay(value) => {
+                    guest.steps.at += 1;
+                    let recorded = self.truth(key, step).recorded;
+                    if recorded.map(bytes) != Some(value) {
+                        return Err(format!("steps: step {step} of {key:?} replays another value than {recorded:?}"));
+                    }
+                }
+                Begin::Write { position, started } => {
+                    guest.steps.interrupted = started.interrupted;
+                    self.call_step(daemon, key, What::Begin { position });
+                    return Ok(());
+                }
+            }
+        }
+    }
+
+    fn call_step(&mut self, daemon: usize, key: Key, what: What) {
+        let Some(process) = &self.daemons[daemon] else { return };
+        let Some(guest) = process.guests.get(&key) else { return };
+        let (lease, attempt, step) = (guest.job.lease.clone(), guest.job.attempt, guest.steps.at);
+        self.call(daemon, Call::Step(Box::new(StepCall { lease, attempt, step, what })));
+    }
+
+    /// Executes a call as one transaction.
+    pub(super) fn step_transaction(&mut self, call: &StepCall, now: Timestamp) -> Result<StepReply, String> {
+        let StepCall { lease, attempt, step, what } = call;
+        let name = name(*step);
+        Ok(match what {
+            What::Load => StepReply::Loaded(self.table.load_steps(lease)),
+            What::Begin { position } => {
+                let (lease, attempt, position) = (lease.clone(), *attempt, *position);
+                let begin = StepBegin { lease, attempt, digest: None, name, position };
+                StepReply::Written(self.table.begin_step(begin, now))
+            }
+            What::Finish => {
+                let value = bytes(lease.token);
+                let finish = StepFinish { lease: lease.clone(), name, value, hold: LEASE };
+                let written = self.table.finish_step(finish, now);
+                if written == StepWrite::Done {
+                    self.check_recorded(lease, *step)?;
+                }
+                StepReply::Written(written)
+            }
+        })
+    }
+
+    fn check_recorded(&mut self, lease: &Lease, step: usize) -> Check {
+        let is_held = self.table.stale(std::slice::from_ref(lease)).is_empty();
+        let stored = self.table.load_steps(lease).unwrap_or_default();
+        let value = stored.into_iter().find(|stored| stored.name == name(step)).and_then(|stored| stored.value);
+        let recorded = *self.truth(key(lease), step).recorded.get_or_insert(lease.token);
+        if !is_held {
+            return Err(format!("steps: the stale lease {lease:?} recorded step {step}"));
+        }
+        if value != Some(bytes(recorded)) {
+            return Err(format!("steps: step {step} of {lease:?} was recorded by {recorded} and is {value:?} now"));
+        }
+        Ok(())
+    }
+
+    /// The store has answered; `None` if the call failed or its answer was lost.
+    pub(super) fn step_answered(
+        &mut self,
+        daemon: usize,
+        asked: Instant,
+        call: Box<StepCall>,
+        reply: Option<StepReply>,
+    ) -> Check {
+        let key = key(&call.lease);
+        let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
+        let Some(guest) = process.guests.get_mut(&key) else { return Ok(()) };
+        match (reply, call.what) {
+            (None, _) => {
+                let again = ProcessEvent::Call(self.instant(), Box::new(Call::Step(call)));
+                self.schedule_in(daemon, Duration::from_millis(50), again);
+                Ok(())
+            }
+            (Some(StepReply::Loaded(Some(stored))), _) => {
+                guest.steps.book = Some(StepBook::load(stored, None, StepReuse::AnyVersion).0);
+                self.step_on(daemon, key)
+            }
+            (Some(StepReply::Loaded(None) | StepReply::Written(StepWrite::LeaseLost)), _) => {
+                self.guest_ends(daemon, key, Some(End::Failed { message: "lease lost".into(), after: None }))
+            }
+            (Some(StepReply::Written(StepWrite::NotBegun)), _) => Err(format!("steps: {key:?} finishes what is gone")),
+            (Some(StepReply::Written(StepWrite::Done)), What::Finish) => {
+                let book = guest.steps.book.get_or_insert_default();
+                book.finished(&name(call.step), 8);
+                guest.steps.at += 1;
+                process.leases.renewed(std::slice::from_ref(&call.lease), asked, LEASE);
+                process.promises.insert(key, asked + LEASE);
+                self.step_on(daemon, key)
+            }
+            (Some(StepReply::Written(StepWrite::Done)), What::Begin { position }) => {
+                guest.steps.book.get_or_insert_default().begun(&name(call.step), position);
+                let delay = self.micros(1..50_000);
+                self.schedule_in(daemon, delay, ProcessEvent::Effect(key));
+                Ok(())
+            }
+            (Some(StepReply::Written(StepWrite::Done)), What::Load) => Ok(()),
+        }
+    }
+
+    /// The effect of the step that a guest is at.
+    pub(super) fn effect(&mut self, daemon: usize, key: Key) -> Check {
+        let Some(process) = &self.daemons[daemon] else { return Ok(()) };
+        let Some(guest) = process.guests.get(&key) else { return Ok(()) };
+        let (step, interrupted, token) = (guest.steps.at, guest.steps.interrupted, key.1);
+        let truth = self.truth(key, step);
+        if let Some(by) = truth.recorded.filter(|by| *by <= token) {
+            return Err(format!("steps: step {step} of {key:?} was finished by {by}, and its effect happens again"));
+        }
+        let earlier = truth.effects.range(..token).count();
+        truth.effects.insert(token);
+        if earlier > interrupted as usize {
+            return Err(format!(
+                "steps: step {step} of {key:?} had {earlier} effects and says interrupted {interrupted}"
+            ));
+        }
+        self.call_step(daemon, key, What::Finish);
+        Ok(())
+    }
+
+    fn truth(&mut self, (job, _): Key, step: usize) -> &mut StepTruth {
+        self.steps.entry((job, step)).or_default()
+    }
+
+    /// A completed job has no steps.
+    pub(super) fn check_steps_deleted(&self, job: &jobq_queue::Job) -> Check {
+        match self.table.steps(&job.id).len() {
+            left if left > 0 && job.status == Status::Completed => {
+                Err(format!("steps: {} is completed and has {left} steps", job.id))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn name(step: usize) -> String {
+    format!("step-{step}")
+}
+
+fn bytes(token: i64) -> Vec<u8> {
+    token.to_le_bytes().to_vec()
+}

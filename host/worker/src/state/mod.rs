@@ -1,0 +1,146 @@
+//! The state that the tasks of a pool share.
+
+pub(crate) mod counted_versions;
+pub(crate) mod cpu_runtime;
+pub(crate) mod demand;
+
+use std::fmt;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use arc_swap::ArcSwap;
+use jobq_queue::{Claims, Store, StoreError, Timestamp, WorkerName};
+use jobq_sandbox::AttemptHandle;
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::{Notify, mpsc, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use self::counted_versions::CountedVersions;
+use self::cpu_runtime::CpuRuntime;
+use self::demand::Demand;
+use crate::machine::dispatch::Event;
+use crate::machine::leases::Leases;
+use crate::telemetry::events::JobEvents;
+use crate::telemetry::spans::AttemptTracer;
+use crate::{Handlers, JobTypes};
+
+/// Shared by all tasks of one pool.
+pub(crate) struct PoolState {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) handlers: Arc<dyn Handlers>,
+    pub(crate) job_types: ArcSwap<JobTypes>,
+    leases: Mutex<Leases<Arc<AttemptHandle>>>,
+    pub(crate) events: Arc<JobEvents>,
+    pub(crate) attempts: TaskTracker,
+    pub(crate) cpu_runtime: CpuRuntime,
+    pub(crate) counted_versions: CountedVersions,
+    /// When workers outside the daemon last asked for jobs.
+    pub(crate) demand: Demand,
+    /// Attempts whose outcome this pool has recorded.
+    pub(crate) recorded: AtomicU64,
+    /// Notified after each addition to `recorded`.
+    pub(crate) recorded_changed: Notify,
+    /// The first error after which nothing that the pool writes is kept.
+    pub(crate) fatal: OnceLock<StoreError>,
+    /// Cancelled when there is such an error.
+    pub(crate) queue_lost: CancellationToken,
+    /// Cancelled to ask the dispatcher to check whether any work is left.
+    pub(crate) drain_requested: CancellationToken,
+    /// Cancelled when no work is left.
+    pub(crate) drained: CancellationToken,
+    /// Whether an operator wants this daemon to claim no more jobs.
+    pub(crate) is_drained: watch::Sender<bool>,
+    /// The name in the `worker` column. Each start has a new one: a restarted daemon doesn't own its predecessor's jobs.
+    pub(crate) worker: WorkerName,
+    pub(crate) started_at: Timestamp,
+    /// There may be jobs to claim.
+    pub(crate) wake: Notify,
+    /// The queue was written to, by this process or another.
+    pub(crate) queue_changed: Notify,
+    /// The same, for the scheduler.
+    pub(crate) schedules_changed: Notify,
+    /// The same, for any number of receivers.
+    pub(crate) written: watch::Sender<()>,
+    /// How long the oldest due job of each type had been due at the last look; `None` before the first.
+    pub(crate) oldest_due: watch::Sender<Option<Vec<(String, Duration)>>>,
+    /// Cancelled when the scheduler has enqueued what was due at the start.
+    pub(crate) schedules_ready: CancellationToken,
+    pub(crate) dispatcher: mpsc::UnboundedSender<DispatcherMessage>,
+    pub(crate) tracer: Option<Arc<dyn AttemptTracer>>,
+}
+
+/// What other tasks tell the dispatcher.
+pub(crate) enum DispatcherMessage {
+    /// An event for its state machine.
+    Event(Event),
+    /// The answer to a claim. Its leases hold at least until their length after `asked`.
+    Claimed { number: u64, asked: Instant, answer: Result<Claims, StoreError> },
+}
+
+impl PoolState {
+    pub(crate) fn new(
+        store: Arc<dyn Store>,
+        handlers: Arc<dyn Handlers>,
+        job_types: JobTypes,
+        dispatcher: mpsc::UnboundedSender<DispatcherMessage>,
+        tracer: Option<Arc<dyn AttemptTracer>>,
+    ) -> Self {
+        Self {
+            store,
+            handlers,
+            job_types: ArcSwap::from_pointee(job_types),
+            leases: Mutex::default(),
+            events: Arc::default(),
+            attempts: TaskTracker::new(),
+            cpu_runtime: CpuRuntime::default(),
+            counted_versions: CountedVersions::default(),
+            demand: Demand::default(),
+            recorded: AtomicU64::new(0),
+            recorded_changed: Notify::new(),
+            fatal: OnceLock::new(),
+            queue_lost: CancellationToken::new(),
+            drain_requested: CancellationToken::new(),
+            drained: CancellationToken::new(),
+            is_drained: watch::Sender::default(),
+            worker: WorkerName::new(worker_name()),
+            started_at: Timestamp::now(),
+            wake: Notify::new(),
+            queue_changed: Notify::new(),
+            schedules_changed: Notify::new(),
+            written: watch::Sender::default(),
+            oldest_due: watch::Sender::default(),
+            schedules_ready: CancellationToken::new(),
+            dispatcher,
+            tracer,
+        }
+    }
+
+    pub(crate) fn leases(&self) -> MutexGuard<'_, Leases<Arc<AttemptHandle>>> {
+        self.leases.lock()
+    }
+
+    /// Logs what the store could not do. While its database can't be reached, the store itself logs that, and nothing is added.
+    pub(crate) fn store_failed(&self, what: impl fmt::Display, error: &StoreError) {
+        match error {
+            StoreError::Unreachable(_) => tracing::debug!("cannot {what}: {error}"),
+            _ if error.is_transient() => tracing::warn!("cannot {what}, retrying: {error}"),
+            _ => tracing::error!("cannot {what}: {error}"),
+        }
+        self.stop_if_fatal(error);
+    }
+
+    /// Ends the pool if `error` means that nothing it writes is kept.
+    pub(crate) fn stop_if_fatal(&self, error: &StoreError) {
+        if error.is_fatal() && self.fatal.set(error.clone()).is_ok() {
+            tracing::error!("{error}");
+            self.queue_lost.cancel();
+        }
+    }
+}
+
+fn worker_name() -> String {
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    format!("{host}-{}-{:08x}", std::process::id(), fastrand::u32(..))
+}

@@ -1,0 +1,296 @@
+//! The daemon's log about jobs: failed attempts, deaths, snoozes, jobs given back or rescued, deletions, and what a
+//! shutdown waits for.
+//!
+//! Texts of handlers become one short line without control characters; secrets have already been replaced in them. A flood of
+//! alike events is limited per type and second, see [`LogLimit`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use jobq_queue::{
+    AttemptFailure, Claimed, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Pruned, Receipt, Rescued, Status,
+    Timestamp, snooze_delay,
+};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::{Notify, broadcast};
+use tracing::Level;
+use tracing::field::{DisplayValue, display};
+
+use super::headline::one_line;
+use crate::attempt::end::AttemptEnd;
+use crate::machine::log_limit::{Admission, LogLimit, WINDOW};
+
+/// The most running attempts named in a line.
+const LISTED: usize = 10;
+
+/// Pause between two reports of what the shutdown waits for.
+const WAITING_PAUSE: Duration = Duration::from_secs(5);
+
+/// Deletions that are logged even while there are more to come.
+const MANY_DELETED: usize = 10_000;
+
+/// An attempt that has failed and will be repeated.
+#[derive(Clone, Debug)]
+pub struct FailedAttempt {
+    /// The job.
+    pub id: Id,
+    /// Its type.
+    pub job_type: JobType,
+    /// How the attempt ended.
+    pub outcome: Outcome,
+    /// What went wrong.
+    pub error: String,
+    /// When it was recorded.
+    pub at: Timestamp,
+}
+
+/// The failed attempts of a pool, for whoever wants to know. Costs nothing while nobody does.
+#[derive(Clone, Debug)]
+pub struct Failures(broadcast::Sender<FailedAttempt>);
+
+impl Default for Failures {
+    fn default() -> Self {
+        Self(broadcast::channel(KEPT_FAILURES).0)
+    }
+}
+
+impl Failures {
+    /// Those from now on. A receiver that is slow misses the oldest.
+    pub fn subscribe(&self) -> broadcast::Receiver<FailedAttempt> {
+        self.0.subscribe()
+    }
+
+    fn add(&self, id: &Id, job_type: &JobType, outcome: Outcome, error: &str) {
+        if self.0.receiver_count() > 0 {
+            let (id, job_type, error) = (id.clone(), job_type.clone(), error.to_owned());
+            _ = self.0.send(FailedAttempt { id, job_type, outcome, error, at: Timestamp::now() });
+        }
+    }
+}
+
+/// Logs what happens to the jobs of a pool.
+#[derive(Default)]
+pub(crate) struct JobEvents {
+    pub(crate) failures: Failures,
+    limit: Mutex<LogLimit<(Kind, JobType)>>,
+    /// The limit has suppressed an event.
+    suppressed: Notify,
+    running: Mutex<BTreeMap<(JobRef, i64), Running>>,
+    deleted: AtomicUsize,
+}
+
+/// Failed attempts that wait for a slow receiver.
+const KEPT_FAILURES: usize = 256;
+
+/// Events that are limited together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Kind {
+    Dead,
+    Retry,
+    Snoozed,
+    Expired,
+}
+
+/// An attempt whose guest runs, or whose outcome is being recorded.
+#[derive(Debug)]
+struct Running {
+    id: Id,
+    job_type: JobType,
+    since: Instant,
+}
+
+/// Lists an attempt as running until this is dropped.
+pub(crate) struct RunningGuard<'a> {
+    events: &'a JobEvents,
+    key: (JobRef, i64),
+}
+
+impl Drop for RunningGuard<'_> {
+    fn drop(&mut self) {
+        self.events.running().remove(&self.key);
+    }
+}
+
+impl JobEvents {
+    /// The guest of `job` starts now.
+    pub(crate) fn started(&self, job: &Claimed) -> RunningGuard<'_> {
+        let key = key(&job.lease);
+        let running = Running { id: job.id.clone(), job_type: job.job_type.clone(), since: Instant::now() };
+        self.running().insert(key, running);
+        RunningGuard { events: self, key }
+    }
+
+    /// The outcome of an attempt has been recorded.
+    pub(crate) fn recorded(&self, job: &Id, receipt: &Receipt, end: &AttemptEnd) {
+        let Receipt { job_type, attempt, digest, trace_parent, .. } = receipt;
+        let trace_id = trace_parent.as_ref().map(|trace| display(trace.trace_id()));
+        let id = || one_line(job.as_str());
+        match end {
+            AttemptEnd::Complete(_) => {
+                tracing::trace!(job = %id(), "type" = %job_type, attempt, trace_id, "job completed")
+            }
+            AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Dead }) => {
+                if self.admit(Kind::Dead, job_type) {
+                    let (outcome, digest, error) = (outcome.as_str(), short(*digest), one_line(error));
+                    tracing::warn!(job = %id(), "type" = %job_type, attempt, trace_id, outcome = %outcome, digest, error, "job is dead");
+                }
+            }
+            AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Retry(delay) }) => {
+                self.failures.add(job, job_type, *outcome, error);
+                if tracing::enabled!(Level::INFO) && self.admit(Kind::Retry, job_type) {
+                    let retry_at = Timestamp::now().after(*delay);
+                    let (outcome, digest, error) = (outcome.as_str(), short(*digest), one_line(error));
+                    tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, outcome = %outcome, digest, %retry_at, error, "attempt failed, retry scheduled");
+                }
+            }
+            AttemptEnd::Snooze(delay) => {
+                if tracing::enabled!(Level::DEBUG) && self.admit(Kind::Snoozed, job_type) {
+                    let due_at = Timestamp::now().after(snooze_delay(*delay));
+                    tracing::debug!(job = %id(), "type" = %job_type, attempt, trace_id, %due_at, "job snoozed");
+                }
+            }
+            AttemptEnd::GiveBack => {
+                tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, "running job stopped and given back");
+            }
+        }
+    }
+
+    /// A job was taken back from a daemon that died or stopped renewing its lease.
+    pub(crate) fn rescued(&self, rescued: &Rescued) {
+        let Rescued { id, job_type, worker, status } = rescued;
+        let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
+        let (worker, status) = (one_line(worker.as_deref().unwrap_or("unknown")), status.as_str());
+        match rescued.status {
+            Status::Pending => {
+                tracing::info!(
+                    job = %id, "type" = %job_type, %worker, status = %status,
+                    "job rescued: its daemon is gone and never started it"
+                );
+            }
+            _ => {
+                let outcome = Outcome::Lost.as_str();
+                tracing::warn!(
+                    job = %id, "type" = %job_type, %worker, outcome = %outcome, status = %status,
+                    "job rescued: its attempt was lost with its worker"
+                );
+            }
+        }
+    }
+
+    /// A job was cancelled because its first attempt had not started in time.
+    pub(crate) fn expired(&self, id: &Id, job_type: &str) {
+        if JobType::parse(job_type).is_ok_and(|job_type| self.admit(Kind::Expired, &job_type)) {
+            let id = one_line(id.as_str());
+            tracing::warn!(job = %id, "type" = %job_type, "job cancelled: it has not started in time");
+        }
+    }
+
+    /// Claimed jobs were given back before their guests started.
+    pub(crate) fn released(&self, jobs: usize) {
+        tracing::debug!(jobs, "claimed jobs given back before they started");
+    }
+
+    /// Old jobs were deleted.
+    pub(crate) fn pruned(&self, pruned: &Pruned) {
+        let deleted = self.deleted.fetch_add(pruned.deleted, Ordering::Relaxed) + pruned.deleted;
+        if deleted > 0 && (!pruned.more || deleted >= MANY_DELETED) {
+            self.deleted.store(0, Ordering::Relaxed);
+            tracing::info!(jobs = deleted, "finished jobs deleted after their retention time");
+        }
+    }
+
+    /// What still runs is stopped: the grace period is over, or a second signal came before.
+    pub(crate) fn stopping_guests(&self, is_hurried: bool) {
+        if let Some(running) = self.list_running() {
+            let why = if is_hurried { "asked to stop at once" } else { "the shutdown grace period is over" };
+            tracing::warn!("{why}: stopping {running}");
+        }
+    }
+
+    /// Logs the counts of suppressed events.
+    pub(crate) fn log_suppressed(&self) {
+        let suppressed = self.limit.lock().take_suppressed();
+        for ((kind, job_type), jobs) in suppressed {
+            let job_type = job_type.as_str();
+            match kind {
+                Kind::Dead => {
+                    tracing::warn!(jobs, "type" = %job_type, "{jobs} more jobs of `{job_type}` died in the last second");
+                }
+                Kind::Retry => {
+                    tracing::info!(
+                        jobs, "type" = %job_type,
+                        "{jobs} more attempts of `{job_type}` failed in the last second"
+                    );
+                }
+                Kind::Expired => {
+                    tracing::warn!(
+                        jobs, "type" = %job_type,
+                        "{jobs} more jobs of `{job_type}` were cancelled in the last second: they have not started in time"
+                    );
+                }
+                Kind::Snoozed => {
+                    tracing::debug!(
+                        jobs, "type" = %job_type,
+                        "{jobs} more jobs of `{job_type}` were snoozed in the last second"
+                    );
+                }
+            }
+        }
+    }
+
+    fn admit(&self, kind: Kind, job_type: &JobType) -> bool {
+        let admission = self.limit.lock().admit((kind, job_type.clone()), Instant::now());
+        if admission == Admission::Suppress {
+            self.suppressed.notify_one();
+        }
+        admission == Admission::Log
+    }
+
+    fn running(&self) -> MutexGuard<'_, BTreeMap<(JobRef, i64), Running>> {
+        self.running.lock()
+    }
+
+    /// The running attempts, the longest first: "2 running attempts: `spin` 0193… for 12s, …". `None` if there are none.
+    fn list_running(&self) -> Option<String> {
+        let running = self.running();
+        let mut all: Vec<&Running> = running.values().collect();
+        all.sort_by_key(|attempt| attempt.since);
+        let one = |attempt: &&Running| {
+            let seconds = attempt.since.elapsed().as_secs();
+            format!("`{}` {} for {seconds}s", attempt.job_type, one_line(attempt.id.as_str()))
+        };
+        let mut listed: Vec<String> = all.iter().take(LISTED).map(one).collect();
+        let more = all.len().saturating_sub(LISTED);
+        listed.extend((more > 0).then(|| format!("and {more} more")));
+        let attempts = if all.len() == 1 { "attempt" } else { "attempts" };
+        (!all.is_empty()).then(|| format!("{} running {attempts}: {}", all.len(), listed.join(", ")))
+    }
+}
+
+/// Logs the counts of suppressed events a second after the first of them, until it is cancelled.
+pub(crate) async fn report_suppressed(events: Arc<JobEvents>) {
+    loop {
+        events.suppressed.notified().await;
+        tokio::time::sleep(WINDOW).await;
+        events.log_suppressed();
+    }
+}
+
+/// Logs what the shutdown waits for, now and every few seconds, until it is cancelled.
+pub(crate) async fn report_waiting(events: Arc<JobEvents>) {
+    while let Some(running) = events.list_running() {
+        tracing::info!("the shutdown waits for {running}");
+        tokio::time::sleep(WAITING_PAUSE).await;
+    }
+}
+
+fn key(lease: &Lease) -> (JobRef, i64) {
+    (lease.job, lease.token)
+}
+
+/// The first characters of a digest, as `jobq plugin list` shows it.
+fn short(digest: Option<Digest>) -> Option<DisplayValue<String>> {
+    digest.map(|digest| display(digest.to_string().chars().take(12).collect()))
+}

@@ -1,0 +1,220 @@
+//! A pool embedded in an application, with native functions instead of plugins.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use jobq_queue::prelude::*;
+use jobq_queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
+use jobq_queue::{DropSteps, Id, Job, JobType, NewJob, Outcome, Payload, RetryPolicy, Status};
+use jobq_sandbox::{FollowUp, Limits};
+use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
+use tokio_util::sync::CancellationToken;
+
+struct App {
+    _dir: tempfile::TempDir,
+    store: Arc<SqliteStore>,
+    pool: Pool,
+}
+
+impl App {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Arc::new(SqliteStore::open(Database::new(dir.path().join("q.db")), OpenMode::Create).unwrap());
+        let type_options = |timeout| {
+            let limits = Limits { timeout, ..Limits::default() };
+            Arc::new(JobTypeOptions {
+                limits,
+                policy: RetryPolicy { max_attempts: 1, ..RetryPolicy::default() },
+                ..JobTypeOptions::default()
+            })
+        };
+        let by_type = BTreeMap::from([(JobType::parse("forever").unwrap(), type_options(Duration::from_millis(50)))]);
+        let job_types = JobTypes { default: type_options(Duration::from_secs(3600)), by_type, ..JobTypes::default() };
+        let options = WorkerOptions { job_types, shutdown_grace: Duration::ZERO, ..WorkerOptions::default() };
+        let handlers = NativeHandlers::new()
+            .on("echo", |job: NativeJob| async move { Ok(job.call.payload.clone()) })
+            .on("question", |_| async { Ok("x".parse::<u32>()?.to_string()) })
+            .on("panic", |_| async { panic!("no paper in the tray") })
+            .on("forever", |_| std::future::pending())
+            .on("endless", endless)
+            .on("polite", polite)
+            .on("fatal", |_| async { Err(JobError::Fatal("no such account".into())) })
+            .on("parent", parent)
+            .on("two_steps", two_steps)
+            .on("pay_once", |job: NativeJob| async move {
+                job.step_once("pay", || async {
+                    if job.call.attempt == 1 { panic!("no change") } else { Ok::<_, JobError>(()) }
+                })
+                .await?;
+                Ok(String::new())
+            });
+        let pool = Pool::start(Setup { store: store.clone(), handlers: Arc::new(handlers), options, tracer: None });
+        Self { _dir: dir, store, pool }
+    }
+
+    async fn enqueue(&self, job_type: &str) -> Id {
+        let payload = Payload::parse("[1]".into(), 10).unwrap();
+        let job = NewJob::new(JobType::parse(job_type).unwrap(), payload);
+        let id = job.id.clone();
+        self.store.enqueue(vec![job]).await.unwrap();
+        self.pool.waker().wake();
+        id
+    }
+
+    async fn until(&self, id: &Id, wanted: impl Fn(&Job) -> bool) -> Job {
+        loop {
+            let job = self.store.find(id).await.unwrap().unwrap();
+            if wanted(&job) {
+                return job;
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    /// Enqueues a job and waits for its end.
+    async fn run(&self, job_type: &str) -> (Job, Outcome) {
+        let id = self.enqueue(job_type).await;
+        let job = self.until(&id, |job| job.status.is_terminal()).await;
+        let outcome = self.store.attempts(&id).await.unwrap()[0].outcome;
+        (job, outcome)
+    }
+}
+
+/// A parked claim must not outlive its pool: the jobs it takes would never run.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stopped_pool_claims_no_job_that_is_enqueued_later() {
+    for round in 0..20 {
+        let App { _dir, store, pool } = App::new();
+        // Immediately, or after the pool has parked its claim.
+        tokio::time::sleep(Duration::from_millis(round % 4)).await;
+        pool.stop(CancellationToken::new()).await;
+        let job = NewJob::new(JobType::parse("echo").unwrap(), Payload::parse("1".into(), 10).unwrap());
+        let id = job.id.clone();
+        store.enqueue(vec![job]).await.unwrap();
+        assert_eq!(store.find(&id).await.unwrap().unwrap().status, Status::Pending, "round {round}");
+    }
+}
+
+async fn endless(job: NativeJob) -> Result<String, JobError> {
+    job.progress(1, "begun");
+    std::future::pending().await
+}
+
+async fn polite(job: NativeJob) -> Result<String, JobError> {
+    job.progress(1, "begun");
+    while !job.is_cancelled() {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    job.log(format!("less than 6 s: {}", job.remaining() < Duration::from_secs(6)));
+    Ok(String::new())
+}
+
+async fn parent(job: NativeJob) -> Result<String, JobError> {
+    job.log("one child");
+    let child = FollowUp {
+        job_type: "echo".into(),
+        payload: "[2]".into(),
+        priority: None,
+        delay_ms: None,
+        max_attempts: None,
+        unique_key: None,
+        options: "{}".into(),
+    };
+    job.enqueue(child).await.map_err(|error| JobError::Fatal(format!("{error:?}")))
+}
+
+#[tokio::test]
+async fn a_function_handles_its_type() {
+    let app = App::new();
+    let (job, outcome) = app.run("echo").await;
+    assert_eq!((job.status, job.result.as_deref(), outcome), (Status::Completed, Some("[1]"), Outcome::Completed));
+    let (job, outcome) = app.run("fatal").await;
+    assert_eq!((job.status, job.error.as_deref(), outcome), (Status::Dead, Some("no such account"), Outcome::Failed));
+    let (job, _) = app.run("question").await;
+    assert_eq!(job.error.as_deref(), Some("invalid digit found in string"), "`?` is a failure with its text");
+}
+
+#[tokio::test]
+async fn a_panic_or_a_timeout_ends_the_attempt_but_not_the_pool() {
+    let app = App::new();
+    let (job, outcome) = app.run("panic").await;
+    assert_eq!(outcome, Outcome::Trapped);
+    assert!(job.error.unwrap().contains("no paper in the tray"));
+    let (job, outcome) = app.run("forever").await;
+    assert_eq!(outcome, Outcome::TimedOut);
+    assert!(job.error.unwrap().contains("50ms"));
+    assert_eq!(app.run("echo").await.1, Outcome::Completed);
+}
+
+#[tokio::test]
+async fn follow_ups_and_log_lines_are_stored() {
+    let app = App::new();
+    let (job, _) = app.run("parent").await;
+    let child = Id::parse(&job.result.unwrap()).unwrap();
+    let child = app.until(&child, |job| job.status.is_terminal()).await;
+    assert_eq!(child.result.as_deref(), Some("[2]"));
+    assert_eq!(app.store.logs(&job.id, 0).await.unwrap()[0].message, "one child");
+}
+
+#[tokio::test]
+async fn a_stop_gives_back_a_job_that_does_not_end() {
+    let app = App::new();
+    let id = app.enqueue("endless").await;
+    app.until(&id, |job| job.progress.is_some()).await;
+    let App { store, pool, .. } = app;
+    pool.stop(CancellationToken::new()).await;
+    let job = store.find(&id).await.unwrap().unwrap();
+    assert_eq!((job.status, job.attempts), (Status::Pending, 0));
+    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::GivenBack);
+}
+
+#[tokio::test]
+async fn what_a_handler_logs_after_a_cancel_is_kept() {
+    let app = App::new();
+    let id = app.enqueue("polite").await;
+    app.until(&id, |job| job.progress.is_some()).await;
+    app.store.cancel(&id).await.unwrap();
+    let lines = loop {
+        match app.store.logs(&id, 0).await.unwrap() {
+            lines if lines.is_empty() => tokio::time::sleep(Duration::from_millis(5)).await,
+            lines => break lines,
+        }
+    };
+    assert_eq!(lines[0].message, "less than 6 s: true");
+    let job = app.store.find(&id).await.unwrap().unwrap();
+    assert_eq!((job.status, job.result), (Status::Cancelled, None));
+}
+
+static EFFECTS: AtomicU32 = AtomicU32::new(0);
+
+async fn two_steps(job: NativeJob) -> Result<String, JobError> {
+    let effect = || async { Ok::<u32, JobError>(EFFECTS.fetch_add(1, Ordering::SeqCst) + 1) };
+    let count = job.step("count", effect).await?;
+    job.sleep("nap", Duration::from_millis(200)).await?;
+    Ok(format!("{count} {}", job.step_key("count") == format!("{}:count", job.call.id)))
+}
+
+#[tokio::test]
+async fn a_step_runs_once_and_a_sleep_takes_no_attempt() {
+    let app = App::new();
+    let id = app.enqueue("two_steps").await;
+    let job = app.until(&id, |job| job.status == Status::Completed).await;
+    assert_eq!((job.result.as_deref(), EFFECTS.load(Ordering::SeqCst)), (Some("1 true"), 1));
+    let outcomes: Vec<_> = app.store.attempts(&id).await.unwrap().iter().map(|attempt| attempt.outcome).collect();
+    assert_eq!(outcomes, [Outcome::Snoozed, Outcome::Completed]);
+}
+
+#[tokio::test]
+async fn step_once_does_not_repeat_an_interrupted_step() {
+    let app = App::new();
+    let id = app.enqueue("pay_once").await;
+    app.until(&id, |job| job.status == Status::Dead).await;
+    app.store.retry(&id, Arc::default(), DropSteps::None).await.unwrap();
+    app.pool.waker().wake();
+    let job = app.until(&id, |job| job.status == Status::Dead && job.attempts == 2).await;
+    assert!(job.error.as_deref().unwrap().contains("step `pay` was interrupted"), "{job:?}");
+}

@@ -1,0 +1,259 @@
+//! Daemons on several hosts: each has a directory of its own, and all have one queue.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use jobq_harness::{eventually, guest, postgres};
+
+use crate::project::{Daemon, Said, Server, TestProject};
+
+/// A daemon on another host has another directory for its files.
+const ELSEWHERE: [(&str, &str); 1] = [("JOBQ_PLUGINS__CACHE_DIR", ".jobq/cache")];
+
+/// Two hosts with the same plugin.
+fn hosts(settings: &str) -> [TestProject; 2] {
+    let first = TestProject::new(settings);
+    let second = TestProject::at(first.server.clone(), settings);
+    first.plugin("sleep", "sleep");
+    second.plugin("sleep", "sleep");
+    [first, second]
+}
+
+#[test]
+fn the_jobs_of_a_killed_host_run_on_the_other() {
+    let [first, second] = hosts("[worker]\nlease = \"5s\"\n");
+    let killed = first.daemon();
+    first.await_plugin("sleep", "serving");
+    let id = first.enqueue("sleep", r#"{"ms": 4000}"#, &[]);
+    first.await_status(&id, "running");
+    let daemon = second.daemon_with(&ELSEWHERE);
+    killed.kill();
+    let daemons = || {
+        let status: serde_json::Value = serde_json::from_str(&second.jobq(&["status", "-o", "json"]).stdout).unwrap();
+        status["daemons"].as_array().unwrap().len()
+    };
+    eventually("the killed daemon to be missed", || (daemons() == 1).then_some(()));
+    let job = second.await_status(&id, "completed");
+    assert_eq!(
+        (job["attempts"].as_i64(), job["worker"].as_str().unwrap().contains(&daemon.pid().to_string())),
+        (Some(2), true)
+    );
+    daemon.stop();
+}
+
+#[test]
+fn a_daemon_that_is_started_again_runs_the_jobs_of_the_killed_one_at_once() {
+    let project = TestProject::new("[worker]\nlease = \"1h\"\n[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n");
+    project.plugin("sleep", "sleep");
+    let killed = project.daemon();
+    let id = project.enqueue("sleep", r#"{"ms": 2000}"#, &[]);
+    project.await_status(&id, "running");
+    killed.kill();
+    let daemon = project.daemon();
+    let job = project.await_status(&id, "completed");
+    let lost = &job["attempts_log"][0]["error"];
+    assert!(lost.as_str().unwrap().contains("died"), "{job}");
+    daemon.stop();
+}
+
+#[test]
+fn both_hosts_run_jobs_and_show_the_same() {
+    let [first, second] = hosts("[worker]\nconcurrency = 2\n");
+    let (one, two) = (first.daemon(), second.daemon());
+    let ids: Vec<String> = (0..40).map(|_| first.enqueue("sleep", r#"{"ms": 50}"#, &[])).collect();
+    ids.iter().for_each(|id| drop(second.await_status(id, "completed")));
+    assert_eq!(first.count("SELECT count(DISTINCT worker) FROM jobs"), 2);
+    for project in [&first, &second] {
+        let status = project.jobq(&["status", "-o", "json"]);
+        let status: serde_json::Value = serde_json::from_str(&status.stdout).unwrap();
+        assert_eq!(status["daemons"].as_array().unwrap().len(), 2, "{status}");
+    }
+    one.stop();
+    two.stop();
+}
+
+#[test]
+fn a_role_that_may_not_create_tables_is_told_how_they_are_created() {
+    let project = TestProject::new("");
+    let Server { url, schema } = project.server.as_ref().unwrap();
+    let psql = |user: &str, sql: &str| {
+        let url = url.replace("jobq@", &format!("{user}@"));
+        Said::from(Command::new("psql").args([&url, "-qAt", "-v", "ON_ERROR_STOP=1", "-c", sql]).output().unwrap())
+    };
+    let role = format!("daemon_{schema}");
+    assert_eq!(psql("jobq", &format!("CREATE ROLE {role} LOGIN")).code, 0);
+    let enqueue = || {
+        let mut command = project.command(&["enqueue", "work", "1", "--force"]);
+        Said::from(command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap())
+    };
+    let check = || {
+        let mut command = project.command(&["check"]);
+        Said::from(command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap())
+    };
+    assert!(check().stdout.contains("GRANT CREATE ON DATABASE postgres TO daemon_"), "{:?}", check());
+    let refused = enqueue();
+    assert!(
+        refused.stderr.contains("let the owner of the database run the SQL that `jobq schema` prints"),
+        "{refused:?}"
+    );
+    let created = psql("jobq", &project.jobq(&["schema"]).stdout);
+    assert_eq!(created.code, 0, "{created:?}");
+    assert!(
+        check().stdout.contains(&format!("GRANT USAGE ON SCHEMA {schema} TO {role}; GRANT SELECT")),
+        "{:?}",
+        check()
+    );
+    let grant = format!(
+        "GRANT USAGE ON SCHEMA {schema} TO {role}; GRANT ALL ON ALL TABLES IN SCHEMA {schema} TO {role};
+         GRANT ALL ON ALL SEQUENCES IN SCHEMA {schema} TO {role}"
+    );
+    assert_eq!(psql("jobq", &grant).code, 0);
+    assert_eq!(check().code, 0, "{:?}", check());
+    let added = enqueue();
+    assert_eq!(added.code, 0, "{added:?}");
+}
+
+#[test]
+fn a_queue_moves_from_sqlite_by_command() {
+    let file = TestProject::at(None, "");
+    file.plugin("echo", "echo");
+    let daemon = file.daemon();
+    let done = file.enqueue("echo", "[1]", &[]);
+    file.await_status(&done, "completed");
+    let waiting = file.enqueue("echo", "[2]", &["--in=1s"]);
+    let target = TestProject::new("");
+    target.plugin("echo", "echo");
+    let from = file.path("jobq.db").display().to_string();
+    let moved = || target.jobq(&["move", "--from", &from]);
+    let refused = moved();
+    assert_eq!((refused.code, refused.stderr.contains("1 daemon is running")), (4, true), "{refused:?}");
+    daemon.stop();
+    let said = moved();
+    assert_eq!((said.code, said.stdout.starts_with("moved to postgres://")), (0, true), "{said:?}");
+    assert_eq!(moved().code, 4);
+    let daemon = target.daemon();
+    eventually("the other job to run", || (target.show(&waiting)["result"] == "[2]").then_some(()));
+    assert_eq!(target.show(&done)["result"], "[1]");
+    daemon.stop();
+}
+
+#[test]
+fn a_pushed_plugin_serves_on_all_hosts() {
+    let first = TestProject::new("");
+    let second = TestProject::at(first.server.clone(), "");
+    let fetching = [("JOBQ_PLUGINS__SOURCE", "database")];
+    second.plugin("greet", "sleep");
+    let daemons = [first.daemon_with(&fetching), second.daemon_with(&fetching)];
+    let push = |file: &Path| first.jobq(&["plugin", "push", file.to_str().unwrap(), "--type", "greet"]);
+    for name in ["version_two", "echo"] {
+        let said = push(&guest(name));
+        assert_eq!((said.code, said.stdout.starts_with("pushed ")), (0, true), "{said:?}");
+        for host in [&first, &second] {
+            let is_there =
+                || fs::read(host.path("plugins/greet.wasm")).is_ok_and(|file| file == fs::read(guest(name)).unwrap());
+            eventually("the host to have it", || is_there().then_some(()));
+        }
+    }
+    let refused = push(&first.path("jobq.toml"));
+    assert_eq!(refused.code, 5, "{refused:?}");
+    assert_eq!(first.count("SELECT count(*) FROM jobs__plugin_files"), 1);
+    let said = second.jobq(&["enqueue", "greet", "1", "--wait=5m"]);
+    assert_eq!(said.code, 0, "{said:?}");
+
+    let third = TestProject::at(first.server.clone(), "[schedules]\nhourly = { type = \"greet\", every = \"1h\" }\n");
+    let check = Said::from(third.command(&["check"]).envs(fetching).output().unwrap());
+    assert!(check.stdout.contains("types that can be served: greet"), "{check:?}");
+    fs::write(first.path("plugins/greet.wasm"), "put here by hand").unwrap();
+    let removed = second.jobq(&["plugin", "remove", "greet"]);
+    assert_eq!((removed.code, removed.stdout.starts_with("removed `greet`")), (0, true), "{removed:?}");
+    let before = fs::read(guest("sleep")).unwrap();
+    let is_back = || fs::read(second.path("plugins/greet.wasm")).is_ok_and(|file| file == before);
+    eventually("the file from before to be back", || is_back().then_some(()));
+    assert_eq!(fs::read(first.path("plugins/greet.wasm")).unwrap(), b"put here by hand");
+    let removed = second.jobq(&["plugin", "remove", "greet"]);
+    assert_eq!((removed.code, removed.stderr.contains("no plugin `greet` was pushed")), (3, true), "{removed:?}");
+    daemons.into_iter().for_each(Daemon::stop);
+}
+
+#[test]
+fn the_demo_leaves_a_queue_to_look_at_in_a_schema_of_its_own() {
+    let project = TestProject::new("");
+    let url = project.server.as_ref().unwrap().url.clone();
+    let said = project.jobq(&["demo", "--database", &url]);
+    assert_eq!((said.code, said.stdout.matches("as expected").count()), (0, 20), "{said:?}");
+    let dir = said.stderr.lines().find_map(|line| line.strip_prefix("A fresh directory: ")).unwrap();
+    let status = Command::new(env!("CARGO_BIN_EXE_jobq")).arg("status").current_dir(dir).output().unwrap();
+    assert!(Said::from(status).stdout.starts_with("pending: 0, running: 0, completed: 14"), "{said:?}");
+    fs::remove_dir_all(dir).unwrap();
+}
+
+#[test]
+fn hosts_may_share_the_sessions_of_pgbouncer() {
+    let server = postgres::Server::start();
+    let url = server.pool();
+    let first = TestProject::at(Some(Server { url, schema: "pooled".to_owned() }), "");
+    let second = TestProject::at(first.server.clone(), "");
+    first.plugin("echo", "echo");
+    second.plugin("echo", "echo");
+    let daemons = [first.daemon(), second.daemon()];
+    let ids: Vec<String> =
+        (0..100).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
+    for (number, id) in ids.iter().enumerate() {
+        let job = second.await_status(id, "completed");
+        assert_eq!((&job["result"], &job["attempts"]), (&number.to_string().into(), &1.into()));
+    }
+    let begun = Instant::now();
+    let said = first.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "{said:?}");
+    assert!(begun.elapsed() < Duration::from_secs(240), "it looked at the job only at the end");
+    daemons.into_iter().for_each(Daemon::stop);
+    assert!(!server.log().contains("prepared statement"), "{}", server.log());
+}
+
+#[test]
+fn a_daemon_waits_for_a_server_that_starts_later() {
+    let server = postgres::Server::start();
+    server.command("crash");
+    let project = TestProject::at(Some(Server { url: server.url().to_owned(), schema: "late".to_owned() }), "");
+    let mut daemon = project.spawn();
+    daemon.await_line("trying again until it is");
+    server.command("start");
+    daemon.await_line("jobq is ready");
+    daemon.stop();
+}
+
+#[test]
+fn an_outage_of_the_server_is_logged_when_it_begins_and_when_it_ends() {
+    let server = postgres::Server::start();
+    let project = TestProject::at(Some(Server { url: server.url().to_owned(), schema: "away".to_owned() }), "");
+    project.plugin("echo", "echo");
+    let mut daemon = project.daemon_with(&[("JOBQ_LOG", "info,jobq::worker=debug")]);
+    project.await_plugin("echo", "serving");
+    server.command("crash");
+    daemon.await_line("the connection to PostgreSQL is lost, reconnecting");
+    daemon.await_line("the database can't be reached");
+    server.command("start");
+    daemon.await_line("connected to PostgreSQL again after");
+    project.await_status(&project.enqueue("echo", "1", &[]), "completed");
+    let log = daemon.log();
+    let count = |text| log.lines().filter(|line| !line.contains("DEBUG") && line.contains(text)).count();
+    assert_eq!((count("is lost"), count("cannot")), (1, 0), "{log}");
+    daemon.stop();
+}
+
+#[test]
+fn a_daemon_that_stops_during_an_outage_says_what_runs_again() {
+    let server = postgres::Server::start();
+    let place = Server { url: server.url().to_owned(), schema: "away".to_owned() };
+    let project = TestProject::at(Some(place), "[worker]\nshutdown_grace = \"3s\"\n");
+    project.plugin("sleep", "sleep");
+    let mut daemon = project.daemon();
+    let id = project.enqueue("sleep", r#"{"ms": 2000}"#, &[]);
+    project.await_status(&id, "running");
+    server.command("crash");
+    daemon.signal("TERM");
+    daemon.await_end();
+    assert!(daemon.log().contains("outcomes that could not be stored: 1;"), "{}", daemon.log());
+}

@@ -1,0 +1,144 @@
+//! Collects the tests of a binary and runs each on its backends.
+
+use std::cell::Cell;
+use std::process::ExitCode;
+use std::{env, panic, thread};
+
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
+
+/// If this variable is set, a skipped test fails. CI sets it.
+const NO_SKIP: &str = "JOBQ_TEST_NO_SKIP";
+
+/// Where a test keeps its queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Backend {
+    /// A SQLite file.
+    Sqlite,
+    /// A schema on the [shared server](crate::postgres::url).
+    Postgres,
+    /// The reference model.
+    Memory,
+}
+
+thread_local! {
+    static BACKEND: Cell<Option<Backend>> = const { Cell::new(None) };
+}
+
+impl Backend {
+    /// The backend of the running test.
+    ///
+    /// # Panics
+    /// On any thread but the test's own.
+    pub fn current() -> Self {
+        BACKEND.get().expect("only a test's own thread knows its backend")
+    }
+}
+
+#[doc(hidden)]
+pub struct Test {
+    pub path: &'static str,
+    pub function: fn(),
+}
+
+inventory::collect!(Test);
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! register {
+    ($function:ident) => {
+        $crate::inventory::submit! {
+            $crate::Test { path: concat!(module_path!(), "::", stringify!($function)), function: $function }
+        }
+    };
+}
+
+struct Skipped(String);
+
+/// Ends the running test and reports it as ignored, or as failed if `JOBQ_TEST_NO_SKIP` is set.
+pub fn skip(reason: &str) -> ! {
+    panic::resume_unwind(Box::new(Skipped(reason.to_owned())))
+}
+
+/// Runs the tests that the command line selects.
+///
+/// A test in one of `modules` runs once per listed backend, with a suffix such as `::postgres`. The others run on SQLite.
+///
+/// # Panics
+/// If one of `modules` has no tests.
+pub fn run(modules: &[(&str, &[Backend])]) -> ExitCode {
+    libtest_mimic::run(&Arguments::from_args(), trials(inventory::iter::<Test>, modules)).exit_code()
+}
+
+fn trials<'a>(tests: impl IntoIterator<Item = &'a Test>, modules: &[(&str, &[Backend])]) -> Vec<Trial> {
+    let is_in = |name: &str, module: &str| name.starts_with(&format!("{module}::"));
+    let mut trials = Vec::new();
+    for &Test { path, function } in tests {
+        let (_binary, name) = path.split_once("::").unwrap();
+        let trial = |name: String, backend| {
+            Trial::ignorable_test(name.clone(), move || {
+                run_one(name, function, backend, env::var_os(NO_SKIP).is_none())
+            })
+        };
+        match modules.iter().find(|(module, _)| is_in(name, module)) {
+            Some((_, backends)) => {
+                trials.extend(
+                    backends.iter().map(|&backend| trial(format!("{name}::{backend:?}").to_lowercase(), backend)),
+                );
+            }
+            None => trials.push(trial(name.to_owned(), Backend::Sqlite)),
+        }
+    }
+    for (module, _) in modules {
+        assert!(trials.iter().any(|trial| is_in(trial.name(), module)), "`{module}` has no tests");
+    }
+    trials.sort_by(|a, b| a.name().cmp(b.name()));
+    trials
+}
+
+/// The thread has the name of the test, so that a panic message names it.
+fn run_one(name: String, function: fn(), backend: Backend, may_skip: bool) -> Result<Completion, Failed> {
+    let thread = thread::Builder::new().name(name).spawn(move || {
+        BACKEND.set(Some(backend));
+        function();
+    })?;
+    match thread.join().map_err(|panic| panic.downcast::<Skipped>()) {
+        Ok(()) => Ok(Completion::Completed),
+        Err(Ok(skipped)) if may_skip => Ok(Completion::ignored_with(skipped.0)),
+        Err(Ok(skipped)) => Err(format!("skipped, which {NO_SKIP} forbids: {}", skipped.0).into()),
+        Err(Err(panic)) => panic::resume_unwind(panic),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TESTS: [Test; 2] =
+        [Test { path: "it::store::a", function: || () }, Test { path: "it::storefront::b", function: || () }];
+
+    #[test]
+    fn a_skipped_test_is_ignored_or_fails_but_never_passes() {
+        let run = |may_skip| run_one("test".into(), || skip("needs root"), Backend::Sqlite, may_skip);
+        assert!(matches!(run(true), Ok(Completion::Ignored { reason: Some(reason) }) if reason == "needs root"));
+        assert!(run(false).is_err_and(|failed| failed.message().unwrap().contains("needs root")));
+    }
+
+    #[test]
+    #[should_panic = "on Memory"]
+    fn a_test_sees_its_backend_and_its_panic_is_passed_on() {
+        _ = run_one("test".into(), || panic!("on {:?}", Backend::current()), Backend::Memory, true);
+    }
+
+    #[test]
+    fn a_listed_module_runs_once_per_backend() {
+        let trials = trials(&TESTS, &[("store", &[Backend::Memory, Backend::Postgres])]);
+        let names: Vec<_> = trials.iter().map(Trial::name).collect();
+        assert_eq!(names, ["store::a::memory", "store::a::postgres", "storefront::b"]);
+    }
+
+    #[test]
+    #[should_panic = "`moved` has no tests"]
+    fn a_listed_module_must_exist() {
+        trials(&TESTS, &[("moved", &[Backend::Memory])]);
+    }
+}

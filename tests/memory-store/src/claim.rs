@@ -1,0 +1,208 @@
+//! Claim: pending, failed → running.
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use jobq_queue::policy::limits::Gate;
+use jobq_queue::policy::round_robin::Turns;
+use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Want};
+
+use crate::gates::GroupsOfType;
+use crate::indexes::ClaimPosition;
+use crate::table::Table;
+
+impl Table {
+    /// Leases due jobs in the order of claims.
+    pub fn claim(&mut self, claim: &Claim, now: Timestamp) -> Claims {
+        self.resolve_dependencies(now);
+        let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
+        let mut answer = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
+        for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
+            if types.iter().all(|found| found.want.job_type != want.job_type) {
+                types.extend(self.open(want, claim.slots, now, &mut answer));
+            }
+        }
+        let mut free = claim.slots;
+        while let Some((found, position)) = next(&mut types, free) {
+            answer.jobs.extend(self.lease(position, &found.want, claim, now));
+            self.count_start(position.job, now);
+            found.take(position, &mut free);
+            if found.want.slots > 0 || found.want.ahead > 0 {
+                found.advance(self, now);
+            }
+        }
+        for found in types {
+            answer.exhausted.extend(self.exhausted(&found, now));
+            if let Some(job) = found.turns.end() {
+                self.turns.insert(found.want.job_type, job);
+            }
+        }
+        answer
+    }
+
+    /// Whether a job of `job_type` waits that a claim would take.
+    pub fn has_claimable(&self, job_type: &JobType, now: Timestamp) -> bool {
+        let want = Want { job_type: job_type.clone(), slots: 1, ahead: 0 };
+        let mut ignored = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
+        self.open(&want, 1, now, &mut ignored).is_some_and(|found| found.first().is_some())
+    }
+
+    /// Begins to claim a type; `None` if it is paused or at its limits, which the answer says then.
+    fn open(&self, want: &Want, free: usize, now: Timestamp, answer: &mut Claims) -> Option<TypeClaim> {
+        if let Some(until) = self.paused_until(want.job_type.as_str(), now) {
+            answer.exhausted.push(closed_until(&want.job_type, until, now, false));
+            return None;
+        }
+        let has_waiting = self.indexes.waiting.get(want.job_type.as_str()).is_some_and(|waiting| !waiting.is_empty());
+        let Some(limits) = self.limits.get(want.job_type.as_str()) else {
+            if has_waiting {
+                return Some(TypeClaim::open(self, want.clone(), now));
+            }
+            answer.exhausted.push(closed_until(&want.job_type, None, now, false));
+            return None;
+        };
+        answer.limited.push(want.job_type.clone());
+        let usage = self.usage(want.job_type.as_str(), None);
+        let want = Want { slots: want.slots.min(limits.total.room(usage, now)), ahead: 0, ..want.clone() };
+        if want.is_open(free) {
+            return Some(TypeClaim::open(self, want, now));
+        }
+        if let Gate::Closed(until) = limits.total.gate(usage, now) {
+            let is_held = until.is_some() && self.has_due(&want.job_type, now);
+            answer.exhausted.push(closed_until(&want.job_type, until, now, is_held));
+        }
+        None
+    }
+
+    /// When a type has another job to claim; `None` if it may have one now.
+    fn exhausted(&self, found: &TypeClaim, now: Timestamp) -> Option<Exhausted> {
+        let job_type = &found.want.job_type;
+        if let Some(limits) = self.limits.get(job_type.as_str())
+            && let Gate::Closed(until) = limits.total.gate(self.usage(job_type.as_str(), None), now)
+        {
+            let is_held = until.is_some() && self.has_due(job_type, now);
+            return Some(closed_until(job_type, until, now, is_held));
+        }
+        let Gate::Closed(next_of_groups) = found.turns.gate() else { return None };
+        let next = found.next_due.into_iter().chain(next_of_groups).min();
+        found.is_exhausted.then(|| closed_until(job_type, next, now, found.turns.is_held()))
+    }
+
+    fn has_due(&self, job_type: &JobType, now: Timestamp) -> bool {
+        let mut waiting = self.indexes.waiting.get(job_type.as_str()).into_iter().flatten();
+        waiting.any(|position| position.scheduled_at <= now)
+    }
+
+    fn lease(&mut self, position: ClaimPosition, want: &Want, claim: &Claim, now: Timestamp) -> Option<Claimed> {
+        self.change(position.job, |row| {
+            let job = &mut row.job;
+            let has_started = job.started_at.is_some();
+            job.status = Status::Running;
+            job.lease += 1;
+            job.lease_until = Some(now.after(claim.lease));
+            job.worker = Some(claim.worker.as_str().to_owned());
+            job.started_at = Some(now);
+            job.progress = None;
+            Claimed {
+                lease: Lease { job: position.job, token: job.lease, worker: claim.worker.clone() },
+                id: job.id.clone(),
+                job_type: want.job_type.clone(),
+                payload: Ok(job.payload.clone()),
+                attempt: job.attempts.saturating_add(1),
+                max_attempts: job.max_attempts,
+                timeout: job.timeout,
+                created_at: job.created_at,
+                scheduled_at: job.scheduled_at,
+                has_steps: !row.steps.is_empty(),
+                has_started,
+                start_by: job.start_by,
+                trace_parent: job.trace_parent.clone(),
+            }
+        })
+    }
+}
+
+fn closed_until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_held: bool) -> Exhausted {
+    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_held }
+}
+
+/// Reads the waiting jobs of one wanted type in order.
+struct TypeClaim {
+    /// How many may still be taken.
+    want: Want,
+    /// The last job without a group that was met.
+    at: ClaimPosition,
+    /// The first job without a group that is due and not taken.
+    first: Option<ClaimPosition>,
+    /// When the earliest job without a group that was met and is not due will be.
+    next_due: Option<Timestamp>,
+    /// Whether every due job without a group has been taken.
+    is_exhausted: bool,
+    /// The jobs with a group.
+    turns: Turns,
+}
+
+impl TypeClaim {
+    fn open(table: &Table, want: Want, now: Timestamp) -> Self {
+        let last = table.turns.get(&want.job_type).copied();
+        let Ok(turns) = Turns::begin(&groups(table, &want.job_type), last, want.slots + want.ahead, now);
+        let mut found =
+            Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, turns };
+        found.advance(table, now);
+        found
+    }
+
+    fn first(&self) -> Option<ClaimPosition> {
+        self.first.into_iter().chain(self.turns.first().map(ClaimPosition::of_head)).min()
+    }
+
+    fn take(&mut self, position: ClaimPosition, free: &mut usize) {
+        self.want.take_one(free);
+        if self.first == Some(position) {
+            self.first = None;
+        } else {
+            self.turns.take();
+        }
+    }
+
+    /// Moves to the next due jobs.
+    fn advance(&mut self, table: &Table, now: Timestamp) {
+        let Ok(()) = self.turns.advance(&groups(table, &self.want.job_type), self.want.slots + self.want.ahead);
+        if self.first.is_none() {
+            self.advance_ungrouped(table, table.indexes.waiting.get(self.want.job_type.as_str()), now);
+        }
+    }
+
+    fn advance_ungrouped(&mut self, table: &Table, waiting: Option<&BTreeSet<ClaimPosition>>, now: Timestamp) {
+        let is_grouped =
+            |position: &ClaimPosition| table.rows.get(&position.job).is_some_and(|row| row.job.group.is_some());
+        loop {
+            let rest = (Bound::Excluded(self.at), Bound::Unbounded);
+            let Some(position) = waiting.and_then(|waiting| waiting.range(rest).next()).copied() else {
+                self.is_exhausted = true;
+                return;
+            };
+            self.at = position;
+            if is_grouped(&position) {
+                continue;
+            }
+            if position.scheduled_at <= now {
+                self.first = Some(position);
+                return;
+            }
+            self.next_due = Some(self.next_due.map_or(position.scheduled_at, |known| known.min(position.scheduled_at)));
+            self.at = position.end_of_priority();
+        }
+    }
+}
+
+fn groups<'t>(table: &'t Table, job_type: &'t JobType) -> GroupsOfType<'t> {
+    let limits = table.limits.get(job_type.as_str()).copied().unwrap_or_default();
+    GroupsOfType { table, job_type, quota: limits.per_key }
+}
+
+/// The type whose first job comes next, among those that may take one with this many free slots.
+fn next(types: &mut [TypeClaim], free: usize) -> Option<(&mut TypeClaim, ClaimPosition)> {
+    let open = types.iter_mut().filter(|found| found.want.is_open(free));
+    open.filter_map(|found| found.first().map(|position| (found, position))).min_by_key(|(_, position)| *position)
+}

@@ -1,0 +1,65 @@
+//! What the daemons of a queue say about themselves, and what they have started.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jobq_queue::{Daemon, JobRef, Lease, Timestamp, WorkerName};
+
+/// The daemons that have announced or registered themselves.
+#[derive(Debug, Default)]
+pub(crate) struct Daemons {
+    announced: BTreeMap<String, Daemon>,
+    /// The attempts that each registered worker has started and not ended.
+    started: BTreeMap<WorkerName, BTreeSet<(JobRef, i64)>>,
+}
+
+impl Daemons {
+    pub(crate) fn announce(&mut self, mut daemon: Daemon, now: Timestamp) {
+        daemon.seen_at = now;
+        daemon.drained_at = self.announced.get(&daemon.worker).and_then(|known| known.drained_at);
+        daemon.plugins.sort_by(|one, other| one.job_type.cmp(&other.job_type));
+        let silent_since = now.before(Daemon::FORGOTTEN);
+        self.announced.retain(|_, known| known.seen_at >= silent_since);
+        self.announced.insert(daemon.worker.clone(), daemon);
+    }
+
+    pub(crate) fn announced(&self) -> Vec<Daemon> {
+        self.announced.values().cloned().collect()
+    }
+
+    /// Returns whether the daemon has announced itself.
+    pub(crate) fn set_drained(&mut self, worker: &WorkerName, drained: bool, now: Timestamp) -> bool {
+        let Some(daemon) = self.announced.get_mut(worker.as_str()) else { return false };
+        daemon.drained_at = drained.then(|| daemon.drained_at.unwrap_or(now));
+        true
+    }
+
+    pub(crate) fn is_drained(&self, worker: &WorkerName) -> bool {
+        self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.drained_at.is_some())
+    }
+
+    pub(crate) fn register(&mut self, worker: &WorkerName) {
+        self.started.entry(worker.clone()).or_default();
+    }
+
+    pub(crate) fn started(&mut self, lease: &Lease) {
+        if let Some(started) = self.started.get_mut(&lease.worker) {
+            started.insert((lease.job, lease.token));
+        }
+    }
+
+    pub(crate) fn ended(&mut self, lease: &Lease) {
+        if let Some(started) = self.started.get_mut(&lease.worker) {
+            started.remove(&(lease.job, lease.token));
+        }
+    }
+
+    /// Whether the guest of this lease may have started: it has, or its worker never registered.
+    pub(crate) fn may_have_started(&self, lease: &Lease) -> bool {
+        self.started.get(&lease.worker).is_none_or(|started| started.contains(&(lease.job, lease.token)))
+    }
+
+    pub(crate) fn retire(&mut self, worker: &WorkerName) {
+        self.announced.remove(worker.as_str());
+        self.started.remove(worker);
+    }
+}

@@ -1,0 +1,37 @@
+//! Edit by hand: new values for a job that waits.
+
+use std::time::Duration;
+
+use jobq_queue::{Edit, Edited, Event, Id, Timestamp};
+
+use crate::table::Table;
+
+impl Table {
+    /// Gives a pending or failed job new values.
+    pub fn edit(&mut self, id: &Id, edit: Edit, now: Timestamp) -> Edited {
+        let Some(found) = self.find(id) else { return Edited::NotFound };
+        let (job, status) = (found.reference, found.status);
+        if status.after(Event::Claim).is_none() {
+            return Edited::Forbidden(status);
+        }
+        let waits = edit.due.is_some_and(|due| self.dependencies.set_due(job, due.instant(now)));
+        self.change(job, |row| {
+            row.history.changed("edited", edit.detail(now), now);
+            let job = &mut row.job;
+            if let Some(due) = edit.due.filter(|_| !waits).map(|due| due.instant(now)) {
+                // The limit for the first attempt keeps its distance.
+                let (later, sooner) = (due.since(job.scheduled_at), job.scheduled_at.since(due));
+                job.start_by = job.start_by.map(|start_by| start_by.after(later).before(sooner));
+                job.scheduled_at = due;
+            }
+            if let Some(payload) = edit.payload {
+                job.payload = payload.into_text();
+            }
+            job.group = edit.group.map(|group| group.as_str().to_owned()).or_else(|| job.group.take());
+            job.priority = edit.priority.unwrap_or(job.priority);
+            job.max_attempts = edit.max_attempts.or(job.max_attempts);
+            job.timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1))).or(job.timeout);
+        });
+        Edited::Done
+    }
+}

@@ -1,0 +1,146 @@
+//! How a worker ends an attempt: complete, fail, snooze, give back, release.
+
+use std::time::Duration;
+
+use jobq_queue::policy::retry::LONGEST_DELAY;
+use jobq_queue::{
+    AttemptFailure, AttemptWrite, Lease, NewJob, Outcome, Receipt, Status, StoreError, Timestamp, snooze_delay,
+};
+
+use crate::table::Table;
+
+impl Table {
+    /// running → completed. Adds `follow_ups`.
+    ///
+    /// # Errors
+    /// [`StoreError::Refused`] if a follow-up is refused. Nothing has changed then.
+    pub fn complete(
+        &mut self,
+        receipt: Receipt,
+        result: String,
+        follow_ups: Vec<NewJob>,
+        now: Timestamp,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.complete_cancelled(&receipt, now);
+        let Some(row) = self.held(&receipt.lease) else { return Ok(AttemptWrite::LeaseLost) };
+        // The job is completed before its follow-ups are added, so that one of them may take its key.
+        let before = (!follow_ups.is_empty()).then(|| row.clone());
+        let before = before.map(|row| (row, self.activity.clone()));
+        self.activity.end(&receipt, Outcome::Completed, now);
+        let job = receipt.lease.job;
+        let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
+        self.change(job, |row| {
+            row.job.status = Status::Completed;
+            row.job.completed_at = Some(now);
+            row.job.attempts = receipt.attempt;
+            row.job.result = Some(result);
+            row.job.error = None;
+            row.job.lease_until = None;
+            if receipt.drops_steps {
+                row.steps.clear();
+            }
+            row.end_attempt(receipt, Outcome::Completed, None, now);
+        });
+        let added = self.enqueue(follow_ups, now);
+        match (&added, before) {
+            (Err(_), Some((before, activity))) => {
+                self.change(job, |row| *row = before);
+                self.activity = activity;
+            }
+            _ => self.count_attempt(trial, &lease, Outcome::Completed, None, now),
+        }
+        added.map(|_| AttemptWrite::Done)
+    }
+
+    /// running → failed, or dead.
+    pub fn fail(&mut self, receipt: Receipt, failure: AttemptFailure, now: Timestamp) -> AttemptWrite {
+        self.complete_cancelled(&receipt, now);
+        let AttemptFailure { outcome, error, next } = failure;
+        self.count_end(&receipt, outcome, now);
+        let (trial, lease, group_hold) = (receipt.trial.clone(), receipt.lease.clone(), receipt.group_hold);
+        let holds = self.change_held(&lease, |row| {
+            row.job.attempts = receipt.attempt;
+            row.end_attempt(receipt, outcome, Some(error.clone()), now);
+            row.fail(error.clone(), next, now);
+        });
+        if holds {
+            if let Some(length) = group_hold {
+                self.hold_group(lease.job, now.after(length.min(LONGEST_DELAY)));
+            }
+            self.count_attempt(trial, &lease, outcome, Some(&error), now);
+        }
+        written(holds)
+    }
+
+    /// running → pending, due after `delay`. The attempt does not count.
+    pub fn snooze(&mut self, receipt: Receipt, delay: Duration, now: Timestamp) -> AttemptWrite {
+        self.complete_cancelled(&receipt, now);
+        self.count_end(&receipt, Outcome::Snoozed, now);
+        let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
+        let holds = self.change_held(&lease, |row| {
+            row.job.status = Status::Pending;
+            row.job.scheduled_at = now.after(snooze_delay(delay));
+            row.job.lease_until = None;
+            row.end_attempt(receipt, Outcome::Snoozed, None, now);
+        });
+        if holds {
+            self.count_attempt(trial, &lease, Outcome::Snoozed, None, now);
+        }
+        written(holds)
+    }
+
+    /// running → pending at the same position in the queue.
+    pub fn give_back(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
+        self.complete_cancelled(&receipt, now);
+        self.count_end(&receipt, Outcome::GivenBack, now);
+        let lease = receipt.lease.clone();
+        let holds = self.change_held(&lease, |row| {
+            row.job.status = Status::Pending;
+            row.job.lease_until = None;
+            row.end_attempt(receipt, Outcome::GivenBack, None, now);
+        });
+        written(holds)
+    }
+
+    /// Counts the end of an attempt, unless its lease is stale.
+    fn count_end(&mut self, receipt: &Receipt, outcome: Outcome, now: Timestamp) {
+        if self.held(&receipt.lease).is_some() {
+            self.activity.end(receipt, outcome, now);
+        }
+    }
+
+    /// If the job was cancelled while the guest ran, adds what the guest used to the attempt, and its last log lines.
+    fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
+        let row = self.rows.get_mut(&receipt.lease.job).filter(|row| row.holds(&receipt.lease));
+        if let Some(row) = row.filter(|row| row.job.status == Status::Cancelled) {
+            row.history.complete_cancelled(receipt, now);
+        }
+    }
+
+    /// running → pending at the same position in the queue, without an attempt.
+    pub fn release(&mut self, leases: &[Lease]) {
+        for lease in leases {
+            self.change_held(lease, |row| {
+                row.job.status = Status::Pending;
+                row.job.lease_until = None;
+                row.forget_attempt();
+            });
+        }
+    }
+}
+
+impl crate::history::Row {
+    /// Changes a job whose attempt failed. The caller adds the attempt.
+    pub(crate) fn fail(&mut self, error: String, next: jobq_queue::Next, now: Timestamp) {
+        let job = &mut self.job;
+        job.status = next.status();
+        job.scheduled_at = next.due(now).unwrap_or(job.scheduled_at);
+        job.completed_at = job.status.is_terminal().then_some(now);
+        job.error = Some(error);
+        job.lease_until = None;
+    }
+}
+
+const fn written(holds: bool) -> AttemptWrite {
+    if holds { AttemptWrite::Done } else { AttemptWrite::LeaseLost }
+}

@@ -1,0 +1,173 @@
+//! Enqueue.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use jobq_queue::{
+    Dependency, Due, Enqueued, Event, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status, StoreError, Timestamp,
+};
+
+use crate::history::{History, Row};
+use crate::table::Table;
+
+impl Table {
+    /// Adds jobs, all or none. Results are in the same order.
+    ///
+    /// # Errors
+    /// [`StoreError::Refused`] if an id is taken or a job has a limit of zero attempts.
+    pub fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
+        let before = self.inserted;
+        let may_replace = jobs.iter().any(|job| job.on_held_key != OnHeldKey::Keep);
+        let whole = may_replace.then(|| self.clone());
+        // Jobs that were not added, with the holder of their key.
+        let mut held = HashMap::new();
+        let add = |job| self.add_with_parents(job, &mut held, now);
+        let added: Result<Vec<Enqueued>, StoreError> = jobs.into_iter().map(add).collect();
+        if let (Err(_), Some(whole)) = (&added, whole) {
+            *self = whole;
+        } else if added.is_err() {
+            (before + 1..=self.inserted).for_each(|seq| self.delete(JobRef::from_seq(seq)));
+            self.inserted = before;
+        }
+        for (_, row) in self.rows.range(JobRef::from_seq(before + 1)..) {
+            self.activity.count(now, &row.job.job_type, |activity| activity.enqueued += 1);
+        }
+        added
+    }
+
+    /// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
+    pub fn holder(&self, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
+        let Some(row) = self.indexes.of_key(key).and_then(|job| self.rows.get(&job)) else {
+            return self.completed_holder(key, now);
+        };
+        let is_excepted = |lease: &Lease| {
+            let is_leased = row.job.reference == lease.job && row.job.status == Status::Running && row.holds(lease);
+            is_leased && row.job.unique_until.is_none_or(|until| until <= now)
+        };
+        (!except.is_some_and(is_excepted)).then_some(&row.job.id)
+    }
+
+    /// The unfinished job that holds `key`.
+    pub(crate) fn unfinished_holder(&self, key: &str) -> Option<&Job> {
+        self.indexes.of_key(key).and_then(|job| self.rows.get(&job)).map(|row| &row.job)
+    }
+
+    /// The completed job that still holds `key`.
+    fn completed_holder(&self, key: &str, now: Timestamp) -> Option<&Id> {
+        let holds = |job: &&Job| {
+            job.status == Status::Completed && job.key.as_deref() == Some(key) && job.unique_until > Some(now)
+        };
+        self.jobs().find(holds).map(|job| &job.id)
+    }
+
+    fn add_with_parents(
+        &mut self,
+        mut job: NewJob,
+        held: &mut HashMap<Id, Id>,
+        now: Timestamp,
+    ) -> Result<Enqueued, StoreError> {
+        let (id, after) = (job.id.clone(), std::mem::take(&mut job.after));
+        let result = self.add(job, now)?;
+        if let Enqueued::Held(holder) | Enqueued::Replaced(holder) = &result {
+            held.insert(id, holder.clone());
+            return Ok(result);
+        }
+        let added = JobRef::from_seq(self.inserted);
+        for dependency in after {
+            let parent = held.get(&dependency.parent).cloned().unwrap_or(dependency.parent);
+            if !self.add_dependency(added, &Dependency { parent: parent.clone(), ..dependency }) {
+                return Err(StoreError::Refused(format!("there is no job `{parent}` to wait for")));
+            }
+        }
+        Ok(result)
+    }
+
+    fn add(&mut self, new: NewJob, now: Timestamp) -> Result<Enqueued, StoreError> {
+        let key = new.key.as_ref().map(Key::as_str);
+        if let Some(completed) = key.and_then(|key| self.completed_holder(key, now)) {
+            return Ok(Enqueued::Held(completed.clone()));
+        }
+        if let Some(holder) = key.and_then(|key| self.unfinished_holder(key)) {
+            let (job, id, waits) = (holder.reference, holder.id.clone(), holder.status.after(Event::Claim).is_some());
+            return match new.on_held_key {
+                OnHeldKey::Keep => Ok(Enqueued::Held(id)),
+                OnHeldKey::Replace { max_wait } if waits => {
+                    self.replace(job, new, max_wait, now);
+                    Ok(Enqueued::Replaced(id))
+                }
+                OnHeldKey::Replace { .. } => {
+                    self.change(job, |row| row.job.key = None);
+                    let added = self.add(new, now)?;
+                    let behind = Dependency { parent: id, any_end: true };
+                    self.add_dependency(JobRef::from_seq(self.inserted), &behind);
+                    Ok(added)
+                }
+            };
+        }
+        if new.max_attempts == Some(0) {
+            return Err(StoreError::Refused("max_attempts must be at least 1".to_owned()));
+        }
+        let reference = JobRef::from_seq(self.inserted + 1);
+        if !self.indexes.add_id(&new.id, reference) {
+            return Err(StoreError::Refused(format!("there is already a job with the id `{}`", new.id)));
+        }
+        self.inserted += 1;
+        let row = Row { job: new_row(new, reference, now), history: History::default(), steps: Vec::new() };
+        let id = row.job.id.clone();
+        self.indexes.add(&row.job);
+        self.rows.insert(reference, row);
+        Ok(Enqueued::Added(id))
+    }
+
+    /// Makes a waiting job the new one. It is due at the latest `max_wait` after it was first enqueued.
+    fn replace(&mut self, job: JobRef, mut new: NewJob, max_wait: Option<Duration>, now: Timestamp) {
+        let Some(created_at) = self.rows.get(&job).map(|row| row.job.created_at) else { return };
+        let latest = max_wait.map_or(Timestamp::LATEST_DUE, |most| created_at.after(most));
+        let due = new.due.instant(now).min(latest);
+        new.due = Due::At(due);
+        let waits_for_parents = self.dependencies.set_due(job, due);
+        self.change(job, |row| {
+            let old = row.job.clone();
+            row.steps.clear();
+            row.job = new_row(new, job, now);
+            (row.job.id, row.job.created_at, row.job.started_at) = (old.id, old.created_at, old.started_at);
+            (row.job.lease, row.job.worker) = (old.lease, old.worker);
+            if waits_for_parents {
+                row.job.scheduled_at = old.scheduled_at;
+            }
+        });
+    }
+}
+
+fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
+    let scheduled_at = new.due.instant(now);
+    let (start_by, unique_until) = (new.start_by(scheduled_at, now), new.unique_until(now));
+    let timeout = new.timeout_millis().map(|millis| std::time::Duration::from_millis(millis.unsigned_abs()));
+    Job {
+        reference,
+        id: new.id,
+        job_type: new.job_type.as_str().to_owned(),
+        payload: new.payload.into_text(),
+        status: Status::Pending,
+        priority: new.priority,
+        attempts: 0,
+        max_attempts: new.max_attempts,
+        timeout,
+        scheduled_at,
+        started_at: None,
+        completed_at: None,
+        result: None,
+        error: None,
+        created_at: now,
+        key: new.key.map(|key| key.as_str().to_owned()),
+        group: new.group.map(|group| group.as_str().to_owned()),
+        lease: 0,
+        lease_until: None,
+        worker: None,
+        progress: None,
+        tags: new.tags,
+        start_by,
+        trace_parent: new.trace_parent,
+        unique_until,
+    }
+}

@@ -1,0 +1,37 @@
+//! Expiry: pending → cancelled, for jobs whose first attempt had to start by now.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{AttemptWrite, Expired, Job, JobRef, JobType, Lease, Status, Timestamp};
+
+use crate::table::Table;
+
+impl Table {
+    /// Cancels at most `limit` jobs that have not started in time.
+    pub fn expire(&mut self, start_within: &BTreeMap<JobType, Duration>, limit: usize, now: Timestamp) -> Vec<Expired> {
+        let is_overdue = |job: &&Job| {
+            let by_type = || start_within.get(job.job_type.as_str()).map(|within| job.scheduled_at.after(*within));
+            let start_by = job.start_by.or_else(by_type);
+            job.status == Status::Pending && job.started_at.is_none() && start_by.is_some_and(|start_by| start_by < now)
+        };
+        let overdue: Vec<JobRef> = self.jobs().filter(is_overdue).map(|job| job.reference).take(limit).collect();
+        let expire = |job| self.change(job, |row| mark_expired(&mut row.job, now));
+        overdue.into_iter().filter_map(expire).collect()
+    }
+
+    /// running → cancelled, for a guest that has not started.
+    pub fn expire_claimed(&mut self, lease: &Lease, now: Timestamp) -> AttemptWrite {
+        let holds = self.change_held(lease, |row| {
+            (row.job.lease_until, row.job.worker, row.job.started_at) = (None, None, None);
+            mark_expired(&mut row.job, now);
+        });
+        if holds { AttemptWrite::Done } else { AttemptWrite::LeaseLost }
+    }
+}
+
+fn mark_expired(job: &mut Job, now: Timestamp) -> Expired {
+    (job.status, job.completed_at) = (Status::Cancelled, Some(now));
+    job.error = Some(Expired::ERROR.to_owned());
+    Expired { id: job.id.clone(), job_type: job.job_type.clone() }
+}

@@ -1,0 +1,109 @@
+//! What a claim may take: the limits of a type and of its groups.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::ops::Bound;
+
+use jobq_queue::policy::limits::Usage;
+use jobq_queue::policy::round_robin::{Groups, Head};
+use jobq_queue::{Job, JobRef, JobType, Quota, Timestamp};
+
+use crate::indexes::GroupPosition;
+use crate::table::Table;
+
+impl Table {
+    /// How far the limits of a type, or of one of its groups, are used.
+    pub(crate) fn usage(&self, job_type: &str, group: Option<&str>) -> Usage {
+        let counts =
+            |job: &&Job| job.job_type == job_type && group.is_none_or(|group| job.group.as_deref() == Some(group));
+        let arrival = self.arrivals.get(&(job_type.to_owned(), group.map(str::to_owned))).copied();
+        let held_until = group.and_then(|group| self.holds.get(&(job_type.to_owned(), group.to_owned())).copied());
+        Usage { running: self.running().filter(counts).count(), arrival, held_until }
+    }
+
+    /// Lets no job of this one's group start before an instant.
+    pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp) {
+        let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) else { return };
+        let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
+        *held_until = until.max(*held_until);
+    }
+
+    /// Counts a job that was leased in the rates.
+    pub(crate) fn count_start(&mut self, job: JobRef, now: Timestamp) {
+        let Some(row) = self.rows.get(&job) else { return };
+        let (job_type, group) = (row.job.job_type.clone(), row.job.group.clone());
+        let Some(limits) = self.limits.get(&job_type).copied() else { return };
+        let of_group = group.map(|group| (limits.per_key, Some(group)));
+        for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {
+            let mut usage = self.usage(&job_type, group.as_deref());
+            quota.start(&mut usage, now);
+            if let Some(arrival) = usage.arrival {
+                self.arrivals.insert((job_type.clone(), group), arrival);
+            }
+        }
+    }
+}
+
+/// The waiting jobs of one type that have a group.
+pub(crate) struct GroupsOfType<'t> {
+    pub(crate) table: &'t Table,
+    pub(crate) job_type: &'t JobType,
+    pub(crate) quota: Quota,
+}
+
+impl GroupsOfType<'_> {
+    /// The waiting jobs behind a position, in order.
+    fn waiting_behind(&self, position: GroupPosition) -> impl Iterator<Item = Head> {
+        let grouped = self.table.indexes.grouped.get(self.job_type.as_str()).into_iter();
+        let rest =
+            grouped.flat_map(move |grouped| grouped.range((Bound::Excluded(position.clone()), Bound::Unbounded)));
+        rest.map(|(inverse_priority, _, scheduled_at, job)| Head {
+            priority: -inverse_priority,
+            scheduled_at: *scheduled_at,
+            job: *job,
+        })
+    }
+
+    fn group_of(&self, job: JobRef) -> Option<String> {
+        self.table.rows.get(&job).and_then(|row| row.job.group.clone())
+    }
+}
+
+impl Groups for GroupsOfType<'_> {
+    type Error = Infallible;
+
+    fn quota(&self) -> Quota {
+        self.quota
+    }
+
+    fn next_priority(&self, below: i64) -> Result<Option<i64>, Infallible> {
+        if self.table.indexes.grouped.get(self.job_type.as_str()).is_none_or(BTreeSet::is_empty) {
+            return Ok(None);
+        }
+        let first = self.waiting_behind(first_position(below - 1, String::new())).next();
+        Ok(first.map(|head| head.priority))
+    }
+
+    fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Infallible> {
+        let position = match after.and_then(|job| self.group_of(job)) {
+            Some(group) => (-priority, group, Timestamp::from_millis(i64::MAX), JobRef::from_seq(i64::MAX)),
+            None => first_position(priority, String::new()),
+        };
+        let head = self.waiting_behind(position).next().filter(|head| head.priority == priority);
+        let usage = |head: &Head| self.table.usage(self.job_type.as_str(), self.group_of(head.job).as_deref());
+        Ok(head.map(|head| (head, usage(&head))))
+    }
+
+    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>, Infallible> {
+        let Some(group) = self.group_of(job) else { return Ok(Vec::new()) };
+        let behind = self.waiting_behind(first_position(priority, group.clone()));
+        let of_group =
+            behind.take_while(|head| head.priority == priority && self.group_of(head.job).as_ref() == Some(&group));
+        Ok(of_group.take(most).collect())
+    }
+}
+
+/// Before the jobs of a group with this priority.
+fn first_position(priority: i64, group: String) -> GroupPosition {
+    (-priority, group, Timestamp::from_millis(i64::MIN), JobRef::from_seq(i64::MIN))
+}

@@ -1,0 +1,45 @@
+//! What a heartbeat writes about running attempts: longer leases, log lines and progress.
+
+use std::time::Duration;
+
+use jobq_queue::{Job, Lease, Progress, StaleLease, Status, Timestamp};
+
+use crate::table::Table;
+
+impl Table {
+    /// Extends leases and returns those that are no longer valid.
+    pub fn renew(&mut self, leases: &[Lease], hold: Duration, now: Timestamp) -> Vec<StaleLease> {
+        for lease in leases {
+            self.change_held(lease, |row| row.job.lease_until = Some(now.after(hold)));
+        }
+        self.stale(leases)
+    }
+
+    /// The running jobs, by the end of their leases.
+    pub fn running(&self) -> impl Iterator<Item = &Job> {
+        self.indexes.running.iter().filter_map(|(_, job)| self.rows.get(job)).map(|row| &row.job)
+    }
+
+    /// Returns those of `leases` that are no longer valid.
+    pub fn stale(&self, leases: &[Lease]) -> Vec<StaleLease> {
+        let stale = |lease: &Lease| {
+            let status = self.rows.get(&lease.job).filter(|row| row.holds(lease)).map(|row| row.job.status);
+            let cancelled = status == Some(Status::Cancelled);
+            (status != Some(Status::Running)).then(|| StaleLease { lease: lease.clone(), cancelled })
+        };
+        leases.iter().filter_map(stale).collect()
+    }
+
+    /// Writes the log lines and progress of running attempts. The log of a cancelled job goes on until its guest has ended.
+    pub fn save_progress(&mut self, progress: Vec<Progress>) {
+        for Progress { lease, lines, progress } in progress {
+            let Some(row) = self.rows.get_mut(&lease.job).filter(|row| row.holds(&lease)) else { continue };
+            if matches!(row.job.status, Status::Running | Status::Cancelled) {
+                row.history.log(lease.token, row.job.attempts.saturating_add(1), lines);
+            }
+            if row.job.status == Status::Running {
+                row.job.progress = progress.or(row.job.progress.take());
+            }
+        }
+    }
+}

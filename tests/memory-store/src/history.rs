@@ -1,0 +1,113 @@
+//! A row: the job, its last 100 attempts, their log lines, and its steps.
+
+use std::time::Duration;
+
+use jobq_queue::model::author::author;
+use jobq_queue::{AttemptRecord, Job, LogLine, ManualChange, Outcome, Receipt, StepRecord, Timestamp};
+
+/// A job with its attempts, log lines and steps.
+#[derive(Clone, Debug)]
+pub(crate) struct Row {
+    pub(crate) job: Job,
+    pub(crate) history: History,
+    /// In the order in which they were first begun.
+    pub(crate) steps: Vec<Step>,
+}
+
+/// A step of one job.
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) position: u32,
+    pub(crate) record: StepRecord,
+    pub(crate) value: Option<Vec<u8>>,
+}
+
+/// The attempts and log lines of one job, and what was changed by hand.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History {
+    pub(crate) attempts: Vec<AttemptRecord>,
+    pub(crate) lines: Vec<LogLine>,
+    pub(crate) changes: Vec<ManualChange>,
+}
+
+impl History {
+    pub(crate) fn log(&mut self, lease: i64, attempt: u32, lines: Vec<LogLine>) {
+        self.lines.extend(lines.into_iter().map(|line| LogLine { lease, attempt, ..line }));
+    }
+
+    pub(crate) fn changed(&mut self, action: &str, detail: String, now: Timestamp) {
+        let who = author().to_string();
+        self.changes.push(ManualChange { time: now, who, action: action.to_owned(), detail });
+        let extra = self.changes.len().saturating_sub(ManualChange::KEPT);
+        self.changes.drain(..extra);
+    }
+
+    /// Adds what the guest used to an attempt that a cancel has ended.
+    pub(crate) fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
+        let token = receipt.lease.token;
+        let is_open = |entry: &&mut AttemptRecord| {
+            (entry.lease, entry.outcome, entry.digest) == (token, Outcome::Cancelled, None)
+        };
+        let Some(entry) = self.attempts.last_mut().filter(is_open) else { return };
+        (entry.started_at, entry.duration) = (now.before(receipt.duration), whole_millis(receipt.duration));
+        (entry.fuel, entry.peak_memory, entry.digest) = (receipt.fuel, receipt.peak_memory, receipt.digest);
+        self.log(token, receipt.attempt, receipt.lines.clone());
+    }
+
+    fn add(&mut self, entry: AttemptRecord) {
+        self.attempts.push(entry);
+        if self.attempts.len() > AttemptRecord::KEPT {
+            self.attempts.remove(0);
+            let oldest = self.attempts.first().map_or(i64::MIN, |entry| entry.lease);
+            self.lines.retain(|line| line.lease >= oldest);
+        }
+    }
+}
+
+impl Row {
+    /// Adds the attempt that a worker ends `now`, and its last log lines.
+    pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
+        let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
+        self.history.log(lease.token, attempt, lines);
+        let (started_at, duration) = (now.before(duration), whole_millis(duration));
+        self.job.started_at = Some(started_at);
+        let lease = lease.token;
+        self.history.add(AttemptRecord {
+            attempt,
+            outcome,
+            error,
+            lease,
+            started_at,
+            duration,
+            fuel,
+            peak_memory,
+            digest,
+        });
+    }
+
+    /// Adds the running attempt, which ends `now` without a receipt: its worker was lost or the job was cancelled.
+    pub(crate) fn end_attempt_without_receipt(&mut self, outcome: Outcome, error: Option<String>, now: Timestamp) {
+        let started_at = self.job.started_at.unwrap_or(now);
+        self.history.add(AttemptRecord {
+            attempt: self.job.attempts.saturating_add(1),
+            outcome,
+            error,
+            lease: self.job.lease,
+            started_at,
+            duration: now.since(started_at),
+            fuel: None,
+            peak_memory: None,
+            digest: None,
+        });
+    }
+
+    /// Restores worker and start to before the attempt, which never started.
+    pub(crate) fn forget_attempt(&mut self) {
+        self.job.worker = None;
+        self.job.started_at = self.history.attempts.last().map(|entry| entry.started_at);
+    }
+}
+
+fn whole_millis(duration: Duration) -> Duration {
+    Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
+}

@@ -1,0 +1,148 @@
+//! Looking at many jobs: lists, selections, counts.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{
+    Activities, Counts, DigestPrefix, Filter, Job, JobRef, JobTime, Order, Overview, Page, Position, Selected, Status,
+    Timestamp, TypeOverview,
+};
+
+use crate::indexes::ClaimPosition;
+use crate::table::Table;
+
+impl Table {
+    /// A page of jobs, each passed through `show`.
+    pub(crate) fn list(&self, filter: &Filter, show: impl Fn(&Job) -> Job, now: Timestamp) -> Page<Job> {
+        let mut jobs = self.matching(filter, show, now);
+        let is_after = |job: &Job, after: Position| position(job, filter.order).cmp_in(&after, filter.order).is_gt();
+        jobs.retain(|job| filter.after.is_none_or(|after| is_after(job, after)));
+        let more = jobs.len() >= filter.limit;
+        jobs.truncate(filter.limit);
+        let next = jobs.last().map(|job| position(job, filter.order)).filter(|_| more);
+        let compared = if filter.compares_each() { self.rows.len() } else { 0 };
+        Page { jobs, next, compared }
+    }
+
+    /// All jobs that match the filter, in its order.
+    pub(crate) fn matching(&self, filter: &Filter, show: impl Fn(&Job) -> Job, now: Timestamp) -> Vec<Job> {
+        let fits = |job: &Job| filter.names(job.status) && self.fits(filter, job, now);
+        let mut jobs: Vec<Job> = self.jobs().rev().map(show).filter(fits).collect();
+        jobs.sort_by(|one, other| position(one, filter.order).cmp_in(&position(other, filter.order), filter.order));
+        jobs
+    }
+
+    /// Whether a job fits a filter, whatever its state.
+    fn fits(&self, filter: &Filter, job: &Job, now: Timestamp) -> bool {
+        let is = |wanted: &Option<String>, found: Option<&str>| wanted.is_none() || wanted.as_deref() == found;
+        let contains = |text: &String| {
+            let error = job.error.as_deref().unwrap_or_default().to_ascii_lowercase();
+            error.contains(&text.to_ascii_lowercase())
+        };
+        let ran = |digest: &DigestPrefix| {
+            let mut digests = self.attempts(&job.id).iter().filter_map(|attempt| attempt.digest);
+            digests.any(|ran| ran.to_string().starts_with(digest.as_str()))
+        };
+        let at = match filter.by {
+            JobTime::Created => Some(job.created_at),
+            JobTime::Started => job.started_at,
+            JobTime::Ended => job.completed_at,
+            JobTime::Latest => job.completed_at.or(Some(job.created_at)),
+        };
+        let (first, last) = filter.period(now);
+        let has_period = filter.since.is_some() || filter.until.is_some();
+        is(&filter.job_type, Some(&job.job_type))
+            && is(&filter.key, job.key.as_deref())
+            && is(&filter.group, job.group.as_deref())
+            && filter.tags.iter().all(|(name, value)| job.tags.get(name) == Some(value))
+            && filter.error.as_ref().is_none_or(contains)
+            && filter.digest.as_ref().is_none_or(ran)
+            && (!has_period || at.is_some_and(|at| (first..=last).contains(&at)))
+    }
+
+    /// Notes how long the oldest due job of each type has been due.
+    pub fn note_oldest_due(&mut self, ages: &[(String, Duration)], now: Timestamp) {
+        ages.iter().for_each(|(job_type, age)| self.activity.note_oldest_due(job_type, *age, now));
+    }
+
+    /// What happened since `last` before now.
+    pub fn activity(&self, last: Duration, now: Timestamp) -> Activities {
+        let since = now.before(last).floor(Activities::PERIOD);
+        let periods = self.activity.clone().into_periods().filter(|period| period.start >= since);
+        Activities { now, periods: periods.collect() }
+    }
+
+    /// The number of jobs in total and of each type.
+    pub(crate) fn overview(&self, now: Timestamp, show: impl Fn(&Job) -> Job) -> Overview {
+        let mut types = BTreeMap::<String, TypeOverview>::new();
+        let mut counts = Counts::new();
+        for job in self.jobs().map(show) {
+            *counts.entry(job.status).or_default() += 1;
+            if job.status.is_terminal() && job.status != Status::Dead {
+                continue;
+            }
+            let entry = types.entry(job.job_type.clone()).or_default();
+            *entry.counts.entry(job.status).or_default() += 1;
+            let is_due = matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;
+            entry.oldest_due = entry.oldest_due.into_iter().chain(is_due.then_some(job.scheduled_at)).min();
+        }
+        let types = types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect();
+        Overview { counts, types }
+    }
+
+    /// The jobs that match `filter`: of each state, those that ended or are due first before the others.
+    pub fn select(&self, filter: &Filter, now: Timestamp) -> Selected {
+        let is_named = |status: &Status| filter.states.is_empty() || filter.states.contains(status);
+        let found = Status::ALL.into_iter().filter(is_named).flat_map(|status| self.of_state(status));
+        let fitting = found.filter(|job| self.fits(filter, job, now));
+        self.selected(fitting.take(filter.limit).map(|job| job.reference).collect())
+    }
+
+    /// How many jobs have not ended.
+    pub fn unfinished(&self) -> usize {
+        self.rows.len() - self.indexes.ended.len()
+    }
+
+    /// The number of jobs in each state.
+    pub fn counts(&self) -> Counts {
+        let mut counts = Counts::new();
+        for job in self.jobs() {
+            *counts.entry(job.status).or_default() += 1;
+        }
+        counts
+    }
+
+    /// How many waiting jobs are not due and come due `within` this time.
+    pub fn due_within(&self, within: Duration, now: Timestamp) -> u64 {
+        let is_due = |spot: &&ClaimPosition| spot.scheduled_at > now && spot.scheduled_at <= now.after(within);
+        self.indexes.waiting.values().flatten().filter(is_due).count() as u64
+    }
+
+    pub(crate) fn selected(&self, jobs: Vec<JobRef>) -> Selected {
+        let first = jobs.iter().take(Selected::FIRST).filter_map(|job| self.rows.get(job));
+        let first = first.map(|row| row.job.id.clone()).collect();
+        Selected { jobs, first }
+    }
+
+    /// The jobs of one state in the order in which a selection takes them.
+    fn of_state(&self, status: Status) -> Vec<&Job> {
+        let references: Vec<JobRef> = match status {
+            Status::Pending | Status::Failed => self.indexes.waiting.values().flatten().map(|spot| spot.job).collect(),
+            Status::Running => self.indexes.running.iter().map(|(_, job)| *job).collect(),
+            Status::Completed | Status::Dead | Status::Cancelled => {
+                self.indexes.ended.iter().map(|(.., job)| *job).collect()
+            }
+        };
+        let jobs = references.iter().filter_map(|job| self.rows.get(job)).map(|row| &row.job);
+        jobs.filter(|job| job.status == status).collect()
+    }
+}
+
+fn position(job: &Job, order: Order) -> Position {
+    let at = match order {
+        Order::Created => None,
+        Order::Ended => job.completed_at,
+        Order::Scheduled => Some(job.scheduled_at),
+    };
+    Position { at, job: job.reference }
+}

@@ -1,0 +1,61 @@
+//! Retry by hand: failed, dead, cancelled → pending.
+
+use jobq_queue::model::manual_change::retry_detail;
+use jobq_queue::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};
+
+use crate::table::Table;
+
+impl Table {
+    /// failed, dead or cancelled → pending, due now, with at least one more attempt.
+    pub fn retry(&mut self, id: &Id, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
+        self.indexes.of_id(id).map_or(Retried::NotFound, |job| self.retry_one(job, policies, steps, now))
+    }
+
+    /// [`retry`](Self::retry) for every job of `jobs` that is still in one of the states `from`.
+    pub fn retry_many(
+        &mut self,
+        jobs: &[JobRef],
+        from: &[Status],
+        policies: &RetryPolicies,
+        steps: &DropSteps,
+        now: Timestamp,
+    ) -> BulkResult {
+        let mut answer = BulkResult::default();
+        for job in jobs {
+            let asked = self.rows.get(job).is_some_and(|row| from.contains(&row.job.status));
+            match asked.then(|| self.retry_one(*job, policies, steps, now)) {
+                Some(Retried::From(_)) => answer.moved += 1,
+                Some(Retried::KeyTaken(_)) => answer.key_taken += 1,
+                Some(Retried::NoStep(_)) => answer.no_step += 1,
+                Some(Retried::Forbidden(_) | Retried::NotFound) | None => answer.gone += 1,
+            }
+        }
+        answer
+    }
+
+    fn retry_one(&mut self, job: JobRef, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
+        let Some(row) = self.rows.get(&job) else { return Retried::NotFound };
+        let status = row.job.status;
+        let Some(after) = status.after(Event::Retry) else { return Retried::Forbidden(status) };
+        let key = row.job.key.as_deref().filter(|_| status.is_terminal());
+        if let Some(holder) = key.and_then(|key| self.unfinished_holder(key)) {
+            return Retried::KeyTaken(holder.id.clone());
+        }
+        let kept = match row.kept_steps(steps) {
+            Ok(kept) => kept,
+            Err(names) => return Retried::NoStep(names),
+        };
+        self.change(job, |row| {
+            row.steps.truncate(kept);
+            row.history.changed("retried", retry_detail(status, steps), now);
+            let job = &mut row.job;
+            job.max_attempts = policies.of(&job.job_type).limit_for_retry(job.attempts, job.max_attempts);
+            job.status = after;
+            job.scheduled_at = now;
+            job.completed_at = None;
+            job.start_by = None;
+        });
+        self.wait_again(job);
+        Retried::From(status)
+    }
+}

@@ -1,0 +1,83 @@
+//! Steps: results that outlive their attempt.
+
+use jobq_queue::{DropSteps, Id, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep, Timestamp};
+
+use crate::history::{Row, Step};
+use crate::table::Table;
+
+impl Row {
+    /// How many steps a retry by hand keeps. If there is no such step, the names of all.
+    pub(crate) fn kept_steps(&self, drop: &DropSteps) -> Result<usize, Vec<String>> {
+        match drop {
+            DropSteps::None => Ok(self.steps.len()),
+            DropSteps::All => Ok(0),
+            DropSteps::From(name) => {
+                let found = self.steps.iter().position(|step| step.record.name == *name);
+                found.ok_or_else(|| self.steps.iter().map(|step| step.record.name.clone()).collect())
+            }
+        }
+    }
+}
+
+impl Table {
+    /// The steps of a running job; `None` if the lease is stale.
+    pub fn load_steps(&mut self, lease: &Lease) -> Option<Vec<StoredStep>> {
+        let row = self.held(lease)?;
+        let stored = |step: &Step| StoredStep {
+            name: step.record.name.clone(),
+            position: step.position,
+            begun: step.record.begun,
+            digest: step.record.digest,
+            value: step.value.clone(),
+        };
+        Some(row.steps.iter().map(stored).collect())
+    }
+
+    /// Begins a step that isn't finished.
+    pub fn begin_step(&mut self, step: StepBegin, now: Timestamp) -> StepWrite {
+        let Some(row) = self.held(&step.lease) else { return StepWrite::LeaseLost };
+        let StepBegin { lease, attempt, digest, name, position } = step;
+        let lease = lease.token;
+        let begun = match row.steps.iter().find(|known| known.record.name == name) {
+            Some(known) if known.value.is_some() => return StepWrite::Done,
+            Some(known) => known.record.begun + u32::from(known.record.lease != lease),
+            None => 1,
+        };
+        let record = StepRecord { name, begun, attempt, lease, begun_at: now, finished_at: None, digest, size: None };
+        match row.steps.iter_mut().find(|known| known.record.name == record.name) {
+            Some(known) => known.record = record,
+            None => row.steps.push(Step { position, record, value: None }),
+        }
+        row.steps.sort_by_key(|step| step.position);
+        StepWrite::Done
+    }
+
+    /// Stores the value of a step and extends the lease.
+    pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> StepWrite {
+        let StepFinish { lease, name, value, hold } = finish;
+        let mut written = StepWrite::NotBegun;
+        let holds = self.change_held(&lease, |row| {
+            row.job.lease_until = Some(now.after(hold));
+            let Some(step) = row.steps.iter_mut().find(|step| step.record.name == name) else { return };
+            written = StepWrite::Done;
+            if step.value.is_none() {
+                step.record.finished_at = Some(now);
+                step.record.size = Some(value.len() as u64);
+                step.value = Some(value);
+            }
+        });
+        if holds { written } else { StepWrite::LeaseLost }
+    }
+
+    /// Deletes steps of a running job.
+    pub fn forget_steps(&mut self, lease: &Lease, names: &[String]) -> StepWrite {
+        let Some(row) = self.held(lease) else { return StepWrite::LeaseLost };
+        row.steps.retain(|step| !names.contains(&step.record.name));
+        StepWrite::Done
+    }
+
+    /// The steps of a job, in the order in which they were first begun.
+    pub fn steps(&self, id: &Id) -> Vec<StepRecord> {
+        self.row(id).map_or(Vec::new(), |row| row.steps.iter().map(|step| step.record.clone()).collect())
+    }
+}

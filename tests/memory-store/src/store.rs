@@ -1,0 +1,534 @@
+//! The table with a lock and a clock, as a [`Store`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use jobq_queue::model::author::author;
+use jobq_queue::model::job::Leased;
+use jobq_queue::{
+    Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
+    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, GivenBack,
+    HookNews, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange,
+    Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, Producer, Progress, Pruned,
+    PushedPlugin, Receipt, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
+    ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite,
+    Store, StoreError, StoredStep, Telling, Tick, Ticked, Timestamp, TypeLimits, TypeStates, VersionRecord, WorkerName,
+};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::watch;
+
+use crate::daemons::Daemons;
+use crate::rescue::LostAttempts;
+use crate::table::Table;
+
+/// A queue in memory, for tests of applications and of the worker. It ends with the process.
+///
+/// ```
+/// use jobq::queue::memory::MemoryStore;
+/// use jobq::queue::{JobType, NewJob, Payload, Store};
+/// # tokio::runtime::Runtime::new()?.block_on(async {
+/// let store = MemoryStore::new();
+/// let job = NewJob::new(JobType::parse("send_email")?, Payload::parse("{}".into(), 1000)?);
+/// store.enqueue(vec![job]).await?;
+/// assert_eq!(store.counts().await?.values().sum::<u64>(), 1);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// # })?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub struct MemoryStore {
+    state: Mutex<State>,
+    changes: watch::Sender<ChangeCursor>,
+    clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
+}
+
+#[derive(Default)]
+struct State {
+    table: Table,
+    daemons: Daemons,
+    plugins: BTreeMap<JobType, (PushedPlugin, Vec<u8>)>,
+    parked: Option<ParkedClaim>,
+    is_closed: bool,
+}
+
+impl Default for MemoryStore {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl MemoryStore {
+    /// An empty queue that uses the clock of this machine.
+    pub fn new() -> Self {
+        Self::with_clock(Timestamp::now)
+    }
+
+    /// An empty queue that uses another clock.
+    pub fn with_clock(clock: impl Fn() -> Timestamp + Send + Sync + 'static) -> Self {
+        let changes = watch::Sender::new(ChangeCursor::default().next());
+        Self { state: Mutex::default(), changes, clock: Box::new(clock) }
+    }
+
+    /// Reads the queue.
+    fn look<T>(&self, look: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
+        let mut state = self.lock();
+        if state.is_closed {
+            return Err(StoreError::Closed);
+        }
+        Ok(look(&mut state, (self.clock)()))
+    }
+
+    /// Changes the queue and notifies waiting calls.
+    fn write<T>(&self, write: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
+        self.write_if(|_| true, write)
+    }
+
+    /// Changes the queue, and notifies waiting calls if the result says that something changed.
+    fn write_if<T>(
+        &self,
+        changed: impl FnOnce(&T) -> bool,
+        write: impl FnOnce(&mut State, Timestamp) -> T,
+    ) -> Result<T, StoreError> {
+        let answer = self.look(write)?;
+        if changed(&answer) {
+            self.changes.send_modify(|newest| *newest = newest.next());
+        }
+        Ok(answer)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock()
+    }
+}
+
+impl State {
+    /// The job as a reader sees it: pending, where it is leased and known not to have started.
+    fn shown(&self, job: &Job) -> Job {
+        let mut shown = job.clone();
+        let worker = job.worker.as_deref().unwrap_or_default();
+        let lease = Lease { job: job.reference, token: job.lease, worker: WorkerName::new(worker) };
+        if job.status == Status::Running && !self.daemons.may_have_started(&lease) {
+            shown.show_as_pending();
+        }
+        shown
+    }
+
+    fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
+        let added = self.table.enqueue(jobs, now)?;
+        self.run_parked_claim(now);
+        Ok(added)
+    }
+
+    fn tick(&mut self, tick: Tick, now: Timestamp) -> Result<Ticked, StoreError> {
+        let ticked = self.table.tick(tick, now)?;
+        self.run_parked_claim(now);
+        Ok(ticked)
+    }
+
+    fn run_parked_claim(&mut self, now: Timestamp) {
+        if let Some((claim, answer)) = self.parked.take().and_then(|parked| parked.take()) {
+            // Receiver dropped.
+            _ = answer.send(Ok(self.table.claim(&claim, now)));
+        }
+    }
+}
+
+#[async_trait]
+impl Producer for MemoryStore {
+    async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
+        self.write(|state, now| state.enqueue(jobs, now))?
+    }
+
+    async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
+        self.look(|state, now| state.table.holder(key, except.as_ref(), now).cloned())
+    }
+}
+
+#[async_trait]
+impl Executor for MemoryStore {
+    async fn claim(&self, claim: Claim) -> Result<Claims, StoreError> {
+        self.write_if(|claims: &Claims| !claims.jobs.is_empty(), |state, now| state.table.claim(&claim, now))
+    }
+
+    fn park_claim(&self, claim: ParkedClaim) {
+        self.lock().parked = Some(claim);
+    }
+
+    fn started(&self, lease: &Lease) {
+        self.lock().daemons.started(lease);
+    }
+
+    fn ended(&self, lease: &Lease) {
+        self.lock().daemons.ended(lease);
+    }
+
+    async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
+        self.write(|state, now| state.table.renew(&leases, lease, now))
+    }
+
+    async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
+        self.look(|state, _| state.table.stale(&leases))
+    }
+
+    async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError> {
+        self.look(|state, _| state.table.lease_states(&leases))
+    }
+
+    async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
+        self.write(|state, _| state.table.save_progress(progress))
+    }
+
+    async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {
+        self.look(|state, _| state.table.load_steps(&lease))
+    }
+
+    async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError> {
+        self.write(|state, now| state.table.begin_step(step, now))
+    }
+
+    async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
+        self.write(|state, now| state.table.finish_step(step, now))
+    }
+
+    async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
+        self.write(|state, _| state.table.forget_steps(&lease, &names))
+    }
+
+    async fn complete(
+        &self,
+        receipt: Receipt,
+        result: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.complete(receipt, result, follow_ups, now))?
+    }
+
+    async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.fail(receipt, failure, now))
+    }
+
+    async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.snooze(receipt, delay, now))
+    }
+
+    async fn give_back(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.give_back(receipt, now))
+    }
+
+    async fn release(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
+        self.write(|state, _| state.table.release(&leases))
+    }
+
+    async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.expire_claimed(&lease, now))
+    }
+}
+
+#[async_trait]
+impl Inspector for MemoryStore {
+    async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
+        self.look(|state, _| state.table.resolve(id))
+    }
+
+    async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
+        self.look(|state, _| state.table.find(id).map(|job| state.shown(job)))
+    }
+
+    async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError> {
+        self.look(|state, now| state.table.list(&filter, |job| state.shown(job), now))
+    }
+
+    async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError> {
+        let Page { jobs, next, compared } = self.list(filter).await?;
+        Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
+    }
+
+    async fn matching(&self, filter: Filter, most: usize) -> Result<usize, StoreError> {
+        self.look(|state, now| state.table.matching(&filter, |job| state.shown(job), now).len().min(most))
+    }
+
+    async fn select(&self, filter: Filter) -> Result<Selected, StoreError> {
+        self.look(|state, now| state.table.select(&filter, now))
+    }
+
+    async fn attempts(&self, id: &Id) -> Result<Vec<AttemptRecord>, StoreError> {
+        self.look(|state, _| state.table.attempts(id).to_vec())
+    }
+
+    async fn history(&self, id: &Id) -> Result<Option<(Job, Vec<AttemptRecord>)>, StoreError> {
+        self.look(|state, _| Some((state.shown(state.table.find(id)?), state.table.attempts(id).to_vec())))
+    }
+
+    async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError> {
+        self.look(|state, _| state.table.steps(id))
+    }
+
+    async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
+        self.look(|state, _| state.table.row(id).map_or_else(Vec::new, |row| row.history.changes.clone()))
+    }
+
+    async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError> {
+        self.look(|state, _| state.table.relatives(id))
+    }
+
+    async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError> {
+        self.look(|state, _| state.table.logs(id).get(skip..).unwrap_or_default().to_vec())
+    }
+
+    async fn obstacle(&self, id: &Id) -> Result<Option<Obstacle>, StoreError> {
+        self.look(|state, now| state.table.obstacle(id, now))
+    }
+
+    async fn change(&self, since: ChangeCursor, _: Duration, _: Duration) -> Result<ChangeCursor, StoreError> {
+        let mut changes = self.changes.subscribe();
+        let newest = changes.wait_for(|newest| *newest > since).await.map_err(|_| StoreError::Closed)?;
+        let newest = *newest;
+        self.look(|_, _| newest)
+    }
+}
+
+#[async_trait]
+impl Monitor for MemoryStore {
+    async fn counts(&self) -> Result<Counts, StoreError> {
+        self.look(|state, _| state.table.counts())
+    }
+
+    async fn overview(&self) -> Result<Overview, StoreError> {
+        self.look(|state, now| state.table.overview(now, |job| state.shown(job)))
+    }
+
+    async fn types(&self) -> Result<TypeStates, StoreError> {
+        self.look(|state, now| state.table.types(now))
+    }
+
+    async fn activity(&self, last: Duration) -> Result<Activities, StoreError> {
+        self.look(|state, now| state.table.activity(last, now))
+    }
+
+    async fn has_running(&self) -> Result<bool, StoreError> {
+        self.look(|state, _| state.table.running().next().is_some())
+    }
+
+    async fn due_within(&self, within: Duration) -> Result<u64, StoreError> {
+        self.look(|state, now| state.table.due_within(within, now))
+    }
+
+    async fn health(&self) -> Result<Option<String>, StoreError> {
+        Ok(None)
+    }
+}
+
+#[async_trait]
+impl Admin for MemoryStore {
+    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
+        self.write(|state, now| state.table.cancel(id, now))
+    }
+
+    async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
+        self.write(|state, now| state.table.retry(id, &policies, &steps, now))
+    }
+
+    async fn retry_with(
+        &self,
+        id: &Id,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+        payload: Payload,
+    ) -> Result<Retried, StoreError> {
+        let edit = Edit { payload: Some(payload), ..Edit::default() };
+        self.write(|state, now| {
+            let retried = state.table.retry(id, &policies, &steps, now);
+            if matches!(retried, Retried::From(_)) {
+                state.table.edit(id, edit, now);
+            }
+            retried
+        })
+    }
+
+    async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
+        self.write(|state, now| state.table.edit(id, edit, now))
+    }
+
+    async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError> {
+        self.write(|state, now| state.table.cancel_many(&jobs, &from, now))
+    }
+
+    async fn retry_many(
+        &self,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<BulkResult, StoreError> {
+        self.write(|state, now| state.table.retry_many(&jobs, &from, &policies, &steps, now))
+    }
+
+    async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
+        self.write(|state, _| state.table.delete_many(&jobs, &from))
+    }
+
+    /// Nothing remains.
+    async fn erase_deleted(&self) {}
+
+    async fn pause(
+        &self,
+        scope: PauseScope,
+        length: Option<Duration>,
+        reason: Option<String>,
+    ) -> Result<Pause, StoreError> {
+        self.write(|state, now| state.table.pause(&scope, length, reason.as_deref(), now))
+    }
+
+    async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
+        self.write(|state, now| state.table.resume(&scope, now))
+    }
+}
+
+#[async_trait]
+impl Scheduler for MemoryStore {
+    async fn schedules(&self) -> Result<Schedules, StoreError> {
+        self.look(|state, now| state.table.schedules(now))
+    }
+
+    async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError> {
+        let changed = |changes: &ScheduleChanges| !changes.is_empty();
+        self.write_if(changed, |state, _| state.table.set_schedules(specs))
+    }
+
+    async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {
+        self.write(|state, now| state.tick(tick, now))?
+    }
+
+    async fn note_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
+        self.write(|state, _| state.table.note_schedule_error(name, error))
+    }
+
+    async fn pause_schedule(&self, name: &str) -> Result<bool, StoreError> {
+        self.write(|state, now| state.table.pause_schedule(name, now))
+    }
+
+    async fn resume_schedule(&self, name: &str) -> Result<bool, StoreError> {
+        self.write(|state, _| state.table.resume_schedule(name))
+    }
+}
+
+#[async_trait]
+impl Maintenance for MemoryStore {
+    /// No worker is ever proved dead here: the queue dies with the process.
+    async fn rescue(
+        &self,
+        policies: Arc<RetryPolicies>,
+        max_lease: Option<Duration>,
+        limit: usize,
+    ) -> Result<Vec<Rescued>, StoreError> {
+        let lost = LostAttempts { dead: &[], max_lease, limit };
+        let changed = |rescued: &Vec<Rescued>| !rescued.is_empty();
+        self.write_if(changed, |State { table, daemons, .. }, now| {
+            table.rescue(&policies, lost, |lease| daemons.may_have_started(lease), fastrand::f64, now)
+        })
+    }
+
+    async fn expire(
+        &self,
+        start_within: BTreeMap<JobType, Duration>,
+        limit: usize,
+    ) -> Result<Vec<Expired>, StoreError> {
+        let changed = |expired: &Vec<Expired>| !expired.is_empty();
+        self.write_if(changed, |state, now| state.table.expire(&start_within, limit, now))
+    }
+
+    async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
+        self.write_if(|pruned: &Pruned| pruned.deleted > 0, |state, now| state.table.prune(&retention, limit, now))
+    }
+
+    async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {
+        self.look(|state, now| state.table.prunable(&retention, now))
+    }
+
+    async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+        self.write(|state, _| state.table.set_limits(&limits))
+    }
+
+    async fn note_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
+        self.write(|state, now| state.table.note_oldest_due(&ages, now))
+    }
+
+    async fn hook_news(&self, hook: &str) -> Result<HookNews, StoreError> {
+        self.look(|state, now| state.table.hook_news(hook, now))
+    }
+
+    async fn tell(&self, telling: Telling) -> Result<bool, StoreError> {
+        self.write(|state, now| state.table.tell(telling, now))?
+    }
+}
+
+#[async_trait]
+impl Fleet for MemoryStore {
+    async fn register(&self, worker: &WorkerName) -> Result<(), StoreError> {
+        self.look(|state, _| state.daemons.register(worker))
+    }
+
+    async fn announce(&self, daemon: Daemon) -> Result<(), StoreError> {
+        self.write(|state, now| state.daemons.announce(daemon, now))
+    }
+
+    async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError> {
+        self.write(|state, _| state.daemons.retire(worker))
+    }
+
+    async fn daemons(&self) -> Result<Vec<Daemon>, StoreError> {
+        self.look(|state, _| state.daemons.announced())
+    }
+
+    async fn set_drained(&self, worker: &WorkerName, drained: bool) -> Result<bool, StoreError> {
+        self.write(|state, now| state.daemons.set_drained(worker, drained, now))
+    }
+
+    async fn is_drained(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+        self.look(|state, _| state.daemons.is_drained(worker))
+    }
+
+    async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
+        self.look(|state, _| state.table.versions())
+    }
+
+    async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError> {
+        self.write(|state, now| state.table.activate_version(&job_type, digest, now))
+    }
+
+    async fn give_back_spent(&self, job_type: JobType, digest: Digest) -> Result<GivenBack, StoreError> {
+        self.write(|state, _| state.table.give_back_spent(&job_type, digest))
+    }
+
+    async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
+        self.write(|state, now| state.table.release_version(&job_type, now))
+    }
+
+    async fn push_plugin(&self, name: JobType, digest: Digest, content: Vec<u8>) -> Result<(), StoreError> {
+        self.write(|state, now| {
+            let pushed = PushedPlugin { name: name.clone(), digest, pushed_at: now, pushed_by: author().to_string() };
+            state.plugins.insert(name, (pushed, content));
+        })
+    }
+
+    async fn remove_plugin(&self, name: JobType) -> Result<bool, StoreError> {
+        self.write(|state, _| state.plugins.remove(&name).is_some())
+    }
+
+    async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError> {
+        self.look(|state, _| state.plugins.values().map(|(plugin, _)| plugin.clone()).collect())
+    }
+
+    async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError> {
+        self.look(|state, _| state.plugins.get(&name).map(|(_, content)| content.clone()))
+    }
+}
+
+#[async_trait]
+impl Store for MemoryStore {
+    async fn close(&self) {
+        self.lock().is_closed = true;
+        self.changes.send_modify(|newest| *newest = newest.next());
+    }
+}

@@ -1,0 +1,77 @@
+//! What the queue keeps about job types: pauses and limits.
+
+use std::time::Duration;
+
+use jobq_queue::policy::limits::Gate;
+use jobq_queue::{
+    Id, JobType, Obstacle, Pause, PauseScope, Quota, Status, Timestamp, TypeLimits, TypeState, TypeStates,
+};
+
+use crate::table::Table;
+
+impl Table {
+    /// Begins a pause. Replaces an earlier one.
+    pub fn pause(
+        &mut self,
+        scope: &PauseScope,
+        length: Option<Duration>,
+        reason: Option<&str>,
+        now: Timestamp,
+    ) -> Pause {
+        let pause = Pause::begin(now, length, reason);
+        self.pauses.insert(scope.as_str().to_owned(), pause.clone());
+        pause
+    }
+
+    /// Ends a pause, and returns it.
+    pub fn resume(&mut self, scope: &PauseScope, now: Timestamp) -> Option<Pause> {
+        self.pauses.remove(scope.as_str()).filter(|pause| pause.holds(now))
+    }
+
+    /// What keeps due jobs from running, by type.
+    pub fn types(&self, now: Timestamp) -> TypeStates {
+        let state = |name: &String| {
+            let pause = self.pauses.get(name).filter(|pause| pause.holds(now)).cloned();
+            let limits = self.limits.get(name).copied().unwrap_or_default();
+            let usage = self.usage(name, None);
+            let rate = Quota { max_running: None, ..limits.total };
+            let running = if limits.total.max_running.is_some() { usage.running } else { 0 };
+            TypeState { pause, limits, running, starts_left: rate.rate.map(|_| rate.room(usage, now)) }
+        };
+        TypeStates::of(self.pauses.keys().chain(self.limits.keys()).map(|name| (name.clone(), state(name))).collect())
+    }
+
+    /// What keeps a waiting job from being claimed.
+    pub fn obstacle(&self, id: &Id, now: Timestamp) -> Option<Obstacle> {
+        let job = self.find(id).filter(|job| matches!(job.status, Status::Pending | Status::Failed))?;
+        if let Some(pause) = self.types(now).pause_of(&job.job_type) {
+            return Some(Obstacle::Paused(pause.clone()));
+        }
+        let TypeLimits { total, per_key } = self.limits.get(&job.job_type).copied().unwrap_or_default();
+        if let Gate::Closed(until) = total.gate(self.usage(&job.job_type, None), now) {
+            return Some(Obstacle::TypeLimit(total, until));
+        }
+        let of_group = self.usage(&job.job_type, Some(job.group.as_deref()?));
+        if let Some(until) = of_group.hold(now) {
+            return Some(Obstacle::GroupHeld(until));
+        }
+        match per_key.gate(of_group, now) {
+            Gate::Closed(until) => Some(Obstacle::GroupLimit(per_key, until)),
+            Gate::Open => None,
+        }
+    }
+
+    /// Replaces the limits of these types.
+    pub fn set_limits(&mut self, limits: &[(JobType, TypeLimits)]) {
+        for (job_type, limits) in limits {
+            self.limits.insert(job_type.as_str().to_owned(), *limits);
+        }
+        self.limits.retain(|_, limits| !limits.is_unlimited());
+    }
+
+    /// When jobs of a paused type may be claimed again, `Some(None)`: when it is resumed by hand. `None`: it is not paused.
+    pub(crate) fn paused_until(&self, job_type: &str, now: Timestamp) -> Option<Option<Timestamp>> {
+        let pauses = [job_type, PauseScope::ALL].into_iter().filter_map(|name| self.pauses.get(name));
+        pauses.filter(|pause| pause.holds(now)).reduce(Pause::longer).map(|pause| pause.until)
+    }
+}

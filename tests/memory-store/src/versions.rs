@@ -1,0 +1,137 @@
+//! The verbs for versions of plugins.
+
+use std::cmp::Reverse;
+
+use jobq_queue::policy::trial::{Restore, Spent};
+use jobq_queue::{
+    Digest, GivenBack, IncidentKind, JobRef, JobType, Lease, Outcome, Status, Timestamp, Trial, TrialAttempt,
+    VersionRecord, VersionState,
+};
+
+use crate::table::Table;
+use crate::version_rows::Versions;
+
+impl Table {
+    /// Every version, by type.
+    pub fn versions(&self) -> Vec<VersionRecord> {
+        let Versions { records, spent } = &self.versions;
+        let with_debt = |(key, record): (&(String, Digest), &VersionRecord)| {
+            let owes = record.state == VersionState::Quarantined && spent.contains_key(key);
+            VersionRecord { owes, ..record.clone() }
+        };
+        records.iter().map(with_debt).collect()
+    }
+
+    /// Notes the newest version of a type, on trial unless it is known. Forgets the oldest versions of the type.
+    pub fn activate_version(&mut self, job_type: &JobType, digest: Digest, now: Timestamp) {
+        let new = VersionRecord {
+            job_type: job_type.as_str().to_owned(),
+            digest,
+            activated_at: now,
+            state: VersionState::Trial,
+            since: now,
+            trial: Trial::default(),
+            owes: false,
+        };
+        let records = &mut self.versions.records;
+        records.entry((new.job_type.clone(), digest)).or_insert(new).activated_at = now;
+        let mut of_type: Vec<_> = records.iter().filter(|((name, _), _)| name == job_type.as_str()).collect();
+        of_type.sort_by_key(|(_, record)| Reverse(record.activated_at));
+        let old: Vec<_> = of_type.into_iter().skip(VersionRecord::KEPT).map(|(key, _)| key.clone()).collect();
+        old.iter().for_each(|key| self.versions.forget(key));
+    }
+
+    /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
+    pub fn release_version(&mut self, job_type: &JobType, now: Timestamp) -> Option<Digest> {
+        let versions = self.versions.records.values_mut().filter(|record| record.job_type == job_type.as_str());
+        let newest = versions.max_by_key(|record| record.activated_at)?;
+        if newest.state != VersionState::Quarantined {
+            return None;
+        }
+        (newest.state, newest.since) = (VersionState::Trial, now);
+        newest.trial = Trial { first_bad: newest.trial.first_bad.take(), ..Trial::default() };
+        Some(newest.digest)
+    }
+
+    /// Counts an attempt that has just ended, if its version is on trial.
+    pub(crate) fn count_attempt(
+        &mut self,
+        attempt: Option<Box<TrialAttempt>>,
+        lease: &Lease,
+        outcome: Outcome,
+        error: Option<&str>,
+        now: Timestamp,
+    ) {
+        let Some(attempt) = attempt else { return };
+        let key = (attempt.job_type.as_str().to_owned(), attempt.digest);
+        let is_evidence = !attempt.rules.on.contains(&outcome) || !self.has_crashed_good_version(lease.job, &attempt);
+        let of_type = self.versions.records.values().filter(|record| record.job_type == key.0);
+        let before = VersionRecord::trial_before(attempt.digest, of_type).cloned();
+        let Some(record) = self.versions.records.get_mut(&key) else { return };
+        if record.state != VersionState::Good && attempt.can_be_given_back(outcome) {
+            let new = Spent { job: lease.job, token: 0, attempts: 0, scheduled_at: attempt.scheduled_at };
+            let spent = self.versions.spent.entry(key.clone()).or_default().entry(lease.job).or_insert(new);
+            spent.token = lease.token;
+            spent.attempts += 1;
+        }
+        if record.state == VersionState::Trial && is_evidence {
+            record.trial.count(&attempt.rules, lease.job, outcome, error, now);
+            record.state = record.trial.verdict(&attempt.rules, before.as_ref());
+            match record.state {
+                VersionState::Trial => return,
+                VersionState::Good => _ = self.versions.spent.remove(&key),
+                VersionState::Quarantined => {
+                    let error = record.trial.first_bad.as_ref().map(|first| first.error.as_str());
+                    self.incidents.note(IncidentKind::Quarantined, now, &key.0, &key.1.to_string(), error);
+                }
+            }
+            record.since = now;
+        }
+    }
+
+    fn has_crashed_good_version(&self, job: JobRef, attempt: &TrialAttempt) -> bool {
+        let is_good = |digest: Digest| {
+            let record = self.versions.records.get(&(attempt.job_type.as_str().to_owned(), digest));
+            record.is_some_and(|record| record.state == VersionState::Good)
+        };
+        let Some(row) = self.rows.get(&job) else { return false };
+        row.history
+            .attempts
+            .iter()
+            .any(|ended| attempt.rules.on.contains(&ended.outcome) && ended.digest.is_some_and(is_good))
+    }
+
+    /// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
+    pub fn give_back_spent(&mut self, job_type: &JobType, digest: Digest) -> GivenBack {
+        let key = (job_type.as_str().to_owned(), digest);
+        let mut given_back = GivenBack::default();
+        for (job, spent) in self.versions.spent.remove(&key).unwrap_or_default() {
+            let Some(row) = self.rows.get(&job) else { continue };
+            let (status, unique_key) = (row.job.status, row.job.key.clone());
+            let restore = spent.restore(status, row.job.lease);
+            let is_dead = status == Status::Dead;
+            match restore {
+                Restore::Later => _ = self.versions.spent.entry(key.clone()).or_default().insert(job, spent),
+                Restore::Position
+                    if is_dead && unique_key.is_some_and(|key| self.unfinished_holder(&key).is_some()) =>
+                {
+                    given_back.key_taken += 1;
+                }
+                Restore::Position | Restore::Count => {
+                    given_back.attempts += u64::from(spent.attempts);
+                    given_back.revived += u64::from(is_dead);
+                    self.change(job, |row| {
+                        row.job.attempts = row.job.attempts.saturating_sub(spent.attempts);
+                        if restore == Restore::Position {
+                            row.job.status = Status::Pending;
+                            row.job.scheduled_at = spent.scheduled_at;
+                            row.job.completed_at = None;
+                        }
+                    });
+                }
+                Restore::Nothing => {}
+            }
+        }
+        given_back
+    }
+}

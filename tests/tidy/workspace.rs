@@ -1,0 +1,38 @@
+//! Rules about the dependency graph that keep builds short.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use jobq_harness::repository;
+
+/// The packages that a build links, each as `NAME vVERSION FEATURE,FEATURE`.
+fn packages(selection: &[&str], edges: &str) -> BTreeSet<String> {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--locked", "--color=never", "--prefix=none", "--format={p} {f}", "--edges=no-proc-macro"]);
+    let output = tree.args(["--edges", edges]).args(selection).current_dir(repository()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn the_tests_of_the_queue_do_not_compile_wasmtime() {
+    let has_wasmtime =
+        |name| packages(&["-p", name], "normal,dev").iter().any(|package| package.starts_with("wasmtime"));
+    assert!(has_wasmtime("jobq-sandbox") && !has_wasmtime("jobq-queue"));
+}
+
+#[test]
+fn every_build_shares_its_dependencies_with_cargo_test() {
+    let all = packages(&["--workspace"], "normal,dev");
+    let mut others = packages(&["--workspace"], "normal");
+    for name in ["jobq-queue", "jobq-sandbox", "jobq-worker", "jobq-daemon", "jobq"] {
+        others.extend(packages(&["-p", name], "normal,dev"));
+    }
+    let name = |package: &String| package.rsplit_once(' ').map(|(name, _features)| name.to_owned());
+    let differing: BTreeSet<_> = others.difference(&all).map(name).collect();
+    let wanted: Vec<_> = all.iter().filter(|package| differing.contains(&name(package))).collect();
+    assert!(
+        wanted.is_empty(),
+        "these would be compiled twice; enable their features in ci/workspace-hack: {wanted:#?}"
+    );
+}
