@@ -1,55 +1,47 @@
 //! Embeds the templates of `jobq plugin new`, with the contract and the SDKs that they include.
 
-use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
-use std::{env, fs, io};
+use std::path::Path;
+use std::{env, fs};
 
-/// What a project may be given, from the root of the repository.
-const EMBEDDED: [&str; 9] = [
-    "templates",
+use walkdir::WalkDir;
+
+/// What `jobq plugin new` copies from, relative to the repository root.
+///
+/// The Rust SDK is listed in parts because Cargo watches directories recursively, which would include its `target/`.
+const EMBEDDED: &[&str] = &[
     "wit",
-    "guest-sdk/Cargo.toml",
-    "guest-sdk/README.md",
-    "guest-sdk/LICENSE-APACHE",
-    "guest-sdk/LICENSE-MIT",
-    "guest-sdk/examples",
-    "guest-sdk/src",
-    "guest-sdk/wit",
+    "guest-sdk/c",
+    "guest-sdk/go",
+    "guest-sdk/js",
+    "guest-sdk/python",
+    "guest-sdk/ts",
+    "guest-sdk/zig",
+    "guest-sdk/rust/program",
+    "guest-sdk/rust/template",
+    "guest-sdk/rust/sdk/Cargo.toml",
+    "guest-sdk/rust/sdk/README.md",
+    "guest-sdk/rust/sdk/LICENSE-APACHE",
+    "guest-sdk/rust/sdk/LICENSE-MIT",
+    "guest-sdk/rust/sdk/examples",
+    "guest-sdk/rust/sdk/src",
+    "guest-sdk/rust/sdk/wit",
 ];
 
-fn main() -> io::Result<()> {
-    let root = fs::canonicalize(Path::new(&variable("CARGO_MANIFEST_DIR")?).join("../.."))?;
-    let mut files = Vec::new();
+/// Build output that is never embedded.
+const IGNORED: [&str; 4] = ["target", "node_modules", "__pycache__", ".zig-cache"];
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let mut entries = String::new();
     for part in EMBEDDED {
-        collect(&root.join(part), &mut files)?;
+        println!("cargo::rerun-if-changed=../../{part}");
+        let tree = WalkDir::new(format!("../../{part}")).sort_by_file_name().into_iter();
+        for entry in tree.filter_entry(|entry| IGNORED.iter().all(|ignored| entry.file_name() != *ignored)) {
+            let file = entry?.into_path();
+            if file.is_file() {
+                let content = format!(r#"include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/", {file:?}))"#);
+                entries += &format!("({:?}, {content}),\n", file.strip_prefix("../..")?);
+            }
+        }
     }
-    embed("embedded.rs", &root, files)
-}
-
-/// Writes a list of files, each with its path below `root` and its content.
-fn embed(list_name: &str, root: &Path, mut files: Vec<PathBuf>) -> io::Result<()> {
-    files.sort();
-    let mut list = String::from("&[\n");
-    for file in files {
-        let name = file.strip_prefix(root).map_err(io::Error::other)?;
-        // The path stays here: only the name and the content are in the binary.
-        writeln!(list, "    ({:?}, include_bytes!({file:?})),", name.display().to_string())
-            .map_err(io::Error::other)?;
-    }
-    list.push_str("]\n");
-    fs::write(Path::new(&variable("OUT_DIR")?).join(list_name), list)
-}
-
-fn variable(name: &str) -> io::Result<String> {
-    env::var(name).map_err(io::Error::other)
-}
-
-fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    // Of a directory, what is new is noticed by this; of a file, that it has changed or gone.
-    println!("cargo::rerun-if-changed={}", path.display());
-    if !path.is_dir() {
-        files.push(path.to_path_buf());
-        return Ok(());
-    }
-    fs::read_dir(path)?.try_for_each(|entry| collect(&entry?.path(), files))
+    Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join("embedded.rs"), format!("&[{entries}]"))?)
 }

@@ -47,7 +47,7 @@ class Project:
 
     def edit(self) -> None:
         """Changes the text that the handler logs."""
-        template = REPO / "templates" / self.language.template
+        template = REPO / "guest-sdk" / self.language.lang / ("program" if self.language.program else "template")
         for source in files(template):
             if b"doubling" in source.read_bytes():
                 target = self.dir / source.relative_to(template)

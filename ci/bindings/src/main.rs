@@ -1,6 +1,6 @@
-//! bindings WIT_DIR TEMPLATES
+//! bindings WIT_DIR GUEST_SDK_DIR
 //!
-//! Writes what the templates carry of the world `job-handler`: bindings in C, bindings in Go, and for Go and Zig the
+//! Generates the SDKs' code for the world `job-handler`: bindings in C, bindings in Go, and for Go and Zig the
 //! `component-type` section by which jobq knows what a core module is made for.
 
 use std::fs;
@@ -21,8 +21,8 @@ const GO_PATHS: [(&str, &str); 2] = [
 
 fn main() -> Result<()> {
     let args: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
-    let [wit, templates] = &args[..] else {
-        bail!("usage: bindings WIT_DIR TEMPLATES");
+    let [wit, sdks] = &args[..] else {
+        bail!("usage: bindings WIT_DIR GUEST_SDK_DIR");
     };
     let mut resolve = Resolve::default();
     let (package, _) = resolve.push_path(wit)?;
@@ -30,13 +30,13 @@ fn main() -> Result<()> {
 
     let c = generate(wit_bindgen_c::Opts::default().build(), &resolve, world)?;
     for (name, content) in c.iter() {
-        write(&templates.join("c/gen").join(name), content)?;
+        write(&sdks.join("c/sdk/gen").join(name), content)?;
         if name.ends_with(".o") {
-            write(&templates.join("zig/jobq").join("component_type.o"), content)?;
+            write(&sdks.join("zig/sdk/jobq").join("component_type.o"), content)?;
         }
     }
 
-    let go = templates.join("go/bindings");
+    let go = sdks.join("go/sdk/bindings");
     // Not through `gofmt`: whether it is installed must not change what is written.
     let options = wit_bindgen_go::Opts { format: wit_bindgen_go::Format::False, ..Default::default() };
     for (name, content) in generate(options.build(), &resolve, world)?.iter() {

@@ -28,16 +28,17 @@ pub(super) fn all() -> Vec<Document> {
     for folder in ["", "docs", "guest-sdk", "tests"] {
         found.extend(markdown_in(folder));
     }
-    for folder in ["templates", "tests", "plugins"] {
-        for entry in fs::read_dir(repository().join(folder)).unwrap() {
-            let entry = entry.unwrap();
-            if entry.file_type().unwrap().is_dir() {
-                found.extend(markdown_in(&format!("{folder}/{}", entry.file_name().display())));
-            }
-        }
+    for parent in subfolders("guest-sdk").into_iter().chain(["tests".into(), "plugins".into()]) {
+        found.extend(subfolders(&parent).iter().flat_map(|folder| markdown_in(folder)));
     }
     assert!(found.len() >= 20, "{}", found.len());
     found
+}
+
+fn subfolders(parent: &str) -> Vec<String> {
+    let entries = fs::read_dir(repository().join(parent)).unwrap().map(Result::unwrap);
+    let folders = entries.filter(|entry| entry.file_type().unwrap().is_dir());
+    folders.map(|entry| format!("{parent}/{}", entry.file_name().display())).collect()
 }
 
 fn markdown_in(folder: &str) -> Vec<Document> {

@@ -9,9 +9,6 @@ const NAME: &str = "__name__";
 /// The placeholder for the name as an identifier.
 const IDENTIFIER: &str = "__ident__";
 
-/// The suffix of the directory of a program template.
-const PROGRAM: &str = "-program";
-
 /// A file of a new plugin.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TemplateFile {
@@ -24,7 +21,7 @@ pub(super) struct TemplateFile {
 
 /// The languages that have a template of either kind.
 pub(super) fn languages() -> Vec<&'static str> {
-    let mut languages: Vec<_> = templates().iter().map(|name| name.strip_suffix(PROGRAM).unwrap_or(name)).collect();
+    let mut languages: Vec<_> = below("guest-sdk/").filter_map(|(path, _)| Some(path.split_once('/')?.0)).collect();
     languages.sort_unstable();
     languages.dedup();
     languages
@@ -32,41 +29,35 @@ pub(super) fn languages() -> Vec<&'static str> {
 
 /// The languages that have a template of this kind.
 pub(super) fn languages_with(program: bool) -> Vec<&'static str> {
-    let of_kind = |language: &&str| templates().contains(&directory(language, program).as_str());
-    languages().into_iter().filter(of_kind).collect()
-}
-
-fn templates() -> Vec<&'static str> {
-    let mut names: Vec<_> = EMBEDDED
-        .iter()
-        .filter_map(|(path, _)| path.strip_prefix("templates/")?.split_once('/').map(|(name, _)| name))
-        .collect();
-    names.dedup();
-    names
+    languages().into_iter().filter(|language| below(&directory(language, program)).next().is_some()).collect()
 }
 
 fn directory(language: &str, program: bool) -> String {
-    format!("{language}{}", if program { PROGRAM } else { "" })
+    format!("guest-sdk/{language}/{}/", if program { "program" } else { "template" })
 }
 
 /// The files of a new plugin.
 pub(super) fn files(language: &str, program: bool, name: &str) -> Vec<TemplateFile> {
-    let template = format!("templates/{}/", directory(language, program));
-    let mut files: Vec<TemplateFile> = below(&template).map(|(path, content)| render(path, content, name)).collect();
+    let mut files = render_all(&directory(language, program), name);
     if !program {
-        files.extend(below("wit/").map(|(path, content)| verbatim(&format!("wit/{path}"), content)));
-        if language == "ts" {
-            let shared =
-                below("templates/js/").filter(|(path, _)| path.starts_with("jobq/") || path.starts_with("wit/"));
-            files.extend(shared.map(|(path, content)| render(path, content, name)));
-        }
-        if language == "rust" {
-            files.extend(below("guest-sdk/").map(|(path, content)| verbatim(&format!("jobq-guest/{path}"), content)));
-        }
+        files.extend(copy_all("wit/", "wit/"));
+        files.extend(match language {
+            "rust" => copy_all("guest-sdk/rust/sdk/", "jobq-guest/"),
+            "ts" => render_all("guest-sdk/js/sdk/", name),
+            _ => render_all(&format!("guest-sdk/{language}/sdk/"), name),
+        });
     }
     files.sort_by(|a, b| a.path.cmp(&b.path));
     files.dedup_by(|later, earlier| later.path == earlier.path);
     files
+}
+
+fn render_all(dir: &str, name: &str) -> Vec<TemplateFile> {
+    below(dir).map(|(path, content)| render(path, content, name)).collect()
+}
+
+fn copy_all(from: &str, to: &str) -> Vec<TemplateFile> {
+    below(from).map(|(path, content)| verbatim(&format!("{to}{path}"), content)).collect()
 }
 
 fn below(dir: &str) -> impl Iterator<Item = (&'static str, &'static [u8])> {
@@ -151,7 +142,7 @@ mod tests {
 
     #[test]
     fn the_sdk_in_rust_plugins_is_complete() {
-        let sdk: Vec<_> = below("guest-sdk/").map(|(path, _)| path).collect();
+        let sdk: Vec<_> = below("guest-sdk/rust/sdk/").map(|(path, _)| path).collect();
         for file in ["Cargo.toml", "README.md", "src/lib.rs", "wit/handler.wit"] {
             assert!(sdk.contains(&file), "{file} is missing in {sdk:?}");
         }

@@ -10,9 +10,9 @@ const COPY: &str = include_str!("../wit/handler.wit");
 #[test]
 fn the_copy_equals_the_original() {
     // The original doesn't exist beside a published crate.
-    let original = Path::new(env!("CARGO_MANIFEST_DIR")).join("../wit/handler.wit");
+    let original = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit/handler.wit");
     if let Ok(original) = fs::read_to_string(original) {
-        assert!(COPY == original, "wit/handler.wit has changed: copy it to guest-sdk/wit/handler.wit");
+        assert!(COPY == original, "wit/handler.wit has changed: copy it to guest-sdk/rust/sdk/wit/handler.wit");
     }
 }
 
