@@ -66,6 +66,7 @@ main() {
     install -m 644 "$built/program.wasm" "$guests/program_p1.wasm"
 
     refuse_paths "$plugins"/*.wasm "$guests"/*.wasm
+    [[ $# -gt 0 ]] || "$repo/ci/products.sh" record plugins test-guests
     say "done, $(cat "$plugins"/*.wasm "$guests"/*.wasm | wc -c) bytes in $plugins and $guests"
 }
 

@@ -8,7 +8,8 @@ export JOBQ
 
 npm ci
 npm run check
-npm run build
+# `npm run build` would also update the recorded hashes.
+npx vite build
 if [ -n "$(git status --porcelain -- dist)" ]; then
   git --no-pager diff --stat -- dist
   echo "dashboard/dist is not what the sources build: run \`npm run build\` and commit it" >&2
