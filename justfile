@@ -11,7 +11,7 @@ fmt:
 # Warnings are errors
 lint:
     cargo fmt --all --check
-    cargo clippy --all-targets -- -D warnings
+    cargo clippy --workspace --all-targets -- -D warnings
 
 # The whole test suite
 test:
@@ -19,7 +19,11 @@ test:
 
 # Rebuild the shipped plugin and the test guests from source (installs a wasm toolchain)
 guests:
-    bash ci/guests.sh
+    ci/guests.sh
+
+# Regenerate the SDK bindings from wit/
+bindings:
+    ci/bindings.sh
 
 # Every template of `jobq plugin new`, or those named, through a daemon (installs toolchains)
 languages *LANGS:
@@ -38,6 +42,10 @@ run:
 bench:
     cargo run --release -- bench throughput --all
 
-# All that CI runs
+# The merge gate
 ci:
-    bash .ci/run
+    .ci/run
+
+# Every check, or the named steps (`just full --list`)
+full *STEPS:
+    .ci/full {{STEPS}}

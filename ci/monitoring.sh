@@ -8,6 +8,8 @@ cd "$(dirname "$0")/.."
 tools=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/prometheus
 if ! command -v promtool >/dev/null && [ ! -x "$tools/usr/bin/promtool" ]; then
   mkdir -p "$tools"
+  # A fresh machine has no package lists yet.
+  [ "$EUID" -ne 0 ] || apt-get update -qq
   (cd "$tools" && apt-get download prometheus && dpkg -x prometheus_*.deb . && rm prometheus_*.deb)
 fi
 PATH=$PATH:$tools/usr/bin

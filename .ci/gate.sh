@@ -1,0 +1,46 @@
+# The steps of the merge gate.
+
+# Crates outside the workspace that also build natively.
+guest_manifests=(guest-sdk/rust/sdk/Cargo.toml plugins/*/Cargo.toml)
+
+step products "check that committed build products match their sources"
+step_products() {
+  ci/products.sh check
+}
+
+step format "check formatting"
+step_format() {
+  cargo fmt --all --check
+  for manifest in "${guest_manifests[@]}"; do
+    cargo fmt --check --manifest-path "$manifest"
+  done
+}
+
+step clippy "lint the workspace"
+step_clippy() {
+  cargo clippy --locked --workspace --all-targets -- -D warnings
+}
+
+step test "run the test suite, including PostgreSQL; skipped tests fail"
+step_test() {
+  install_test_tools
+  JOBQ_TEST_NO_SKIP=1 cargo test --locked
+  mark_binaries_built
+}
+
+install_test_tools() {
+  if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null; then
+    # The tests start their own servers.
+    local settings=/etc/postgresql-common/createcluster.conf
+    as_root mkdir -p "${settings%/*}"
+    [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
+    apt_install --no-install-recommends postgresql pgbouncer
+  fi
+  command -v ps >/dev/null || apt_install procps
+}
+
+step api-types "check that the dashboard's API types match the OpenAPI document"
+step_api_types() {
+  need_binaries
+  ci/with-daemon.sh "$JOBQ" ci/products.sh check api-types
+}

@@ -1,0 +1,95 @@
+# The step runner shared by `.ci/run` and `.ci/full`.
+#
+# Builds, tools and each step's log are kept in $JOBQ_CI_CACHE, which may be deleted at any time.
+
+JOBQ_CI_CACHE=$(realpath -m "${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}")
+CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$JOBQ_CI_CACHE/target}")
+export JOBQ_CI_CACHE CARGO_TARGET_DIR
+
+steps=()
+declare -A descriptions
+
+# step NAME DESCRIPTION: registers the function `step_NAME`, with underscores for hyphens.
+step() {
+  steps+=("$1")
+  descriptions[$1]=$2
+}
+
+list_steps() {
+  local name
+  for name in "${steps[@]}"; do
+    printf '%-12s %s\n' "$name" "${descriptions[$name]}"
+  done
+}
+
+# run_steps [--list | NAME...]: runs the named steps, or all in order of registration. Stops at the first failure.
+run_steps() {
+  local name
+  if [[ $* == --list ]]; then
+    list_steps
+    return
+  fi
+  [[ $# -gt 0 ]] || set -- "${steps[@]}"
+  for name; do
+    if [[ -z $name || -z ${descriptions[$name]-} ]]; then
+      echo "error: unknown step \`$name\`. Usage: $0 [--list | STEP...], where STEP is one of:" >&2
+      list_steps >&2
+      exit 2
+    fi
+  done
+
+  mkdir -p "$JOBQ_CI_CACHE/logs"
+  scratch=$(mktemp -d)
+  trap 'rm -rf "$scratch"' EXIT
+  for name; do
+    run_step "$name"
+  done
+  echo "CI passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+}
+
+run_step() {
+  local name=$1 log=$JOBQ_CI_CACHE/logs/$1.log started=$SECONDS
+  echo "== $name: ${descriptions[$name]}"
+  # Using `if` or `||` here would disable `set -e` inside the step.
+  set +e
+  (
+    set -e
+    "step_${name//-/_}"
+  ) 2>&1 | tee "$log"
+  local status=${PIPESTATUS[0]}
+  set -e
+  echo "== $name took $((SECONDS - started)) s"
+  [[ $status -eq 0 ]] || fail "$name" "$log" "$status" >&2
+}
+
+# fail NAME LOG STATUS: repeats the errors, so that they are in the last lines of the output.
+fail() {
+  echo
+  echo "From $2:"
+  grep -anE '^(error|warning: unused|FAIL|test .* FAILED|failures:|---- .* stdout)|panicked at' "$2" | tail -20 | sed 's/^/  | /' || true
+  echo "  ..."
+  tail -25 "$2" | sed 's/^/  | /'
+  echo "CI FAILED at: $1 (exit status $3). To repeat this step: $0 $1"
+  exit 1
+}
+
+# Sets $JOBQ, and builds the binaries unless an earlier step of this run did.
+need_binaries() {
+  [[ -e $scratch/built ]] || cargo build --locked
+  mark_binaries_built
+  export JOBQ=$CARGO_TARGET_DIR/debug/jobq
+}
+
+# Steps run in subshells, so they share state through a file.
+mark_binaries_built() {
+  touch "$scratch/built"
+}
+
+as_root() {
+  if [[ $EUID -eq 0 ]]; then "$@"; else sudo "$@"; fi
+}
+
+apt_install() {
+  as_root apt-get update -qq
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -qq -y -o DPkg::Lock::Timeout=600 "$@"
+}
