@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
-use jobq_harness::{Backend, PATIENCE, eventually, guest, postgres};
+use jobq_harness::{Backend, TIMEOUT, eventually, guest, postgres};
 use rusqlite::Connection;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -38,20 +38,20 @@ impl Server {
     fn count(&self, query: &str) -> i64 {
         let path = format!("SET search_path TO {}", self.schema);
         let output = Command::new("psql").args([&self.url, "-qAt", "-c", &path, "-c", query]).output().unwrap();
-        let said = Said::from(output);
-        said.stdout.trim_end().parse().unwrap_or_else(|_| panic!("{query}: {said:?}"))
+        let captured = CommandOutput::from(output);
+        captured.stdout.trim_end().parse().unwrap_or_else(|_| panic!("{query}: {captured:?}"))
     }
 }
 
 /// What a command printed and how it ended.
 #[derive(Debug)]
-pub(crate) struct Said {
+pub(crate) struct CommandOutput {
     pub(crate) code: i32,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
 }
 
-impl From<Output> for Said {
+impl From<Output> for CommandOutput {
     fn from(output: Output) -> Self {
         Self {
             code: output.status.code().unwrap_or(-1),
@@ -93,9 +93,9 @@ impl TestProject {
     }
 
     pub(crate) fn plugin_bytes(&self, name: &str, bytes: &[u8]) -> &Self {
-        let (temporary, place) = (self.path("plugins/new.tmp"), self.path(&format!("plugins/{name}.wasm")));
+        let (temporary, destination) = (self.path("plugins/new.tmp"), self.path(&format!("plugins/{name}.wasm")));
         fs::write(&temporary, bytes).unwrap();
-        fs::rename(temporary, place).unwrap();
+        fs::rename(temporary, destination).unwrap();
         self
     }
 
@@ -113,11 +113,11 @@ impl TestProject {
     }
 
     /// Runs a command to its end.
-    pub(crate) fn jobq(&self, args: &[&str]) -> Said {
+    pub(crate) fn jobq(&self, args: &[&str]) -> CommandOutput {
         self.jobq_with_input(args, b"")
     }
 
-    pub(crate) fn jobq_with_input(&self, args: &[&str], input: &[u8]) -> Said {
+    pub(crate) fn jobq_with_input(&self, args: &[&str], input: &[u8]) -> CommandOutput {
         let mut child =
             self.command(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut stdin = child.stdin.take().unwrap();
@@ -125,21 +125,21 @@ impl TestProject {
         let feeder = std::thread::spawn(move || _ = stdin.write_all(&input));
         let output = child.wait_with_output().unwrap();
         feeder.join().unwrap();
-        Said::from(output)
+        CommandOutput::from(output)
     }
 
     /// Enqueues a job and returns its id.
     pub(crate) fn enqueue(&self, job_type: &str, payload: &str, more: &[&str]) -> String {
-        let said = self.jobq(&[&["enqueue", job_type, payload][..], more].concat());
-        assert_eq!(said.code, 0, "{said:?}");
-        said.stdout.trim_end().to_owned()
+        let captured = self.jobq(&[&["enqueue", job_type, payload][..], more].concat());
+        assert_eq!(captured.code, 0, "{captured:?}");
+        captured.stdout.trim_end().to_owned()
     }
 
     /// `show ID -o json`.
     pub(crate) fn show(&self, id: &str) -> Value {
-        let said = self.jobq(&["show", id, "-o", "json"]);
-        assert_eq!(said.code, 0, "{said:?}");
-        serde_json::from_str(&said.stdout).unwrap()
+        let captured = self.jobq(&["show", id, "-o", "json"]);
+        assert_eq!(captured.code, 0, "{captured:?}");
+        serde_json::from_str(&captured.stdout).unwrap()
     }
 
     /// Waits until a job is `status`, and returns what `show` prints.
@@ -151,7 +151,7 @@ impl TestProject {
     pub(crate) fn sql(&self) -> Connection {
         assert!(self.server.is_none(), "this test looks into the SQLite file");
         let connection = Connection::open(self.path("jobq.db")).unwrap();
-        connection.busy_timeout(PATIENCE).unwrap();
+        connection.busy_timeout(TIMEOUT).unwrap();
         connection
     }
 
@@ -201,7 +201,7 @@ impl TestProject {
     }
 
     /// Starts a daemon whose log goes elsewhere.
-    pub(crate) fn spawn_saying_to(&self, stderr: Stdio, variables: &[(&str, &str)]) -> Daemon {
+    pub(crate) fn spawn_with_stderr(&self, stderr: Stdio, variables: &[(&str, &str)]) -> Daemon {
         let mut command = self.command(&["run"]);
         command.envs(variables.iter().copied()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr);
         Daemon { child: command.spawn().unwrap(), lines: Arc::default() }
@@ -210,8 +210,8 @@ impl TestProject {
     /// Waits until a daemon reports `job_type` as `state`.
     pub(crate) fn await_plugin(&self, job_type: &str, state: &str) -> Value {
         eventually(&format!("plugin {job_type} to be {state}"), || {
-            let said = self.jobq(&["plugin", "list", "-o", "ndjson"]);
-            let rows = said.stdout.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+            let captured = self.jobq(&["plugin", "list", "-o", "ndjson"]);
+            let rows = captured.stdout.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
             rows.into_iter().find(|row| row["type"] == job_type && row["state"] == state)
         })
     }

@@ -42,7 +42,7 @@ async fn types_with_limits() {
     for (others, limited) in [(0, 0), (10, 0), (10, 10), (1_000, 0), (1_000, 1_000)] {
         let queue = Queue::new();
         let names: Vec<JobType> = (0..others).map(|number| job_type(&format!("t{number}"))).collect();
-        let limits = names.iter().take(limited).map(|name| (name.clone(), most(5))).collect();
+        let limits = names.iter().take(limited).map(|name| (name.clone(), limit(5))).collect();
         queue.store.set_limits(limits).await.expect("limits");
         let wants = names.iter().chain([&job_type("work")]).map(|name| want(name.clone(), 1)).collect::<Vec<_>>();
         queue.add(ROUNDS, |_| None).await;
@@ -62,7 +62,7 @@ async fn full_groups() {
     let mut floor = None;
     for full in [0, 10, 9_990] {
         let queue = Queue::new();
-        queue.store.set_limits(vec![(job_type("work"), per_key(1))]).await.expect("limits");
+        queue.store.set_limits(vec![(job_type("work"), per_group(1))]).await.expect("limits");
         queue.add(full, |number| Some(format!("full{number}"))).await;
         assert_eq!(queue.claim(vec![want(job_type("work"), full)], full).await.len(), full);
         queue.add(full, |number| Some(format!("full{number}"))).await;
@@ -96,7 +96,7 @@ async fn throughput() {
         for (groups, time) in cases.into_iter().zip(&mut times) {
             let queue = Queue::new();
             if groups > 0 {
-                queue.store.set_limits(vec![(job_type("work"), per_key(BATCH as u32))]).await.expect("limits");
+                queue.store.set_limits(vec![(job_type("work"), per_group(BATCH as u32))]).await.expect("limits");
             }
             queue.add(JOBS, |number| (groups > 0).then(|| (number % groups).to_string())).await;
             let started = cpu_time();
@@ -195,12 +195,12 @@ fn want(job_type: JobType, slots: usize) -> Want {
     Want { job_type, slots, ahead: 0 }
 }
 
-fn most(running: u32) -> TypeLimits {
+fn limit(running: u32) -> TypeLimits {
     TypeLimits { total: Quota { max_running: NonZeroU32::new(running), rate: None }, ..TypeLimits::default() }
 }
 
-fn per_key(running: u32) -> TypeLimits {
-    TypeLimits { per_key: most(running).total, ..TypeLimits::default() }
+fn per_group(running: u32) -> TypeLimits {
+    TypeLimits { per_group: limit(running).total, ..TypeLimits::default() }
 }
 
 fn median(mut times: Vec<Duration>) -> Duration {

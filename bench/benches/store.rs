@@ -26,16 +26,16 @@ fn store(criterion: &mut Criterion) {
     let bench = Bench::new();
     let mut group = criterion.benchmark_group("store");
     group.throughput(Throughput::Elements(BATCH as u64));
-    group.bench_function("enqueue", |b| b.iter_custom(|rounds| bench.rounds(rounds, Verb::Enqueue)));
-    group.bench_function("claim", |b| b.iter_custom(|rounds| bench.rounds(rounds, Verb::Claim)));
-    group.bench_function("complete", |b| b.iter_custom(|rounds| bench.rounds(rounds, Verb::Complete)));
-    group.bench_function("log 10 lines", |b| b.iter_custom(|rounds| bench.rounds(rounds, Verb::Log)));
+    group.bench_function("enqueue", |b| b.iter_custom(|rounds| bench.rounds(rounds, Operation::Enqueue)));
+    group.bench_function("claim", |b| b.iter_custom(|rounds| bench.rounds(rounds, Operation::Claim)));
+    group.bench_function("complete", |b| b.iter_custom(|rounds| bench.rounds(rounds, Operation::Complete)));
+    group.bench_function("log 10 lines", |b| b.iter_custom(|rounds| bench.rounds(rounds, Operation::Log)));
     group.finish();
 }
 
 /// The operation whose time is measured.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Verb {
+enum Operation {
     Enqueue,
     Claim,
     Log,
@@ -64,17 +64,17 @@ impl Bench {
     }
 
     /// Runs `rounds` batches from enqueue to completed, and returns the time spent in one operation.
-    fn rounds(&self, rounds: u64, counted: Verb) -> Duration {
+    fn rounds(&self, rounds: u64, counted: Operation) -> Duration {
         let mut time = Duration::ZERO;
         self.runtime.block_on(async {
             for _ in 0..rounds {
                 let mut clock = Clock { counted, time: &mut time };
-                clock.on(Verb::Enqueue, self.enqueue()).await;
-                let jobs = clock.on(Verb::Claim, self.claim()).await;
-                if counted == Verb::Log {
-                    clock.on(Verb::Log, self.log(&jobs)).await;
+                clock.on(Operation::Enqueue, self.enqueue()).await;
+                let jobs = clock.on(Operation::Claim, self.claim()).await;
+                if counted == Operation::Log {
+                    clock.on(Operation::Log, self.log(&jobs)).await;
                 }
-                clock.on(Verb::Complete, self.complete(jobs)).await;
+                clock.on(Operation::Complete, self.complete(jobs)).await;
             }
         });
         time
@@ -102,9 +102,9 @@ impl Bench {
             level: Some("info"),
             message: "x".repeat(80),
         };
-        let said =
+        let output =
             |job: &Claimed| Progress { lease: job.lease.clone(), lines: vec![line.clone(); LINES], progress: None };
-        self.store.save_progress(jobs.iter().map(said).collect()).await.expect("recorded");
+        self.store.save_progress(jobs.iter().map(output).collect()).await.expect("recorded");
     }
 
     async fn complete(&self, jobs: Vec<Claimed>) {
@@ -121,15 +121,15 @@ impl Bench {
 }
 
 struct Clock<'a> {
-    counted: Verb,
+    counted: Operation,
     time: &'a mut Duration,
 }
 
 impl Clock<'_> {
-    async fn on<T>(&mut self, verb: Verb, work: impl Future<Output = T>) -> T {
+    async fn on<T>(&mut self, operation: Operation, work: impl Future<Output = T>) -> T {
         let started = Instant::now();
         let done = work.await;
-        if verb == self.counted {
+        if operation == self.counted {
             *self.time += started.elapsed();
         }
         done

@@ -13,12 +13,12 @@ fn a_backup_beside_a_daemon_is_whole_and_runs_elsewhere() {
     let done = project.enqueue("echo", "1", &[]);
     project.await_status(&done, "completed");
     let later = project.enqueue("echo", "2", &["--in", "1h"]);
-    let said = project.jobq(&["backup", "copy.db", "-o", "json"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["backup", "copy.db", "-o", "json"]);
+    assert_eq!(output.code, 0, "{output:?}");
     let copy = project.path("copy.db");
     let found = copy.metadata().unwrap();
     assert_eq!(found.permissions().mode() & 0o777, 0o600);
-    assert!(said.stdout.contains(&found.len().to_string()), "{said:?}");
+    assert!(output.stdout.contains(&found.len().to_string()), "{output:?}");
 
     let restored = TestProject::new("");
     restored.plugin("echo", "echo");
@@ -36,11 +36,11 @@ fn no_file_is_replaced_and_nothing_half_done_is_left() {
     assert_eq!(project.jobq(&["backup", "copy.db"]).code, 3, "there is no queue yet");
     project.enqueue("echo", "1", &[]);
     fs::write(project.path("notes.txt"), "mine").unwrap();
-    let said = project.jobq(&["backup", "notes.txt"]);
-    assert!(said.code != 0 && said.stderr.contains("exists already"), "{said:?}");
+    let output = project.jobq(&["backup", "notes.txt"]);
+    assert!(output.code != 0 && output.stderr.contains("exists already"), "{output:?}");
     assert_eq!(fs::read_to_string(project.path("notes.txt")).unwrap(), "mine");
-    let said = project.jobq(&["backup", "missing/copy.db"]);
-    assert!(said.code != 0 && said.stderr.contains("cannot write `missing/copy.db.partial`"), "{said:?}");
+    let output = project.jobq(&["backup", "missing/copy.db"]);
+    assert!(output.code != 0 && output.stderr.contains("cannot write `missing/copy.db.partial`"), "{output:?}");
     fs::write(project.path("copy.db.partial"), "of a backup that was killed").unwrap();
     assert_eq!(project.jobq(&["backup", "copy.db"]).code, 0);
     assert!(!project.path("copy.db.partial").exists());

@@ -50,15 +50,15 @@ fn the_figures_are_medians_of_the_runs() {
 #[test]
 fn all_usual_combinations_are_a_table() {
     let project = TestProject::new("");
-    let said = project.jobq(&["bench", "throughput", "--all", "--jobs", "100", "-o", "ndjson"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let rows: Vec<Value> = said.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let output = project.jobq(&["bench", "throughput", "--all", "--jobs", "100", "-o", "ndjson"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let rows: Vec<Value> = output.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let settings = |key: &str| rows.iter().map(|row| row["settings"][key].clone()).collect::<Vec<_>>();
     assert_eq!(settings("outstanding")[..5], [1, 16, 256, 16, 256]);
     assert_eq!(settings("durability").iter().filter(|word| *word == "normal").count(), 5);
     assert!(rows.iter().all(|row| row["delivered_once"] == true), "{rows:#?}");
-    let said = project.jobq(&["bench", "throughput", "--all", "--jobs", "20"]);
-    assert_eq!(said.stdout.lines().filter(|line| line.ends_with("yes")).count(), 10, "{said:?}");
+    let output = project.jobq(&["bench", "throughput", "--all", "--jobs", "20"]);
+    assert_eq!(output.stdout.lines().filter(|line| line.ends_with("yes")).count(), 10, "{output:?}");
 }
 
 #[test]

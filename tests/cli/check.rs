@@ -14,33 +14,33 @@ fn renamed() -> TestProject {
 #[test]
 fn enqueue_refuses_a_type_whose_file_serves_another_one() {
     let project = renamed();
-    let said = project.jobq(&["enqueue", "flaky", "{}"]);
-    assert_eq!((said.code, said.stdout.as_str()), (3, ""), "{said:?}");
+    let captured = project.jobq(&["enqueue", "flaky", "{}"]);
+    assert_eq!((captured.code, captured.stdout.as_str()), (3, ""), "{captured:?}");
     let expected = "nothing serves the type `flaky`: `flaky.wasm` is the plugin of `[jobs.mailer]`";
-    assert!(said.stderr.contains(expected), "{said:?}");
+    assert!(captured.stderr.contains(expected), "{captured:?}");
     project.enqueue("mailer", "{}", &[]);
     project.enqueue("flaky", "{}", &["--force"]);
 }
 
 /// `check`, which must find problems, and what it printed.
 fn problems(project: &TestProject) -> String {
-    let said = project.jobq(&["check"]);
-    assert_eq!((said.code, said.stderr.as_str()), (5, ""), "{said:?}");
-    said.stdout
+    let captured = project.jobq(&["check"]);
+    assert_eq!((captured.code, captured.stderr.as_str()), (5, ""), "{captured:?}");
+    captured.stdout
 }
 
 /// `check`, which must find no problem, and what it printed.
 fn notes(project: &TestProject) -> String {
-    let said = project.jobq(&["check"]);
-    assert_eq!((said.code, said.stderr.as_str()), (0, ""), "{said:?}");
-    said.stdout
+    let captured = project.jobq(&["check"]);
+    assert_eq!((captured.code, captured.stderr.as_str()), (0, ""), "{captured:?}");
+    captured.stdout
 }
 
 #[test]
 fn check_serves_the_types_that_the_daemon_serves() {
     let project = renamed();
-    let said = notes(&project);
-    assert!(said.ends_with("types that can be served: mailer\n"), "{said}");
+    let captured = notes(&project);
+    assert!(captured.ends_with("types that can be served: mailer\n"), "{captured}");
     project.daemon();
     let listed = project.jobq(&["plugin", "list", "-o", "ndjson"]).stdout;
     assert!(listed.contains(r#""type":"mailer""#) && !listed.contains(r#""type":"flaky""#), "{listed}");
@@ -52,22 +52,22 @@ fn check_explains_a_type_of_the_worker_that_nothing_serves() {
         "[worker]\ntypes = [\"flaky\", \"maler\", \"mailer\"]\n[jobs.mailer]\nplugin = \"flaky.wasm\"\n",
     );
     project.plugin("flaky", "echo");
-    let said = problems(&project);
+    let captured = problems(&project);
     let names = "`worker.types` names `flaky`, but nothing serves the type `flaky`: `flaky.wasm` is the plugin of `[jobs.mailer]`";
-    assert!(said.contains(names), "{said}");
-    assert!(said.contains("add `[jobs.flaky]`, or take `flaky` out of `worker.types`"), "{said}");
-    assert!(said.contains("did you mean `mailer`?") && said.contains("2 problems"), "{said}");
+    assert!(captured.contains(names), "{captured}");
+    assert!(captured.contains("add `[jobs.flaky]`, or take `flaky` out of `worker.types`"), "{captured}");
+    assert!(captured.contains("did you mean `mailer`?") && captured.contains("2 problems"), "{captured}");
 }
 
 #[test]
 fn check_refuses_a_type_without_its_plugin_file() {
     let project = TestProject::new("[jobs.report]\nplugin = \"reports.wasm\"\n");
-    let said = problems(&project);
+    let captured = problems(&project);
     assert!(
-        said.contains("nothing serves the type `report`: its plugin `plugins/reports.wasm` does not exist"),
-        "{said}"
+        captured.contains("nothing serves the type `report`: its plugin `plugins/reports.wasm` does not exist"),
+        "{captured}"
     );
-    assert!(said.contains("[jobq.toml:2:1]") && !said.contains("os error"), "{said}");
+    assert!(captured.contains("[jobq.toml:2:1]") && !captured.contains("os error"), "{captured}");
 }
 
 #[test]
@@ -76,12 +76,12 @@ fn check_goes_on_after_an_invalid_setting_and_exits_like_other_commands() {
         TestProject::new("[worker]\nleese = \"15s\"\n[jobs.echo]\ndirs = [{ host = \"in\", guest = \"/in\" }]\n");
     project.plugin("echo", "echo").plugin("bad", "echo");
     std::fs::write(project.path("plugins/bad.wasm"), "hello").unwrap();
-    let said = project.jobq(&["check"]);
+    let captured = project.jobq(&["check"]);
     for problem in ["leese", "which does not exist", "plugin `bad.wasm` of type `bad`", "3 problems"] {
-        assert!(said.stdout.contains(problem), "{problem}: {}", said.stdout);
+        assert!(captured.stdout.contains(problem), "{problem}: {}", captured.stdout);
     }
-    assert!(said.stdout.ends_with("types that can be served: echo\n"), "{}", said.stdout);
-    assert_eq!((said.code, project.jobq(&["run"]).code, project.jobq(&["status"]).code), (2, 2, 2));
+    assert!(captured.stdout.ends_with("types that can be served: echo\n"), "{}", captured.stdout);
+    assert_eq!((captured.code, project.jobq(&["run"]).code, project.jobq(&["status"]).code), (2, 2, 2));
 }
 
 #[test]
@@ -89,10 +89,10 @@ fn check_notes_files_that_no_type_can_have() {
     let project = TestProject::new("[jobs.named]\nplugin = \"by name.wasm\"\n");
     project.plugin("with space", "echo").plugin("by name", "echo");
     std::fs::write(project.path("plugins/typo.wsm"), "").unwrap();
-    let said = notes(&project);
-    assert!(said.contains("note: `with space.wasm` serves nothing: a job type has"), "{said}");
-    assert!(said.contains("note: `typo.wsm` serves nothing: its name has to end in `.wasm`"), "{said}");
-    assert!(said.ends_with("0 problems, 2 notes; types that can be served: named\n"), "{said}");
+    let captured = notes(&project);
+    assert!(captured.contains("note: `with space.wasm` serves nothing: a job type has"), "{captured}");
+    assert!(captured.contains("note: `typo.wsm` serves nothing: its name has to end in `.wasm`"), "{captured}");
+    assert!(captured.ends_with("0 problems, 2 notes; types that can be served: named\n"), "{captured}");
 }
 
 /// Even root cannot create files there.
@@ -103,8 +103,8 @@ fn check_refuses_a_database_that_the_daemon_could_not_write() {
     let refuse = |database: &str, reason: &str| {
         let project = TestProject::new(&format!("[queue]\ndatabase = \"{database}\"\n"));
         std::fs::write(project.path("text"), "not a database, but text").unwrap();
-        let said = problems(&project);
-        assert!(said.contains(reason) && said.contains("[jobq.toml:2:1]"), "{said}");
+        let captured = problems(&project);
+        assert!(captured.contains(reason) && captured.contains("[jobq.toml:2:1]"), "{captured}");
         assert_ne!(project.jobq(&["run"]).code, 0, "the daemon starts on {database}");
         let files = std::fs::read_dir(project.path("")).unwrap().map(|entry| entry.unwrap().file_name());
         assert!(!files.into_iter().any(|name| name.to_string_lossy().starts_with(".jobq-check")), "{database}");
@@ -130,8 +130,8 @@ fn check_notes_a_cache_that_cannot_be_written() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     std::fs::write(project.path("jobq.toml"), format!("[plugins]\ncache_dir = \"{NOT_WRITABLE}/cache\"\n")).unwrap();
-    let said = notes(&project);
-    assert!(said.contains("jobq.toml:2: the cache directory `/sys/kernel/cache` is not used"), "{said}");
+    let captured = notes(&project);
+    assert!(captured.contains("jobq.toml:2: the cache directory `/sys/kernel/cache` is not used"), "{captured}");
 }
 
 /// A directory that can be written, on a file system that is mounted noexec; not every machine has one.
@@ -152,18 +152,18 @@ fn check_notes_a_cache_that_is_mounted_noexec() {
     project.plugin("echo", "echo");
     let cache = dir.path().join("cache");
     std::fs::write(project.path("jobq.toml"), format!("[plugins]\ncache_dir = {cache:?}\n")).unwrap();
-    let said = notes(&project);
-    assert!(said.contains("its file system is mounted noexec"), "{said}");
+    let captured = notes(&project);
+    assert!(captured.contains("its file system is mounted noexec"), "{captured}");
 }
 
 #[test]
 fn check_notes_slots_that_need_more_memory_than_there_is() {
     let project = TestProject::new("[worker]\nconcurrency = 10000\n[defaults]\nmemory = \"4GiB\"\n");
     project.plugin("echo", "echo");
-    let said = notes(&project);
+    let captured = notes(&project);
     assert!(
-        said.contains("jobq.toml:2: 10000 attempts at once may use 39.1 TiB by their limits, but the memory"),
-        "{said}"
+        captured.contains("jobq.toml:2: 10000 attempts at once may use 39.1 TiB by their limits, but the memory"),
+        "{captured}"
     );
     project.configure("[worker]\nconcurrency = 1\n");
     assert!(!notes(&project).contains("attempts at once may use"));
@@ -197,9 +197,9 @@ fn the_certificate_of_the_http_interface_is_checked() {
             _ = std::fs::remove_file(project.path(name));
             content.iter().for_each(|content| std::fs::write(project.path(name), content).unwrap());
         }
-        let (code, said) = check();
-        let words = said.replace('\n', " ");
-        assert!(code == Some(5) && words.contains(expected) && words.contains("jobq.toml:2"), "{expected}: {said}");
+        let (code, captured) = check();
+        let words = captured.replace('\n', " ");
+        assert!(code == Some(5) && words.contains(expected) && words.contains("jobq.toml:2"), "{expected}: {captured}");
     }
     std::fs::write(project.path("cert.pem"), &good).unwrap();
     std::fs::write(project.path("key.pem"), &key).unwrap();
@@ -211,8 +211,8 @@ fn a_broken_plugin_does_not_stand_in_the_way_of_a_reload() {
     let project = TestProject::new("");
     project.plugin_bytes("broken", b"not a plugin");
     assert_eq!(project.jobq(&["check"]).code, 5);
-    let said = project.jobq(&["check", "--settings-only"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "0 problems, 0 notes in the settings\n"), "{said:?}");
+    let captured = project.jobq(&["check", "--settings-only"]);
+    assert_eq!((captured.code, captured.stdout.as_str()), (0, "0 problems, 0 notes in the settings\n"), "{captured:?}");
     project.configure("[worker]\nconcurrency = 0\n");
     assert_eq!(project.jobq(&["check", "--settings-only"]).code, 2);
 }

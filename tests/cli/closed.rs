@@ -4,18 +4,18 @@ use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 
 use super::standing;
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 /// A pipe that nobody reads from.
-fn deaf() -> Stdio {
+fn closed_pipe() -> Stdio {
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
     Stdio::from(writer)
 }
 
-fn end(command: &mut Command) -> Said {
+fn end(command: &mut Command) -> CommandOutput {
     let output = command.stdin(Stdio::null()).output().unwrap();
-    Said {
+    CommandOutput {
         code: output.status.code().unwrap_or(-1),
         stdout: String::from_utf8(output.stdout).unwrap(),
         stderr: String::from_utf8(output.stderr).unwrap(),
@@ -43,9 +43,9 @@ fn a_closed_stdout_is_no_error() {
         &["--help"],
         &["--version"],
     ] {
-        let said = end(project.command(args).stdout(deaf()));
-        assert_eq!(said.code, 0, "{args:?} {said:?}");
-        assert!(!said.stderr.contains("panic") && !said.stderr.contains("error"), "{args:?} {said:?}");
+        let output = end(project.command(args).stdout(closed_pipe()));
+        assert_eq!(output.code, 0, "{args:?} {output:?}");
+        assert!(!output.stderr.contains("panic") && !output.stderr.contains("error"), "{args:?} {output:?}");
     }
 }
 
@@ -64,8 +64,8 @@ fn a_closed_stderr_is_no_error() {
         (&["enqueue", "report", "{}", "--wait=10ms"], 124),
         (&["status", "--config", "nowhere.toml"], 2),
     ] {
-        let said = end(project.command(args).stderr(deaf()));
-        assert_eq!(said.code, code, "{args:?} {said:?}");
+        let output = end(project.command(args).stderr(closed_pipe()));
+        assert_eq!(output.code, code, "{args:?} {output:?}");
     }
 }
 
@@ -74,9 +74,9 @@ fn a_daemon_keeps_working_when_its_log_is_closed() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let mut child =
-        project.command(&["run"]).env("JOBQ_LOG", "trace").stdin(Stdio::null()).stderr(deaf()).spawn().unwrap();
-    let said = project.jobq(&["enqueue", "echo", "1", "--wait=100s"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "{said:?}");
+        project.command(&["run"]).env("JOBQ_LOG", "trace").stdin(Stdio::null()).stderr(closed_pipe()).spawn().unwrap();
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=100s"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "{output:?}");
     let killed = Command::new("kill").args(["-TERM", &child.id().to_string()]).status().unwrap();
     assert!(killed.success());
     assert_eq!(child.wait().unwrap().code(), Some(0));
@@ -97,10 +97,10 @@ fn a_daemon_keeps_working_and_ends_in_time_when_its_log_is_full() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let (reader, stderr) = full();
-    let mut daemon = project.spawn_saying_to(stderr, &[("JOBQ_LOG", "trace")]);
+    let mut daemon = project.spawn_with_stderr(stderr, &[("JOBQ_LOG", "trace")]);
     for _ in 0..20 {
-        let said = project.jobq(&["enqueue", "echo", "1", "--wait=100s"]);
-        assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "{said:?}");
+        let output = project.jobq(&["enqueue", "echo", "1", "--wait=100s"]);
+        assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "{output:?}");
     }
     daemon.signal("TERM");
     assert!(daemon.await_end().success());
@@ -113,9 +113,9 @@ fn the_last_lines_of_a_daemon_reach_a_late_reader() {
     let project = TestProject::new("");
     let (mut reader, stderr) = full();
     let child = project.command(&["run", "--config", "nowhere.toml"]).stdin(Stdio::null()).stderr(stderr).spawn();
-    let mut said = Vec::new();
-    reader.read_to_end(&mut said).unwrap();
-    let said = String::from_utf8(said).unwrap();
-    assert!(said.contains("cannot read the settings from"), "{}", said.trim_start_matches('x'));
+    let mut output = Vec::new();
+    reader.read_to_end(&mut output).unwrap();
+    let output = String::from_utf8(output).unwrap();
+    assert!(output.contains("cannot read the settings from"), "{}", output.trim_start_matches('x'));
     assert_eq!(child.unwrap().wait().unwrap().code(), Some(2));
 }

@@ -13,9 +13,9 @@ fn rows(project: &TestProject, table: &str) -> i64 {
 fn finished_and_waiting_jobs_are_deleted_by_id_with_their_attempts_and_logs() {
     let (project, jobs) = standing::project();
     let ids = [&jobs.pending, &jobs.completed, &jobs.failed, &jobs.dead, &jobs.cancelled];
-    let said = project.jobq(&[&["delete"][..], &ids.map(String::as_str)].concat());
-    assert_eq!((said.code, said.stdout.as_str()), (0, ""), "{said:?}");
-    assert!(said.stderr.contains(&format!("{} was dead and is now deleted", jobs.dead)), "{said:?}");
+    let output = project.jobq(&[&["delete"][..], &ids.map(String::as_str)].concat());
+    assert_eq!((output.code, output.stdout.as_str()), (0, ""), "{output:?}");
+    assert!(output.stderr.contains(&format!("{} was dead and is now deleted", jobs.dead)), "{output:?}");
     assert_eq!((rows(&project, "jobs"), rows(&project, "jobs__attempts"), rows(&project, "jobs__logs")), (1, 0, 0));
     assert_eq!(project.show(&jobs.running)["status"], "running");
 }
@@ -23,12 +23,12 @@ fn finished_and_waiting_jobs_are_deleted_by_id_with_their_attempts_and_logs() {
 #[test]
 fn a_running_job_is_refused() {
     let (project, jobs) = standing::project();
-    let said = project.jobq(&["delete", &jobs.running, "nobody", &jobs.dead]);
-    assert_eq!(said.code, 4, "the first error decides: {said:?}");
-    assert!(said.stderr.contains(&format!("`jobq cancel {}`", jobs.running)), "{said:?}");
+    let output = project.jobq(&["delete", &jobs.running, "nobody", &jobs.dead]);
+    assert_eq!(output.code, 4, "the first error decides: {output:?}");
+    assert!(output.stderr.contains(&format!("`jobq cancel {}`", jobs.running)), "{output:?}");
     assert_eq!(project.jobq(&["delete", &jobs.dead]).code, 3, "the others are deleted");
-    let said = project.jobq(&["delete", "--status", "running"]);
-    assert_eq!(said.code, 2, "{said:?}");
+    let output = project.jobq(&["delete", "--status", "running"]);
+    assert_eq!(output.code, 2, "{output:?}");
     assert_eq!(project.show(&jobs.running)["status"], "running");
 }
 
@@ -36,9 +36,9 @@ fn a_running_job_is_refused() {
 fn a_filter_takes_finished_jobs_unless_it_names_other_states() {
     let (project, jobs) = standing::project();
     let json = |args: &[&str]| -> Value {
-        let said = project.jobq(&[args, &["-o", "json"]].concat());
-        assert_eq!(said.code, 0, "{said:?}");
-        serde_json::from_str(&said.stdout).unwrap()
+        let output = project.jobq(&[args, &["-o", "json"]].concat());
+        assert_eq!(output.code, 0, "{output:?}");
+        serde_json::from_str(&output.stdout).unwrap()
     };
     assert_eq!(json(&["delete", "--all", "--dry-run"])["matched"], 3);
     assert_eq!(rows(&project, "jobs"), 6, "a dry run deletes nothing");
@@ -57,10 +57,10 @@ fn a_job_that_the_application_refers_to_is_kept() {
     let refer =
         format!("CREATE TABLE invoices (job TEXT REFERENCES jobs(id)); INSERT INTO invoices VALUES ('{}')", jobs.dead);
     project.sql().execute_batch(&refer).unwrap();
-    let said = project.jobq(&["delete", "--all"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "deleted 2 jobs\n"), "{said:?}");
-    assert!(said.stderr.contains("skipped 1 job: table `invoices` refers"), "{said:?}");
-    let said = project.jobq(&["delete", &jobs.dead]);
-    assert_eq!(said.code, 4, "{said:?}");
-    assert!(said.stderr.contains("invoices"), "{said:?}");
+    let output = project.jobq(&["delete", "--all"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "deleted 2 jobs\n"), "{output:?}");
+    assert!(output.stderr.contains("skipped 1 job: table `invoices` refers"), "{output:?}");
+    let output = project.jobq(&["delete", &jobs.dead]);
+    assert_eq!(output.code, 4, "{output:?}");
+    assert!(output.stderr.contains("invoices"), "{output:?}");
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 fn project() -> TestProject {
     let project = TestProject::new("");
@@ -17,7 +17,7 @@ fn status(project: &TestProject, id: &str) -> String {
 }
 
 /// Enqueues the lines of a bulk file.
-fn bulk(project: &TestProject, lines: &str) -> Said {
+fn bulk(project: &TestProject, lines: &str) -> CommandOutput {
     fs::write(project.path("jobs.ndjson"), lines).unwrap();
     project.jobq(&["enqueue", "--bulk", "jobs.ndjson"])
 }
@@ -25,7 +25,7 @@ fn bulk(project: &TestProject, lines: &str) -> Said {
 #[test]
 fn a_graph_of_jobs_runs_from_its_top_to_its_bottom() {
     let project = project();
-    let said = bulk(
+    let output = bulk(
         &project,
         r#"{"ref": "top", "type": "echo"}
 {"ref": "left", "type": "echo", "after": ["top"]}
@@ -33,8 +33,8 @@ fn a_graph_of_jobs_runs_from_its_top_to_its_bottom() {
 {"type": "echo", "after": ["left", "right"]}
 {"type": "echo", "after": ["left"], "after_settled": ["right"]}"#,
     );
-    assert_eq!(said.code, 0, "{said:?}");
-    let ids: Vec<&str> = said.stdout.lines().collect();
+    assert_eq!(output.code, 0, "{output:?}");
+    let ids: Vec<&str> = output.stdout.lines().collect();
     let shown = project.show(ids[3]);
     assert_eq!(shown["parents"][0], json!({"id": ids[1], "status": "pending", "dependency": "waiting"}));
     assert!(project.jobq(&["list"]).stdout.contains("waits for other jobs"));
@@ -42,9 +42,9 @@ fn a_graph_of_jobs_runs_from_its_top_to_its_bottom() {
     assert_eq!(drained.code, 0, "{drained:?}");
     let ends: Vec<String> = ids.iter().map(|id| status(&project, id)).collect();
     assert_eq!(ends, ["completed", "completed", "dead", "cancelled", "completed"], "{drained:?}");
-    let people = project.jobq(&["show", ids[3]]).stdout;
-    assert!(people.contains(&format!("parent {} is dead", ids[2])), "{people}");
-    assert!(people.contains(&format!("{} (dead)", ids[2])), "{people}");
+    let human_output = project.jobq(&["show", ids[3]]).stdout;
+    assert!(human_output.contains(&format!("parent {} is dead", ids[2])), "{human_output}");
+    assert!(human_output.contains(&format!("{} (dead)", ids[2])), "{human_output}");
 }
 
 #[test]
@@ -60,26 +60,26 @@ fn parents_that_cannot_complete_are_refused() {
     let project = project();
     let cancelled = project.enqueue("echo", "1", &[]);
     project.jobq(&["cancel", &cancelled]);
-    let said = project.jobq(&["enqueue", "echo", "2", "--after", &cancelled]);
-    assert_eq!(said.code, 4, "{said:?}");
-    assert!(said.stderr.contains("is cancelled") && said.stderr.contains("--after-settled"), "{said:?}");
-    let said = project.jobq(&["enqueue", "echo", "2", "--after", "nothing"]);
-    assert_eq!(said.code, 3, "{said:?}");
-    assert!(said.stderr.contains("nothing"), "{said:?}");
+    let output = project.jobq(&["enqueue", "echo", "2", "--after", &cancelled]);
+    assert_eq!(output.code, 4, "{output:?}");
+    assert!(output.stderr.contains("is cancelled") && output.stderr.contains("--after-settled"), "{output:?}");
+    let output = project.jobq(&["enqueue", "echo", "2", "--after", "nothing"]);
+    assert_eq!(output.code, 3, "{output:?}");
+    assert!(output.stderr.contains("nothing"), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs"), 1);
 }
 
 #[test]
 fn a_bulk_file_with_a_wrong_reference_adds_nothing() {
     let project = project();
-    let said = bulk(
+    let output = bulk(
         &project,
         "{\"type\": \"echo\"}\n{\"type\": \"echo\", \"after\": [\"later\"]}\n{\"ref\": \"later\", \"type\": \"echo\"}",
     );
-    assert_ne!(said.code, 0);
-    assert!(said.stderr.contains("`later`"), "{said:?}");
-    let said = bulk(&project, "{\"ref\": \"a\", \"type\": \"echo\"}\n{\"ref\": \"a\", \"type\": \"echo\"}");
-    assert_eq!(said.code, 2, "{said:?}");
-    assert!(said.stderr.contains("line 2") && said.stderr.contains("ref `a`"), "{said:?}");
+    assert_ne!(output.code, 0);
+    assert!(output.stderr.contains("`later`"), "{output:?}");
+    let output = bulk(&project, "{\"ref\": \"a\", \"type\": \"echo\"}\n{\"ref\": \"a\", \"type\": \"echo\"}");
+    assert_eq!(output.code, 2, "{output:?}");
+    assert!(output.stderr.contains("line 2") && output.stderr.contains("ref `a`"), "{output:?}");
     assert!(!project.path("jobq.db").exists() || project.count("SELECT count(*) FROM jobs") == 0);
 }

@@ -87,8 +87,8 @@ fn the_test_cases_for_a_shipped_handler_pass() {
     let cases = testing.blocks("json");
     assert_eq!(cases.len(), 1);
     fs::write(project.path("cases.ndjson"), &cases[0]).unwrap();
-    let said = project.jobq(&["plugin", "run", "plugins/send_email.wasm", "@cases.ndjson"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["plugin", "run", "plugins/send_email.wasm", "@cases.ndjson"]);
+    assert_eq!(output.code, 0, "{output:?}");
 }
 
 #[test]
@@ -99,8 +99,8 @@ fn the_test_cases_of_the_reference_are_understood() {
     assert_eq!(cases.len(), 1);
     fs::write(project.path("cases.ndjson"), &cases[0]).unwrap();
     // The handler of the example doubles a number; this one doesn't. A file that isn't understood would end with 2.
-    let said = project.jobq(&["plugin", "run", "plugins/echo.wasm", "@cases.ndjson"]);
-    assert_eq!(said.code, 1, "{said:?}");
+    let output = project.jobq(&["plugin", "run", "plugins/echo.wasm", "@cases.ndjson"]);
+    assert_eq!(output.code, 1, "{output:?}");
 }
 
 #[test]
@@ -164,17 +164,18 @@ fn try_parse(words: &[String], is_accepted: impl Fn(ErrorKind) -> bool) -> Resul
     }
 }
 
-/// `least` guards against a search that finds nothing.
-fn assert_all_parse(commands: &[(String, Result<(), String>)], least: usize) {
-    let failed = commands.iter().filter_map(|(place, parsed)| Some(format!("{place}: {}", parsed.as_ref().err()?)));
+/// `min` guards against a search that finds nothing.
+fn assert_all_parse(commands: &[(String, Result<(), String>)], min: usize) {
+    let failed =
+        commands.iter().filter_map(|(location, parsed)| Some(format!("{location}: {}", parsed.as_ref().err()?)));
     let failed: Vec<String> = failed.collect();
     assert!(failed.is_empty(), "{}", failed.join("\n"));
-    assert!(commands.len() >= least, "found {} commands", commands.len());
+    assert!(commands.len() >= min, "found {} commands", commands.len());
 }
 
-fn visit(command: &clap::Command, look: &mut impl FnMut(&clap::Command)) {
-    look(command);
+fn visit(command: &clap::Command, visitor: &mut impl FnMut(&clap::Command)) {
+    visitor(command);
     for subcommand in command.get_subcommands() {
-        visit(subcommand, look);
+        visit(subcommand, visitor);
     }
 }

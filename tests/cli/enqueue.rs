@@ -15,19 +15,19 @@ fn project() -> TestProject {
 #[test]
 fn the_id_alone_goes_to_stdout() {
     let project = project();
-    let said = project.jobq(&["enqueue", "echo", "{}"]);
-    assert_eq!((said.code, said.stderr.as_str()), (0, ""));
-    assert_eq!(said.stdout.trim_end().len(), 36);
-    assert_eq!(said.stdout.lines().count(), 1);
+    let output = project.jobq(&["enqueue", "echo", "{}"]);
+    assert_eq!((output.code, output.stderr.as_str()), (0, ""));
+    assert_eq!(output.stdout.trim_end().len(), 36);
+    assert_eq!(output.stdout.lines().count(), 1);
 }
 
 #[test]
 fn the_limit_of_a_wait_without_its_equals_sign_is_explained() {
     let project = project();
     for arguments in [&["echo", "--wait", "3s"][..], &["echo", "{}", "--wait", "3s"]] {
-        let said = project.jobq(&[&["enqueue"], arguments].concat());
-        assert_eq!(said.code, 2, "{said:?}");
-        assert!(said.stderr.contains("--wait=3s"), "{said:?}");
+        let output = project.jobq(&[&["enqueue"], arguments].concat());
+        assert_eq!(output.code, 2, "{output:?}");
+        assert!(output.stderr.contains("--wait=3s"), "{output:?}");
     }
     assert!(!project.path("jobq.db").exists(), "nothing was added");
 }
@@ -61,12 +61,12 @@ fn payloads_come_back_byte_for_byte_from_every_input() {
         &big,
     ];
     for text in texts {
-        let said = project.jobq_with_input(&["enqueue", "echo", "-", "--wait=100s"], format!("{text}\n").as_bytes());
-        assert_eq!((said.code, said.stdout.trim_end_matches('\n')), (0, text));
+        let output = project.jobq_with_input(&["enqueue", "echo", "-", "--wait=100s"], format!("{text}\n").as_bytes());
+        assert_eq!((output.code, output.stdout.trim_end_matches('\n')), (0, text));
         fs::write(project.path("request.json"), text).unwrap();
-        let said = project.jobq(&["enqueue", "echo", "@request.json", "--wait=100s"]);
-        assert_eq!(said.stdout.trim_end_matches('\n'), text);
-        let id = said.stderr.lines().next().unwrap();
+        let output = project.jobq(&["enqueue", "echo", "@request.json", "--wait=100s"]);
+        assert_eq!(output.stdout.trim_end_matches('\n'), text);
+        let id = output.stderr.lines().next().unwrap();
         let job = project.show(id);
         assert_eq!((job["payload"].as_str(), job["result"].as_str()), (Some(text), Some(text)));
     }
@@ -77,9 +77,9 @@ fn payloads_come_back_byte_for_byte_from_every_input() {
 fn a_held_key_prints_the_id_of_its_holder() {
     let project = project();
     let holder = project.enqueue("echo", "1", &["--key", "k", "--in", "1h"]);
-    let said = project.jobq(&["enqueue", "echo", "2", "--key", "k"]);
-    assert_eq!((said.code, said.stdout.trim_end()), (0, holder.as_str()));
-    assert!(said.stderr.contains(&holder), "{said:?}");
+    let output = project.jobq(&["enqueue", "echo", "2", "--key", "k"]);
+    assert_eq!((output.code, output.stdout.trim_end()), (0, holder.as_str()));
+    assert!(output.stderr.contains(&holder), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs"), 1);
 }
 
@@ -87,12 +87,12 @@ fn a_held_key_prints_the_id_of_its_holder() {
 fn a_wait_ends_with_the_job_or_its_timeout() {
     let project = project();
     project.plugin("answers", "answers");
-    let said = project.jobq(&["enqueue", "echo", "1", "--wait=100ms"]);
-    assert_eq!((said.code, said.stdout.as_str()), (124, ""), "nobody runs it");
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=100ms"]);
+    assert_eq!((output.code, output.stdout.as_str()), (124, ""), "nobody runs it");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "answers", r#"{"do": "fatal", "message": "no such account"}"#, "--wait"]);
-    assert_eq!((said.code, said.stdout.as_str()), (100, ""));
-    assert!(said.stderr.contains("no such account"), "{said:?}");
+    let output = project.jobq(&["enqueue", "answers", r#"{"do": "fatal", "message": "no such account"}"#, "--wait"]);
+    assert_eq!((output.code, output.stdout.as_str()), (100, ""));
+    assert!(output.stderr.contains("no such account"), "{output:?}");
     daemon.stop();
 }
 
@@ -101,19 +101,19 @@ fn a_bulk_file_is_added_whole_or_not_at_all() {
     let project = project();
     let good =
         "{\"type\": \"echo\", \"payload\": {\"n\" : 1.50}, \"priority\": 2, \"in\": \"1h\"}\n\n{\"type\": \"known\"}\n";
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], good.as_bytes());
-    assert_eq!((said.code, said.stdout.lines().count()), (0, 2), "{said:?}");
-    let first = project.show(said.stdout.lines().next().unwrap());
+    let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], good.as_bytes());
+    assert_eq!((output.code, output.stdout.lines().count()), (0, 2), "{output:?}");
+    let first = project.show(output.stdout.lines().next().unwrap());
     assert_eq!((first["payload"].as_str(), first["priority"].as_i64()), (Some("{\"n\" : 1.50}"), Some(2)));
 
     let bad = "{\"type\": \"echo\"}\nnonsense\n{\"type\": \"ecko\"}\n{\"type\": \"echo\", \"priority\": 99999}\n{\"typ\": \"echo\"}\n";
     fs::write(project.path("many.ndjson"), bad).unwrap();
-    let said = project.jobq(&["enqueue", "--bulk", "many.ndjson"]);
-    assert_eq!((said.code, said.stdout.as_str()), (2, ""));
+    let output = project.jobq(&["enqueue", "--bulk", "many.ndjson"]);
+    assert_eq!((output.code, output.stdout.as_str()), (2, ""));
     for line in ["line 2:", "line 3:", "line 4:", "line 5:"] {
-        assert!(said.stderr.contains(line), "{said:?}");
+        assert!(output.stderr.contains(line), "{output:?}");
     }
-    assert!(!said.stderr.contains("line 1:"), "{said:?}");
+    assert!(!output.stderr.contains("line 1:"), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs"), 2);
 }
 
@@ -143,9 +143,9 @@ fn bad_input_is_refused_and_nothing_is_stored() {
         (&["echo", "{}", "--key", ""], 2, "the key is not valid"),
     ];
     for (args, code, text) in cases {
-        let said = project.jobq(&[&["enqueue"][..], args].concat());
-        assert_eq!((said.code, said.stdout.as_str()), (code, ""), "{args:?} {said:?}");
-        assert!(said.stderr.contains(text), "{args:?} {said:?}");
+        let output = project.jobq(&[&["enqueue"][..], args].concat());
+        assert_eq!((output.code, output.stdout.as_str()), (code, ""), "{args:?} {output:?}");
+        assert!(output.stderr.contains(text), "{args:?} {output:?}");
     }
     assert!(!project.path("jobq.db").exists() || project.count("SELECT count(*) FROM jobs") == 0);
 }
@@ -171,11 +171,12 @@ fn a_local_time_needs_a_time_zone_that_exists() {
 #[test]
 fn a_null_payload_is_stored_and_a_bulk_line_must_be_an_object() {
     let project = project();
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], b"{\"type\": \"echo\", \"payload\": null}");
-    assert_eq!(project.show(said.stdout.trim_end())["payload"], "null");
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], b"[\"echo\", 1, 5, null, null, null, null, null]");
-    assert_eq!(said.code, 2, "{said:?}");
-    assert!(said.stderr.contains("line 1: it is not a JSON object"), "{said:?}");
+    let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], b"{\"type\": \"echo\", \"payload\": null}");
+    assert_eq!(project.show(output.stdout.trim_end())["payload"], "null");
+    let output =
+        project.jobq_with_input(&["enqueue", "--bulk", "-"], b"[\"echo\", 1, 5, null, null, null, null, null]");
+    assert_eq!(output.code, 2, "{output:?}");
+    assert!(output.stderr.contains("line 1: it is not a JSON object"), "{output:?}");
 }
 
 #[test]
@@ -190,17 +191,17 @@ fn the_error_of_a_guest_cannot_control_the_terminal() {
     let project = project();
     project.plugin("nul", "nul");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "nul", r#"{"in": "fatal"}"#, "--wait=100s"]);
-    assert_eq!(said.code, 100, "{said:?}");
-    assert!(said.stderr.contains("is dead: a"), "{said:?}");
-    assert!(!said.stderr.chars().any(|c| c.is_control() && c != '\n'), "{said:?}");
+    let output = project.jobq(&["enqueue", "nul", r#"{"in": "fatal"}"#, "--wait=100s"]);
+    assert_eq!(output.code, 100, "{output:?}");
+    assert!(output.stderr.contains("is dead: a"), "{output:?}");
+    assert!(!output.stderr.chars().any(|c| c.is_control() && c != '\n'), "{output:?}");
     daemon.stop();
 }
 
 #[test]
 fn an_endless_payload_is_refused() {
     let project = TestProject::new("");
-    let said = project.jobq(&["enqueue", "echo", "@/dev/zero", "--force"]);
-    assert_eq!(said.code, 2, "{said:?}");
-    assert!(said.stderr.contains("more than the 1048576 bytes that `queue.max_payload` allows"), "{said:?}");
+    let output = project.jobq(&["enqueue", "echo", "@/dev/zero", "--force"]);
+    assert_eq!(output.code, 2, "{output:?}");
+    assert!(output.stderr.contains("more than the 1048576 bytes that `queue.max_payload` allows"), "{output:?}");
 }

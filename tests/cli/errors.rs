@@ -7,15 +7,15 @@ use std::process::Stdio;
 use crate::project::TestProject;
 
 fn refused(project: &TestProject, args: &[&str], code: i32, texts: &[&str]) {
-    let said = project.jobq(args);
-    assert_eq!((said.code, said.stdout.as_str()), (code, ""), "{args:?} {said:?}");
+    let captured = project.jobq(args);
+    assert_eq!((captured.code, captured.stdout.as_str()), (code, ""), "{args:?} {captured:?}");
     for text in texts {
-        assert!(said.stderr.contains(text), "{args:?} lacks {text:?}: {said:?}");
+        assert!(captured.stderr.contains(text), "{args:?} lacks {text:?}: {captured:?}");
     }
 }
 
 #[test]
-fn commands_that_read_say_that_there_is_no_database() {
+fn commands_that_read_report_that_there_is_no_database() {
     let project = TestProject::new("");
     for args in
         [&["status"][..], &["list"], &["show", "x"], &["logs", "x"], &["retry", "x"], &["cancel", "x"], &["cleanup"]]
@@ -65,8 +65,8 @@ fn settings_with_problems_stop_every_command_and_show_them_all() {
     for args in [&["run"][..], &["status"], &["enqueue", "x", "{}"]] {
         refused(&project, args, 2, &["leese", "did you mean", "concurrency", "jobq.toml"]);
     }
-    let said = project.jobq(&["check"]);
-    assert_eq!(said.code, 2, "{said:?}");
+    let captured = project.jobq(&["check"]);
+    assert_eq!(captured.code, 2, "{captured:?}");
     refused(&project, &["status", "--config", "nowhere.toml"], 2, &["nowhere.toml"]);
 }
 
@@ -93,11 +93,11 @@ fn usage_errors_exit_with_2_and_help_with_0() {
 #[test]
 fn advice_is_given_only_where_it_helps() {
     let project = TestProject::new("");
-    let said = project.jobq(&["pause"]);
-    assert!(said.code == 2 && !said.stderr.contains("similar"), "{said:?}");
+    let captured = project.jobq(&["pause"]);
+    assert!(captured.code == 2 && !captured.stderr.contains("similar"), "{captured:?}");
     assert!(project.jobq(&["lst"]).stderr.contains("similar subcommand exists: 'list'"));
-    let said = project.jobq(&["cancel", "--label", "k"]);
-    assert!(said.code == 2 && !said.stderr.contains("-- --label"), "{said:?}");
+    let captured = project.jobq(&["cancel", "--label", "k"]);
+    assert!(captured.code == 2 && !captured.stderr.contains("-- --label"), "{captured:?}");
     let mut command = project.command(&["show"]);
     let output = command.env("JOBQ_CONFIG", project.path("jobq.toml")).output().unwrap();
     let stderr = String::from_utf8(output.stderr).unwrap();
@@ -105,7 +105,7 @@ fn advice_is_given_only_where_it_helps() {
 }
 
 #[test]
-fn a_command_that_waits_for_a_reader_of_a_rollback_journal_says_so() {
+fn a_command_that_waits_for_a_reader_of_a_rollback_journal_reports_it() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let reader = project.sql();

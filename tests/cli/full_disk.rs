@@ -2,13 +2,13 @@
 
 use std::process::Command;
 
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 /// Jobs that have ended, with 100 KiB of payloads in each hundred.
 const JOBS: usize = 2_000;
 
 /// A project whose database is on a file system of 4 MiB at `disk`, which only `script` sees; `None` where mounting is not allowed.
-fn on_a_small_disk(project: &TestProject, script: &str) -> Option<Said> {
+fn on_a_small_disk(project: &TestProject, script: &str) -> Option<CommandOutput> {
     let script = format!(
         "mount -t tmpfs -o size=4m small disk && echo mounted || exit 1\n\
          cp jobq.db disk/\n\
@@ -21,13 +21,16 @@ fn on_a_small_disk(project: &TestProject, script: &str) -> Option<Said> {
     command.env("JOBQ", jobq.get_program()).env("JOBQ_QUEUE__DATABASE", "disk/jobq.db").env("NO_COLOR", "1");
     let output = command.output().ok()?;
     let text = |bytes| String::from_utf8(bytes).unwrap();
-    let said =
-        Said { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) };
-    if !said.stdout.starts_with("mounted") {
-        eprintln!("this machine allows no mount: {said:?}");
+    let captured = CommandOutput {
+        code: output.status.code().unwrap_or(-1),
+        stdout: text(output.stdout),
+        stderr: text(output.stderr),
+    };
+    if !captured.stdout.starts_with("mounted") {
+        eprintln!("this machine allows no mount: {captured:?}");
         return None;
     }
-    Some(said)
+    Some(captured)
 }
 
 fn project() -> TestProject {
@@ -48,19 +51,22 @@ fn project() -> TestProject {
 #[test]
 fn a_cleanup_with_little_room_deletes_everything() {
     let script = "truncate -s -256K disk/filler\n\"$JOBQ\" cleanup --older-than 0s";
-    let Some(said) = on_a_small_disk(&project(), script) else { return };
-    assert!(said.code == 0 && said.stdout.ends_with(&format!("deleted {JOBS} jobs\n")), "{said:?}");
+    let Some(captured) = on_a_small_disk(&project(), script) else { return };
+    assert!(captured.code == 0 && captured.stdout.ends_with(&format!("deleted {JOBS} jobs\n")), "{captured:?}");
 }
 
 #[test]
-fn a_cleanup_without_any_room_says_what_to_do() {
-    let Some(said) = on_a_small_disk(&project(), "\"$JOBQ\" cleanup --older-than 0s") else { return };
-    assert_eq!(said.code, 1, "{said:?}");
-    assert!(said.stderr.contains("no space is left") && said.stderr.contains("free about 100 KiB first"), "{said:?}");
+fn a_cleanup_without_any_room_reports_what_to_do() {
+    let Some(captured) = on_a_small_disk(&project(), "\"$JOBQ\" cleanup --older-than 0s") else { return };
+    assert_eq!(captured.code, 1, "{captured:?}");
+    assert!(
+        captured.stderr.contains("no space is left") && captured.stderr.contains("free about 100 KiB first"),
+        "{captured:?}"
+    );
 }
 
 #[test]
 fn the_status_has_a_note_about_a_full_disk() {
-    let Some(said) = on_a_small_disk(&project(), "truncate -s -256K disk/filler\n\"$JOBQ\" status") else { return };
-    assert!(said.code == 0 && said.stdout.contains("note: the disk of `"), "{said:?}");
+    let Some(captured) = on_a_small_disk(&project(), "truncate -s -256K disk/filler\n\"$JOBQ\" status") else { return };
+    assert!(captured.code == 0 && captured.stdout.contains("note: the disk of `"), "{captured:?}");
 }

@@ -15,8 +15,8 @@ fn empty() -> TestProject {
 #[test]
 fn init_creates_a_queue_that_checks_without_a_note() {
     let project = empty();
-    let said = project.jobq(&["init", "new/queue"]);
-    assert_eq!((said.code, said.stderr.as_str()), (0, ""), "{said:?}");
+    let output = project.jobq(&["init", "new/queue"]);
+    assert_eq!((output.code, output.stderr.as_str()), (0, ""), "{output:?}");
     let checked = project.command(&["check"]).current_dir(project.path("new/queue")).output().unwrap();
     let checked = String::from_utf8(checked.stdout).unwrap();
     assert_eq!(checked, "0 problems, 0 notes; types that can be served: none\n");
@@ -46,9 +46,9 @@ fn the_commented_keys_show_the_defaults() {
 fn init_changes_nothing_if_there_are_settings() {
     let project = empty();
     fs::write(project.path("jobq.toml"), "# mine\n").unwrap();
-    let said = project.jobq(&["init"]);
-    assert_eq!((said.code, said.stdout.as_str()), (4, ""), "{said:?}");
-    assert!(said.stderr.contains("`jobq.toml` already exists; nothing was changed"), "{said:?}");
+    let output = project.jobq(&["init"]);
+    assert_eq!((output.code, output.stdout.as_str()), (4, ""), "{output:?}");
+    assert!(output.stderr.contains("`jobq.toml` already exists; nothing was changed"), "{output:?}");
     assert_eq!(fs::read_to_string(project.path("jobq.toml")).unwrap(), "# mine\n");
     assert!(!project.path("plugins").exists() && !project.path(".gitignore").exists());
 }
@@ -59,11 +59,11 @@ fn init_keeps_other_files_that_exist() {
     project.plugin("echo", "echo");
     fs::remove_file(project.path("jobq.toml")).unwrap();
     fs::write(project.path(".gitignore"), "target\n").unwrap();
-    let said = project.jobq(&["init"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["init"]);
+    assert_eq!(output.code, 0, "{output:?}");
     assert!(
-        said.stderr.contains("`.gitignore` exists and was not changed; /jobq.db* and /.jobq/ belong in it"),
-        "{said:?}"
+        output.stderr.contains("`.gitignore` exists and was not changed; /jobq.db* and /.jobq/ belong in it"),
+        "{output:?}"
     );
     assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n");
     assert!(project.jobq(&["check"]).stdout.contains("types that can be served: echo"));

@@ -46,13 +46,13 @@ fn keys_of(value: &Value) -> BTreeSet<String> {
 }
 
 fn one(project: &TestProject, args: &[&str]) -> Value {
-    let said = project.jobq(&[args, &["-o", "json"]].concat());
-    serde_json::from_str(&said.stdout).unwrap_or_else(|_| panic!("{args:?}: {said:?}"))
+    let output = project.jobq(&[args, &["-o", "json"]].concat());
+    serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{args:?}: {output:?}"))
 }
 
 fn first(project: &TestProject, args: &[&str]) -> Value {
-    let said = project.jobq(&[args, &["-o", "ndjson"]].concat());
-    let line = said.stdout.lines().next().unwrap_or_else(|| panic!("{args:?}: {said:?}"));
+    let output = project.jobq(&[args, &["-o", "ndjson"]].concat());
+    let line = output.stdout.lines().next().unwrap_or_else(|| panic!("{args:?}: {output:?}"));
     serde_json::from_str(line).unwrap()
 }
 

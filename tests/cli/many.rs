@@ -14,28 +14,28 @@ fn dead(count: usize) -> TestProject {
          INSERT INTO jobs (type, payload) SELECT 'echo', i FROM n"
     );
     project.sql().execute(&insert, []).unwrap();
-    let bury = "UPDATE jobs SET status = 'dead', attempts = 3, error = 'no luck', completed_at = scheduled_at";
-    project.sql().execute(bury, []).unwrap();
+    let mark_dead = "UPDATE jobs SET status = 'dead', attempts = 3, error = 'no luck', completed_at = scheduled_at";
+    project.sql().execute(mark_dead, []).unwrap();
     project
 }
 
 fn json(project: &TestProject, args: &[&str]) -> Value {
-    let said = project.jobq(&[args, &["-o", "json"]].concat());
-    assert_eq!(said.code, 0, "{args:?} {said:?}");
-    serde_json::from_str(&said.stdout).unwrap()
+    let output = project.jobq(&[args, &["-o", "json"]].concat());
+    assert_eq!(output.code, 0, "{args:?} {output:?}");
+    serde_json::from_str(&output.stdout).unwrap()
 }
 
 #[test]
 fn a_dry_run_reports_what_the_command_would_do() {
     let project = dead(1_203);
-    let told = json(&project, &["retry", "--type", "echo", "--dry-run"]);
-    assert_eq!((told["matched"].as_u64(), told["first"].as_array().unwrap().len()), (Some(1_203), 10));
+    let reported = json(&project, &["retry", "--type", "echo", "--dry-run"]);
+    assert_eq!((reported["matched"].as_u64(), reported["first"].as_array().unwrap().len()), (Some(1_203), 10));
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'dead'"), 1_204, "nothing has changed");
     let done = json(&project, &["retry", "--type", "echo"]);
     assert_eq!(done["retried"], 1_203);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending' AND type = 'echo'"), 1_203);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'dead' AND type = 'other'"), 1);
-    for id in told["first"].as_array().unwrap() {
+    for id in reported["first"].as_array().unwrap() {
         assert_eq!(project.show(id.as_str().unwrap())["status"], "pending");
     }
 }
@@ -65,9 +65,9 @@ fn jobs_that_die_again_meanwhile_are_not_retried_twice() {
 fn a_held_key_is_reported_and_stops_no_other_job() {
     let project = dead(2);
     project.sql().execute("UPDATE jobs SET unique_key = 'k' WHERE type = 'echo'", []).unwrap();
-    let said = project.jobq(&["retry", "--all"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "retried 2 jobs\n"), "{said:?}");
-    assert!(said.stderr.contains("another unfinished job holds the key"), "{said:?}");
+    let output = project.jobq(&["retry", "--all"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "retried 2 jobs\n"), "{output:?}");
+    assert!(output.stderr.contains("another unfinished job holds the key"), "{output:?}");
 }
 
 /// The write-ahead log is kept by this connection, so its size tells how many pages were committed.
@@ -81,8 +81,8 @@ fn many_ids_are_committed_together() {
     };
     sql.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).unwrap();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-    let said = project.jobq(&[&["retry"][..], &ids].concat());
-    assert_eq!((said.code, said.stderr.lines().count()), (0, 1_201), "{said:?}");
+    let output = project.jobq(&[&["retry"][..], &ids].concat());
+    assert_eq!((output.code, output.stderr.lines().count()), (0, 1_201), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 1_201);
     let written = std::fs::metadata(project.path("jobq.db-wal")).unwrap().len();
     assert!(written < 3 << 20, "{written} bytes of log for 1,201 jobs");
@@ -92,11 +92,11 @@ fn many_ids_are_committed_together() {
 fn an_error_with_one_id_does_not_stop_the_others() {
     let project = dead(0);
     let (first, second) = (project.enqueue("echo", "1", &[]), project.enqueue("echo", "2", &[]));
-    let said = project.jobq(&["cancel", &first, "nobody", &second]);
-    assert_eq!(said.code, 3, "{said:?}");
+    let output = project.jobq(&["cancel", &first, "nobody", &second]);
+    assert_eq!(output.code, 3, "{output:?}");
     assert_eq!(project.show(&second)["status"], "cancelled");
-    let said = project.jobq(&["cancel", &second, "nobody"]);
-    assert_eq!(said.code, 4, "the first problem decides: {said:?}");
+    let output = project.jobq(&["cancel", &second, "nobody"]);
+    assert_eq!(output.code, 4, "the first problem decides: {output:?}");
     assert_eq!(project.jobq(&["retry", &first, &second]).code, 0);
 }
 
@@ -108,19 +108,23 @@ fn a_dry_run_with_ids_changes_nothing_and_reports_those_that_cannot_be_changed()
     assert_eq!(cancel.code, 4, "{cancel:?}");
     assert!(cancel.stderr.contains(&format!("job {} is dead and cannot be cancelled", ids[0])), "{cancel:?}");
     assert_eq!(cancel.stdout, "would cancel 0 jobs\n");
-    for verb in ["retry", "delete"] {
-        let told = json(&project, &[verb, "--dry-run", &ids[0], &ids[2]]);
-        assert_eq!((&told["matched"], &told["first"]), (&2.into(), &serde_json::json!([ids[0], ids[2]])), "{verb}");
+    for operation in ["retry", "delete"] {
+        let reported = json(&project, &[operation, "--dry-run", &ids[0], &ids[2]]);
+        assert_eq!(
+            (&reported["matched"], &reported["first"]),
+            (&2.into(), &serde_json::json!([ids[0], ids[2]])),
+            "{operation}"
+        );
     }
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'dead'"), 4);
 }
 
 #[test]
-fn an_id_may_be_given_in_capitals() {
+fn an_id_may_be_given_in_uppercase() {
     let project = dead(1);
     let id = id_of(&project, 2);
-    let said = project.jobq(&["retry", &id[..13].to_uppercase(), "-o", "json"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["retry", &id[..13].to_uppercase(), "-o", "json"]);
+    assert_eq!(output.code, 0, "{output:?}");
     assert_eq!(project.show(&id)["status"], "pending");
 }
 

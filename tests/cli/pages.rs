@@ -9,10 +9,10 @@ use crate::project::TestProject;
 fn every_shell_gets_a_script_that_knows_the_commands() {
     let project = TestProject::new("");
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
-        let said = project.jobq(&["completions", shell]);
-        assert_eq!((said.code, said.stderr.as_str()), (0, ""), "{shell}");
+        let output = project.jobq(&["completions", shell]);
+        assert_eq!((output.code, output.stderr.as_str()), (0, ""), "{shell}");
         for word in ["enqueue", "cleanup", "older-than", "priority"] {
-            assert!(said.stdout.contains(word), "{shell} lacks {word}");
+            assert!(output.stdout.contains(word), "{shell} lacks {word}");
         }
     }
 }
@@ -31,14 +31,14 @@ fn bash_takes_its_script() {
 #[test]
 fn each_command_has_a_manual_page() {
     let project = TestProject::new("");
-    let said = project.jobq(&["man"]);
+    let output = project.jobq(&["man"]);
     let title = concat!(".TH jobq 1  \"jobq ", env!("CARGO_PKG_VERSION"), "\" \"jobq manual\"");
-    assert!(said.stdout.contains(title), "{said:?}");
+    assert!(output.stdout.contains(title), "{output:?}");
     for section in ["NAME", "SYNOPSIS", "EXAMPLES", "EXIT STATUS", "ENVIRONMENT", "FILES", "SEE ALSO"] {
-        assert!(said.stdout.contains(&format!(".SH {section}\n")), "lacks {section}: {said:?}");
+        assert!(output.stdout.contains(&format!(".SH {section}\n")), "lacks {section}: {output:?}");
     }
-    let said = project.jobq(&["man", "--dir", "man/man1"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, ""), "{said:?}");
+    let output = project.jobq(&["man", "--dir", "man/man1"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, ""), "{output:?}");
     for page in ["jobq", "jobq-enqueue", "jobq-retry", "jobq-plugin-list", "jobq-completions", "jobq-man"] {
         let text = fs::read_to_string(project.path("man/man1").join(page).with_extension("1")).unwrap();
         assert!(text.contains(".TH") && text.contains("EXIT STATUS") && text.contains("(1)"), "{page}");
@@ -53,8 +53,8 @@ fn each_command_has_a_manual_page() {
 #[test]
 fn check_prints_the_schema_that_is_committed() {
     let project = TestProject::new("");
-    let said = project.jobq(&["check", "--schema"]);
+    let output = project.jobq(&["check", "--schema"]);
     let copy = jobq_harness::repository().join("jobq.schema.json");
-    assert_eq!(said.code, 0);
-    assert!(said.stdout == fs::read_to_string(copy).unwrap(), "BLESS=1 cargo test config writes the copy anew");
+    assert_eq!(output.code, 0);
+    assert!(output.stdout == fs::read_to_string(copy).unwrap(), "BLESS=1 cargo test config writes the copy anew");
 }

@@ -30,9 +30,9 @@ fn ctrl_c_stops_the_guest() {
 #[test]
 fn a_panic_shows_its_message_and_the_functions_of_the_guest() {
     let project = TestProject::new("");
-    let said = project.jobq(&["plugin", "run", &guest("panic").display().to_string(), r#"{"message": "on fire"}"#]);
-    assert_eq!((said.code, said.stdout.as_str()), (100, ""));
-    let error = said.stderr.split_once("error: ").unwrap().1;
+    let output = project.jobq(&["plugin", "run", &guest("panic").display().to_string(), r#"{"message": "on fire"}"#]);
+    assert_eq!((output.code, output.stdout.as_str()), (100, ""));
+    let error = output.stderr.split_once("error: ").unwrap().1;
     let [text, frame, next] =
         ["on fire", "\n  at panic::inner_step", "trapped after "].map(|part| error.find(part).expect(part));
     assert!(text < frame && frame < next, "{error}");
@@ -43,8 +43,8 @@ fn a_panic_shows_its_message_and_the_functions_of_the_guest() {
 fn compiled_code_is_cached_in_the_project() {
     let project = TestProject::new("");
     let run = |project: &TestProject| {
-        let said = project.jobq(&["plugin", "run", &guest("echo").display().to_string(), "1"]);
-        assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "{said:?}");
+        let output = project.jobq(&["plugin", "run", &guest("echo").display().to_string(), "1"]);
+        assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "{output:?}");
     };
     fs::write(project.path("jobq.toml"), "").unwrap();
     run(&project);
@@ -63,8 +63,8 @@ fn compiled_code_is_cached_in_the_project() {
 #[test]
 fn a_new_plugin_contains_its_name() {
     let project = TestProject::new("");
-    let said = project.jobq(&["plugin", "new", "count-words", "--lang", "c", "--program", "--dir", "plugins"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["plugin", "new", "count-words", "--lang", "c", "--program", "--dir", "plugins"]);
+    assert_eq!(output.code, 0, "{output:?}");
     assert!(fs::read_to_string(project.path("plugins/count-words/README.md")).unwrap().contains("count-words"));
     let left: Vec<_> = fs::read_dir(project.path("plugins")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(left, ["count-words"], "no temporary files are left");
@@ -77,8 +77,8 @@ fn existing_files_are_not_touched() {
     fs::write(project.path("mine/notes.txt"), "mine").unwrap();
     std::os::unix::fs::symlink("nowhere", project.path("link")).unwrap();
     for name in ["mine", "link"] {
-        let said = project.jobq(&["plugin", "new", name, "--lang", "c", "--program"]);
-        assert_eq!((said.code, said.stdout.as_str()), (4, ""), "{said:?}");
+        let output = project.jobq(&["plugin", "new", name, "--lang", "c", "--program"]);
+        assert_eq!((output.code, output.stdout.as_str()), (4, ""), "{output:?}");
     }
     assert_eq!(fs::read_dir(project.path("mine")).unwrap().count(), 1);
     assert_eq!(fs::read_link(project.path("link")).unwrap().to_str(), Some("nowhere"));
@@ -87,9 +87,12 @@ fn existing_files_are_not_touched() {
 #[test]
 fn an_unknown_language_lists_the_known_ones() {
     let project = TestProject::new("");
-    let said = project.jobq(&["plugin", "new", "x", "--lang", "cobol"]);
-    assert_eq!(said.code, 2);
-    assert!(said.stderr.contains("invalid value 'cobol'") && said.stderr.contains("possible values: "), "{said:?}");
+    let output = project.jobq(&["plugin", "new", "x", "--lang", "cobol"]);
+    assert_eq!(output.code, 2);
+    assert!(
+        output.stderr.contains("invalid value 'cobol'") && output.stderr.contains("possible values: "),
+        "{output:?}"
+    );
     assert!(!project.path("x").exists());
 }
 
@@ -98,10 +101,14 @@ fn native_code_in_the_plugin_directory_is_reported_and_never_run() {
     let project = TestProject::new("");
     fs::write(project.path("plugins/fast.cwasm"), "\x7fELF").unwrap();
     project.plugin_bytes("fake", b"\x7fELF\x02\x01\x01");
-    let said = project.jobq(&["check"]);
-    assert_eq!(said.code, 5);
-    assert!(said.stdout.contains("note: `fast.cwasm` serves nothing: native code is never loaded"), "{}", said.stdout);
-    assert!(said.stdout.contains("plugin `fake.wasm` of type `fake`: this is native code"), "{}", said.stdout);
+    let output = project.jobq(&["check"]);
+    assert_eq!(output.code, 5);
+    assert!(
+        output.stdout.contains("note: `fast.cwasm` serves nothing: native code is never loaded"),
+        "{}",
+        output.stdout
+    );
+    assert!(output.stdout.contains("plugin `fake.wasm` of type `fake`: this is native code"), "{}", output.stdout);
 }
 
 /// Runs a command with executable memory forbidden as by `MemoryDenyWriteExecute`; exits with 99 if the system can't do that.
@@ -129,11 +136,11 @@ fn a_database_path_longer_than_sqlite_allows_is_named_as_the_reason() {
     let dir = ["d"; 3].map(|letter| letter.repeat(200)).join("/");
     fs::create_dir_all(project.path(&dir)).unwrap();
     fs::write(project.path("jobq.toml"), format!("[queue]\ndatabase = \"{dir}/jobq.db\"\n")).unwrap();
-    let said = project.jobq(&["enqueue", "any", "{}", "--force"]);
-    assert_eq!(said.code, 1, "{said:?}");
+    let output = project.jobq(&["enqueue", "any", "{}", "--force"]);
+    assert_eq!(output.code, 1, "{output:?}");
     assert!(
-        said.stderr.contains("the path of the database has ") && said.stderr.contains("SQLite allows 512"),
-        "{said:?}"
+        output.stderr.contains("the path of the database has ") && output.stderr.contains("SQLite allows 512"),
+        "{output:?}"
     );
 }
 

@@ -5,12 +5,12 @@ use std::fs;
 use jobq_harness::guest;
 use serde_json::{Value, json};
 
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 const PAYLOAD: &str = r#"[{"op":"begin","name":"a"},{"op":"finish","name":"a","value":"{\"id\": 7}"},
                           {"op":"begin","name":"b"},{"op":"finish","name":"b","value":"plain"}]"#;
 
-fn run(project: &TestProject, payload: &str, more: &[&str]) -> Said {
+fn run(project: &TestProject, payload: &str, more: &[&str]) -> CommandOutput {
     let guest = guest("steps").display().to_string();
     project.jobq(&[&["plugin", "run", &guest, payload, "--steps", "steps.json"][..], more].concat())
 }
@@ -55,12 +55,12 @@ fn a_simulated_crash_falls_before_or_after_the_result_is_stored() {
 }
 
 #[test]
-fn a_crash_at_a_step_that_is_not_run_is_said_not_to_have_happened() {
+fn a_crash_at_a_step_that_is_not_run_is_reported_not_to_have_happened() {
     let project = TestProject::new("");
-    let said = run(&project, PAYLOAD, &["--crash-after", "c"]);
+    let output = run(&project, PAYLOAD, &["--crash-after", "c"]);
     assert!(
-        said.code == 0 && said.stderr.contains("nothing crashed: this attempt did not finish a step `c`"),
-        "{said:?}"
+        output.code == 0 && output.stderr.contains("nothing crashed: this attempt did not finish a step `c`"),
+        "{output:?}"
     );
 }
 
@@ -68,10 +68,10 @@ fn a_crash_at_a_step_that_is_not_run_is_said_not_to_have_happened() {
 fn a_file_that_is_no_file_of_steps_is_refused_and_kept() {
     let project = TestProject::new("");
     fs::write(project.path("steps.json"), "{\"mine\": 1}").unwrap();
-    let said = run(&project, PAYLOAD, &[]);
+    let output = run(&project, PAYLOAD, &[]);
     assert!(
-        said.code == 2 && said.stderr.contains("`steps.json` is not a file of steps: unknown field `mine`"),
-        "{said:?}"
+        output.code == 2 && output.stderr.contains("`steps.json` is not a file of steps: unknown field `mine`"),
+        "{output:?}"
     );
     assert_eq!(fs::read_to_string(project.path("steps.json")).unwrap(), "{\"mine\": 1}");
     fs::write(project.path("cases.ndjson"), "[]\n").unwrap();

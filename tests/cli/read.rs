@@ -35,8 +35,8 @@ fn list_is_newest_first_and_filters() {
     let ids: Vec<String> = (0..4).map(|n| project.enqueue(if n == 1 { "other" } else { "echo" }, "1", &[])).collect();
     project.jobq(&["cancel", &ids[2]]);
     let list = |args: &[&str]| -> Vec<Value> {
-        let said = project.jobq(&[&["list", "-o", "ndjson"][..], args].concat());
-        said.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+        let output = project.jobq(&[&["list", "-o", "ndjson"][..], args].concat());
+        output.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     };
     let ids_of = |jobs: Vec<Value>| jobs.iter().map(|job| job["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>();
     let newest_first: Vec<String> = ids.iter().rev().cloned().collect();
@@ -49,31 +49,31 @@ fn list_is_newest_first_and_filters() {
 }
 
 #[test]
-fn status_says_which_types_wait_what_runs_and_what_nothing_serves() {
+fn status_reports_which_types_wait_what_runs_and_what_nothing_serves() {
     let project = TestProject::new("");
     project.plugin("send_email", "echo");
     project.enqueue("send_email", "1", &["--in", "1h"]);
     project.sql().execute("INSERT INTO jobs (type) VALUES ('sendmail')", []).unwrap();
-    let said = project.jobq(&["status"]).stdout;
+    let output = project.jobq(&["status"]).stdout;
     assert!(
-        said.ends_with(
+        output.ends_with(
             "\nno daemon is running on this queue\nnote: nothing serves `sendmail`; did you mean `send_email`?\n"
         ),
-        "{said}"
+        "{output}"
     );
     assert!(project.jobq(&["list"]).stdout.contains("nothing serves `sendmail`; did you mean"));
     let daemon = project.daemon();
     project.await_plugin("send_email", "serving");
-    let said = project.jobq(&["status"]).stdout;
-    assert!(said.contains("0 of ") && said.contains(" slots\n"), "{said}");
-    assert!(said.ends_with("note: no running daemon serves `sendmail`; did you mean `send_email`?\n"), "{said}");
+    let output = project.jobq(&["status"]).stdout;
+    assert!(output.contains("0 of ") && output.contains(" slots\n"), "{output}");
+    assert!(output.ends_with("note: no running daemon serves `sendmail`; did you mean `send_email`?\n"), "{output}");
     let object: Value = serde_json::from_str(&project.jobq(&["status", "-o", "json"]).stdout).unwrap();
     assert_eq!((&object["types"][0]["type"], &object["types"][0]["unserved"]), (&"send_email".into(), &Value::Null));
     assert!(object["types"][1]["oldest_due"].is_string() && object["types"][1]["unserved"].is_string());
     assert_eq!(object["daemons"][0]["pid"], daemon.pid());
     daemon.kill();
-    let said = project.jobq(&["status"]).stdout;
-    assert!(said.contains("\nno daemon is running on this queue\n"), "its lock proves that it is dead: {said}");
+    let output = project.jobq(&["status"]).stdout;
+    assert!(output.contains("\nno daemon is running on this queue\n"), "its lock proves that it is dead: {output}");
     assert!(project.jobq(&["plugin", "list"]).stderr.contains("no daemon is running on this queue"));
 }
 
@@ -127,9 +127,9 @@ fn what_is_claimed_ahead_is_pending_for_readers() {
 fn a_list_takes_several_states_an_order_and_prints_ids_alone() {
     let (project, jobs) = standing::project();
     let ids = |args: &[&str]| -> Vec<String> {
-        let said = project.jobq(&[&["list", "-q"][..], args].concat());
-        assert_eq!(said.code, 0, "{said:?}");
-        said.stdout.lines().map(str::to_owned).collect()
+        let output = project.jobq(&[&["list", "-q"][..], args].concat());
+        assert_eq!(output.code, 0, "{output:?}");
+        output.stdout.lines().map(str::to_owned).collect()
     };
     // An old job that died last.
     let latest = "UPDATE jobs SET completed_at = (SELECT max(completed_at) + 1 FROM jobs) WHERE id = ?1";
@@ -146,21 +146,21 @@ fn a_list_takes_several_states_an_order_and_prints_ids_alone() {
 }
 
 #[test]
-fn a_list_that_is_cut_says_how_many_jobs_there_are() {
+fn a_list_that_is_cut_reports_how_many_jobs_there_are() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     project.enqueue("echo", "1", &[]);
     let insert = "INSERT INTO jobs (type, status, completed_at) WITH RECURSIVE n(i) AS \
                   (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1999) SELECT 'echo', 'completed', i FROM n";
     project.sql().execute(insert, []).unwrap();
-    for (args, said) in [
+    for (args, output) in [
         (&["list"][..], "50 of 2,000 jobs; `--limit` lists more\n"),
         (&["list", "--type", "echo", "--limit", "3"], "3 of 2,000 jobs; `--limit` lists more\n"),
         (&["list", "--status", "completed"], "50 of 1,999 jobs; `--limit` lists more\n"),
         (&["list", "--limit", "2000"], ""),
         (&["list", "--limit", "50", "-o", "json"], ""),
     ] {
-        assert_eq!(project.jobq(args).stderr, said, "{args:?}");
+        assert_eq!(project.jobq(args).stderr, output, "{args:?}");
     }
     let all = project.jobq(&["list", "--limit", "1000000", "-o", "ndjson"]).stdout;
     assert_eq!(all.lines().collect::<BTreeSet<_>>().len(), 2_000, "pages neither overlap nor leave gaps");
@@ -202,9 +202,9 @@ fn a_job_is_found_by_the_beginning_of_its_id() {
     ["mail-2026-a", "mail-2026-b"].iter().for_each(|id| _ = project.sql().execute(insert, [id]).unwrap());
     assert_eq!(project.show(&id[..20])["id"], id.as_str());
     assert_eq!(project.jobq(&["logs", "mail-2026-a"]).code, 0);
-    let said = project.jobq(&["show", "mail-2026"]);
-    assert_eq!((said.code, said.stdout.as_str()), (2, ""), "{said:?}");
-    assert!(said.stderr.contains("mail-2026-a\n") && said.stderr.contains("mail-2026-b\n"), "{said:?}");
+    let output = project.jobq(&["show", "mail-2026"]);
+    assert_eq!((output.code, output.stdout.as_str()), (2, ""), "{output:?}");
+    assert!(output.stderr.contains("mail-2026-a\n") && output.stderr.contains("mail-2026-b\n"), "{output:?}");
     assert_eq!(project.jobq(&["logs", "mail-"]).code, 3, "too short for a beginning");
 }
 
@@ -213,11 +213,11 @@ fn logs_are_one_object_a_line_with_their_source() {
     let project = TestProject::new("");
     project.plugin("context", "context");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "context", "{}", "--wait=100s"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let id = said.stderr.lines().next().unwrap();
-    let said = project.jobq(&["logs", id, "-o", "ndjson"]);
-    let lines: Vec<Value> = said.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let output = project.jobq(&["enqueue", "context", "{}", "--wait=100s"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let id = output.stderr.lines().next().unwrap();
+    let output = project.jobq(&["logs", id, "-o", "ndjson"]);
+    let lines: Vec<Value> = output.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     for source in ["log", "stdout", "stderr"] {
         assert!(lines.iter().any(|line| line["source"] == source), "{lines:?}");
     }
@@ -232,10 +232,10 @@ fn logs_are_one_object_a_line_with_their_source() {
 fn check_names_what_does_not_load_and_what_is_not_granted() {
     let project = TestProject::new("[jobs.follow]\n[jobs.gone]\n");
     project.plugin("follow", "follow").plugin_bytes("bad", b"hello");
-    let said = project.jobq(&["check"]);
-    assert_eq!(said.code, 5, "{said:?}");
+    let output = project.jobq(&["check"]);
+    assert_eq!(output.code, 5, "{output:?}");
     for text in ["bad.wasm", "text, not WebAssembly", "gone.wasm", "`follow` imports jobq:handler/queue", "enqueue ="] {
-        assert!(said.stdout.contains(text), "lacks {text:?}: {said:?}");
+        assert!(output.stdout.contains(text), "lacks {text:?}: {output:?}");
     }
     let project = TestProject::new("");
     project.plugin("echo", "echo");

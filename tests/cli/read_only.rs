@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 
 use super::standing;
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 /// A user who owns no files.
 const OTHER_USER: u32 = 65_534;
@@ -15,14 +15,18 @@ fn set_mode(project: &TestProject, name: &str, mode: u32) {
 }
 
 /// Runs a command as another user; `None` where this process may not, or that user cannot reach the program.
-fn as_other_user(project: &TestProject, args: &[&str]) -> Option<Said> {
+fn as_other_user(project: &TestProject, args: &[&str]) -> Option<CommandOutput> {
     if !rustix::process::geteuid().is_root() {
         eprintln!("only root can run a program as another user");
         return None;
     }
     let output = project.command(args).uid(OTHER_USER).gid(OTHER_USER).output().ok()?;
     let text = |bytes| String::from_utf8(bytes).unwrap();
-    Some(Said { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) })
+    Some(CommandOutput {
+        code: output.status.code().unwrap_or(-1),
+        stdout: text(output.stdout),
+        stderr: text(output.stderr),
+    })
 }
 
 /// A queue that others may read and not write.
@@ -59,15 +63,15 @@ fn a_user_who_may_only_read_sees_everything_while_the_queue_is_open() {
         &["delete", "--all", "--dry-run"],
         &["cleanup", "--older-than", "0s", "--dry-run"],
     ] {
-        let Some(said) = as_other_user(&project, args) else { return };
+        let Some(output) = as_other_user(&project, args) else { return };
         let expected = project.jobq(args);
-        let (said_out, expected_out) = (without_ages(&said.stdout), without_ages(&expected.stdout));
-        assert_eq!((said.code, said_out, said.stderr), (0, expected_out, expected.stderr), "{args:?}");
+        let (actual_out, expected_out) = (without_ages(&output.stdout), without_ages(&expected.stdout));
+        assert_eq!((output.code, actual_out, output.stderr), (0, expected_out, expected.stderr), "{args:?}");
     }
-    let said = as_other_user(&project, &["retry", &jobs.dead]).unwrap();
+    let output = as_other_user(&project, &["retry", &jobs.dead]).unwrap();
     assert!(
-        said.code == 1 && said.stderr.contains("jobq.db` belongs to root, and nobody may not write it"),
-        "{said:?}"
+        output.code == 1 && output.stderr.contains("jobq.db` belongs to root, and nobody may not write it"),
+        "{output:?}"
     );
     assert_eq!(project.show(&jobs.dead)["status"], "dead");
 }
@@ -76,9 +80,9 @@ fn a_user_who_may_only_read_sees_everything_while_the_queue_is_open() {
 fn a_user_who_cannot_read_is_told_why() {
     let (project, _) = readable();
     let refused = |expected: &str| {
-        let Some(said) = as_other_user(&project, &["status"]) else { return };
-        assert!(said.code == 1 && said.stderr.contains(expected), "lacks {expected:?}: {said:?}");
-        assert!(!said.stderr.contains("create it"), "{said:?}");
+        let Some(output) = as_other_user(&project, &["status"]) else { return };
+        assert!(output.code == 1 && output.stderr.contains(expected), "lacks {expected:?}: {output:?}");
+        assert!(!output.stderr.contains("create it"), "{output:?}");
     };
     for name in ["jobq.db-wal", "jobq.db-shm"] {
         _ = fs::remove_file(project.path(name));
@@ -103,8 +107,8 @@ fn a_database_that_root_has_created_by_accident_is_explained() {
     }
     project.enqueue("report", "{}", &["--force"]);
     for args in [&["run"][..], &["check"]] {
-        let Some(said) = as_other_user(&project, args) else { return };
-        let said = (said.stdout + &said.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(said.contains("belongs to root") && said.contains("run `chown nobody "), "{args:?}: {said}");
+        let Some(output) = as_other_user(&project, args) else { return };
+        let output = (output.stdout + &output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(output.contains("belongs to root") && output.contains("run `chown nobody "), "{args:?}: {output}");
     }
 }

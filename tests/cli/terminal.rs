@@ -111,7 +111,7 @@ fn tables_fit_the_terminal() {
 }
 
 #[test]
-fn top_shows_the_queue_until_it_is_told_to_stop_and_gives_the_terminal_back() {
+fn top_shows_the_queue_until_it_is_told_to_stop_and_restores_the_terminal() {
     let (project, jobs) = standing::project();
     let seen = on_terminal(&mut project.command(&["top", "--every", "200ms"]), 120);
     seen.await_text("no daemon runs");

@@ -9,7 +9,7 @@ use std::fs;
 use jobq_harness::guest;
 
 use super::standing;
-use crate::project::{Said, TestProject};
+use crate::project::{CommandOutput, TestProject};
 
 /// Commands and what they said.
 struct Transcript<'h> {
@@ -23,21 +23,21 @@ impl<'h> Transcript<'h> {
         Self { project, ids: Vec::new(), text: String::new() }
     }
 
-    fn run(&mut self, args: &[&str]) -> Said {
-        let said = self.project.jobq(args);
+    fn run(&mut self, args: &[&str]) -> CommandOutput {
+        let output = self.project.jobq(args);
         let quote = |arg: &&str| {
             if arg.is_empty() || arg.contains([' ', '"']) { format!("'{arg}'") } else { (*arg).to_owned() }
         };
         let line = args.iter().map(quote).collect::<Vec<_>>().join(" ");
         self.write(&format!("$ jobq {line}"));
-        for (stream, mark) in [(&said.stdout, ""), (&said.stderr, "! ")] {
+        for (stream, mark) in [(&output.stdout, ""), (&output.stderr, "! ")] {
             stream.lines().for_each(|line| self.write(format!("{mark}{line}").trim_end()));
         }
-        if said.code != 0 {
-            self.write(&format!("= {}", said.code));
+        if output.code != 0 {
+            self.write(&format!("= {}", output.code));
         }
         self.text.push('\n');
-        said
+        output
     }
 
     /// Lines of stderr have a `!` in front of them.
@@ -130,8 +130,8 @@ fn help() {
     let project = TestProject::new("");
     let mut transcript = Transcript::of(&project);
     for &command in COMMANDS {
-        let said = transcript.run(&[command, &["--help"]].concat());
-        assert_eq!((said.code, said.stderr.as_str()), (0, ""), "{command:?}");
+        let output = transcript.run(&[command, &["--help"]].concat());
+        assert_eq!((output.code, output.stderr.as_str()), (0, ""), "{command:?}");
     }
     transcript.check("help");
 }
@@ -140,9 +140,9 @@ fn help() {
 fn every_command_has_examples_in_its_help() {
     let project = TestProject::new("");
     for command in COMMANDS.iter().filter(|command| !matches!(command, [] | ["schedule"] | ["plugin"] | ["bench"])) {
-        let said = project.jobq(&[command, &["--help"][..]].concat());
-        assert!(said.stdout.contains(&format!("  jobq {}", command.join(" "))), "{command:?}");
-        assert!(said.stdout.contains("Examples:"), "{command:?}");
+        let output = project.jobq(&[command, &["--help"][..]].concat());
+        assert!(output.stdout.contains(&format!("  jobq {}", command.join(" "))), "{command:?}");
+        assert!(output.stdout.contains("Examples:"), "{command:?}");
     }
 }
 
@@ -360,17 +360,17 @@ fn plugin_run() {
     }
     project.plugin("answers", "answers");
     let mut transcript = Transcript::of(&project);
-    let answer = |text: &str| format!("{{\"do\": {text}}}");
+    let reply = |text: &str| format!("{{\"do\": {text}}}");
     transcript.run(&["plugin", "run", "echo.wasm", "{\"n\": 2}"]);
     transcript.run(&["plugin", "run", "echo.wasm"]);
     transcript.run(&["plugin", "run", "program.wasm", "{\"stdout\": \"out\", \"stderr\": \"a word\", \"exit\": 3}"]);
-    transcript.run(&["plugin", "run", "plugins/answers.wasm", &answer("\"retry\", \"message\": \"not now\"")]);
-    let last = ["plugin", "run", "answers.wasm", &answer("\"retry\""), "--attempt", "2", "--max-attempts", "2"];
+    transcript.run(&["plugin", "run", "plugins/answers.wasm", &reply("\"retry\", \"message\": \"not now\"")]);
+    let last = ["plugin", "run", "answers.wasm", &reply("\"retry\""), "--attempt", "2", "--max-attempts", "2"];
     transcript.run(&last);
-    transcript.run(&["plugin", "run", "answers.wasm", &answer("\"retry-after\", \"ms\": 90000")]);
-    transcript.run(&["plugin", "run", "answers.wasm", &answer("\"snooze\", \"ms\": 60000")]);
-    transcript.run(&["plugin", "run", "answers.wasm", &answer("\"snooze\", \"ms\": 1")]);
-    transcript.run(&["plugin", "run", "answers.wasm", &answer("\"fatal\", \"message\": \"no such user\"")]);
+    transcript.run(&["plugin", "run", "answers.wasm", &reply("\"retry-after\", \"ms\": 90000")]);
+    transcript.run(&["plugin", "run", "answers.wasm", &reply("\"snooze\", \"ms\": 60000")]);
+    transcript.run(&["plugin", "run", "answers.wasm", &reply("\"snooze\", \"ms\": 1")]);
+    transcript.run(&["plugin", "run", "answers.wasm", &reply("\"fatal\", \"message\": \"no such user\"")]);
     transcript.run(&["plugin", "run", "trap_start.wasm"]);
     transcript.run(&["plugin", "run", "spin.wasm", "--timeout", "500ms"]);
     transcript.run(&["plugin", "run", "spin.wasm", "--type", "short"]);
@@ -401,7 +401,7 @@ fn plugin_run_cases() {
         transcript.run(&[&["plugin", "run", guest, "@cases.ndjson"], more].concat());
     };
     cases("echo.wasm", "1\n\n{\"payload\": {\"a\": 1}, \"expect\": {\"a\": 1.0}, \"name\": \"numbers\"}\n", &[]);
-    let answers = r#"{"payload": {"do": "ok", "message": "done"}, "expect": "done"}
+    let replies = r#"{"payload": {"do": "ok", "message": "done"}, "expect": "done"}
 {"payload": {"do": "ok", "message": "{\"n\": 4}"}, "expect": {"n": 5}}
 {"payload": {"do": "fatal", "message": "no such user"}, "expect": {"outcome": "failed", "fatal": true, "error": "user"}}
 {"payload": {"do": "fatal", "message": "no such user"}, "expect": {"outcome": "failed", "error": "mailbox"}}
@@ -410,9 +410,9 @@ fn plugin_run_cases() {
 {"payload": {"do": "retry", "times": 1, "message": "ok"}, "expect": "ok", "attempt": 2}
 {"do": "retry", "message": "not now"}
 "#;
-    cases("answers.wasm", answers, &[]);
-    cases("answers.wasm", answers.lines().next().unwrap(), &["-o", "json"]);
-    cases("answers.wasm", answers, &["-o", "ndjson", "--type", "x y"]);
+    cases("answers.wasm", replies, &[]);
+    cases("answers.wasm", replies.lines().next().unwrap(), &["-o", "json"]);
+    cases("answers.wasm", replies, &["-o", "ndjson", "--type", "x y"]);
     cases("echo.wasm", "1\n{\"a\": }\n[1\n{\"payload\": 1, \"expect\": {\"outcome\": \"trap\"}}\n", &[]);
     cases("echo.wasm", "\n", &[]);
     transcript.check("plugin_run_cases");

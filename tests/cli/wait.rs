@@ -26,16 +26,16 @@ fn end(project: &TestProject, id: &str, columns: &str) {
 fn one_job_prints_its_result_and_its_end_decides_the_exit_code() {
     let project = project();
     let id = project.enqueue("echo", "1", &[]);
-    let said = project.jobq(&["wait", &id, "--timeout", "100ms"]);
-    assert_eq!((said.code, said.stdout.as_str()), (124, ""), "{said:?}");
-    assert!(said.stderr.contains("still pending") && said.stderr.contains("no daemon is running"), "{said:?}");
+    let output = project.jobq(&["wait", &id, "--timeout", "100ms"]);
+    assert_eq!((output.code, output.stdout.as_str()), (124, ""), "{output:?}");
+    assert!(output.stderr.contains("still pending") && output.stderr.contains("no daemon is running"), "{output:?}");
     end(&project, &id, "status = 'completed', result = '[7]'");
-    let said = project.jobq(&["wait", &id]);
-    assert_eq!((said.code, said.stdout.as_str(), said.stderr.as_str()), (0, "[7]\n", ""));
+    let output = project.jobq(&["wait", &id]);
+    assert_eq!((output.code, output.stdout.as_str(), output.stderr.as_str()), (0, "[7]\n", ""));
     end(&project, &id, "status = 'dead', error = 'no such account'");
-    let said = project.jobq(&["wait", &id]);
-    assert_eq!((said.code, said.stdout.as_str()), (100, ""));
-    assert!(said.stderr.contains("no such account"), "{said:?}");
+    let output = project.jobq(&["wait", &id]);
+    assert_eq!((output.code, output.stdout.as_str()), (100, ""));
+    assert!(output.stderr.contains("no such account"), "{output:?}");
     end(&project, &id, "status = 'cancelled'");
     assert_eq!(project.jobq(&["wait", &id]).code, 101);
     assert_eq!(project.jobq(&["wait", "nobody"]).code, 3);
@@ -47,17 +47,17 @@ fn several_jobs_are_printed_as_they_end_and_the_worst_decides() {
     let daemon = project.daemon();
     let (good, bad) =
         (project.enqueue("echo", "1", &[]), project.enqueue("answers", r#"{"do": "fatal", "message": "m"}"#, &[]));
-    let said = project.jobq(&["wait", &good, &bad, &good, "--timeout", "100s"]);
-    assert_eq!(said.code, 100, "{said:?}");
-    let mut lines: Vec<&str> = said.stdout.lines().collect();
+    let output = project.jobq(&["wait", &good, &bad, &good, "--timeout", "100s"]);
+    assert_eq!(output.code, 100, "{output:?}");
+    let mut lines: Vec<&str> = output.stdout.lines().collect();
     lines.sort_unstable();
     let mut expected = [format!("{good} completed"), format!("{bad} dead")];
     expected.sort_unstable();
     assert_eq!(lines, expected);
     daemon.stop();
-    let said = project.jobq(&["wait", &good, &bad, "-o", "json"]);
-    let jobs: Value = serde_json::from_str(&said.stdout).unwrap();
-    assert_eq!((said.code, &jobs[0]["result"], &jobs[1]["status"]), (100, &"1".into(), &"dead".into()));
+    let output = project.jobq(&["wait", &good, &bad, "-o", "json"]);
+    let jobs: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!((output.code, &jobs[0]["result"], &jobs[1]["status"]), (100, &"1".into(), &"dead".into()));
 }
 
 #[test]
@@ -73,27 +73,27 @@ fn a_beginning_of_an_id_is_enough() {
 fn an_enqueue_that_waits_prints_the_job_in_the_format_asked_for() {
     let project = project();
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "echo", "[1]", "--wait=100s", "-o", "json"]);
-    let job: Value = serde_json::from_str(&said.stdout).unwrap();
-    assert_eq!((said.code, &job["status"], &job["result"]), (0, &"completed".into(), &"[1]".into()));
-    assert_eq!(job["id"], said.stderr.trim_end());
-    let said =
+    let output = project.jobq(&["enqueue", "echo", "[1]", "--wait=100s", "-o", "json"]);
+    let job: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!((output.code, &job["status"], &job["result"]), (0, &"completed".into(), &"[1]".into()));
+    assert_eq!(job["id"], output.stderr.trim_end());
+    let output =
         project.jobq(&["enqueue", "answers", r#"{"do": "fatal", "message": "m"}"#, "--wait=100s", "-o", "ndjson"]);
-    let job: Value = serde_json::from_str(&said.stdout).unwrap();
-    assert_eq!((said.code, &job["status"], &job["error"]), (100, &"dead".into(), &"m".into()));
+    let job: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!((output.code, &job["status"], &job["error"]), (100, &"dead".into(), &"m".into()));
     daemon.stop();
 }
 
 #[test]
-fn a_wait_for_a_type_that_no_daemon_serves_says_what_runs() {
+fn a_wait_for_a_type_that_no_daemon_serves_reports_what_runs() {
     let project = project();
     project.configure("[worker]\ntypes = [\"echo\"]\n");
     let daemon = project.daemon();
     project.await_plugin("echo", "serving");
-    let said = project.jobq(&["enqueue", "answers", "{}", "--wait=100ms"]);
-    assert_eq!(said.code, 124, "{said:?}");
-    assert!(said.stderr.contains("no running daemon serves `answers`: 1 daemon is running: "), "{said:?}");
-    assert!(said.stderr.contains(" serves `echo`"), "{said:?}");
+    let output = project.jobq(&["enqueue", "answers", "{}", "--wait=100ms"]);
+    assert_eq!(output.code, 124, "{output:?}");
+    assert!(output.stderr.contains("no running daemon serves `answers`: 1 daemon is running: "), "{output:?}");
+    assert!(output.stderr.contains(" serves `echo`"), "{output:?}");
     daemon.stop();
 }
 

@@ -5,14 +5,14 @@ use jobq_harness::eventually;
 use crate::project::TestProject;
 
 #[test]
-fn a_cancelled_guest_is_told_and_its_result_changes_nothing() {
+fn a_cancelled_guest_is_notified_and_its_result_changes_nothing() {
     let project = TestProject::new("");
     project.plugin("polite", "polite");
     let daemon = project.daemon();
     let id = project.enqueue("polite", "{}", &["--key", "k"]);
     project.await_status(&id, "running");
-    let said = project.jobq(&["cancel", &id]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["cancel", &id]);
+    assert_eq!(output.code, 0, "{output:?}");
     let job = project.show(&id);
     assert_eq!(job["status"], "cancelled");
     assert_eq!(job["attempts_log"][0]["outcome"], "cancelled");
@@ -39,8 +39,8 @@ fn a_guest_that_ignores_a_cancel_is_stopped() {
     let id = project.enqueue("spin", "{}", &[]);
     project.await_status(&id, "running");
     assert_eq!(project.jobq(&["cancel", &id]).code, 0);
-    let said = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
-    assert_eq!(said.stdout, "1\n", "the only slot is free again");
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!(output.stdout, "1\n", "the only slot is free again");
     daemon.stop();
 }
 

@@ -31,8 +31,8 @@ fn a_compiler_that_is_killed_breaks_one_version_of_one_file() {
     send("KILL", compiling(daemon.pid()));
     let row = project.await_plugin("e", "broken");
     assert!(row["reason"].as_str().unwrap().contains("was killed (SIGKILL)"), "{row}");
-    let said = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "[1]\n"), "the old version serves");
+    let output = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "[1]\n"), "the old version serves");
     project.plugin("e", "version_two");
     project.await_plugin("e", "serving");
     daemon.stop();

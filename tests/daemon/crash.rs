@@ -29,8 +29,8 @@ fn await_lost(project: &TestProject, id: &str, times: usize) {
 }
 
 fn bulk(project: &TestProject, lines: impl IntoIterator<Item = String>) {
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.into_iter().collect::<String>().as_bytes());
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.into_iter().collect::<String>().as_bytes());
+    assert_eq!(output.code, 0, "{output:?}");
 }
 
 /// Stops all threads of a daemon, but not while it holds the database lock.
@@ -166,8 +166,8 @@ fn a_job_that_kills_every_daemon_is_dead_after_its_attempts() {
     let job = project.await_status(&job_id, "dead");
     assert_eq!(job["attempts"], 2);
     assert!(job["error"].as_str().unwrap().contains("died"), "{job}");
-    let said = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "other jobs run");
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "other jobs run");
     daemon.stop();
 }
 
@@ -180,8 +180,8 @@ fn acknowledged_jobs_survive_kills_under_load_and_complete() {
         let daemon = project.daemon();
         let lines: String =
             (0..200).map(|n| format!("{{\"type\": \"echo\", \"payload\": [{round}, {n}]}}\n")).collect();
-        let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.as_bytes());
-        acknowledged.extend(said.stdout.lines().map(str::to_owned));
+        let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.as_bytes());
+        acknowledged.extend(output.stdout.lines().map(str::to_owned));
         eventually("some to complete", || {
             (project.count("SELECT count(*) FROM jobs WHERE status = 'completed'") > 0).then_some(())
         });

@@ -28,7 +28,7 @@ fn receive(mut stream: TcpStream, status: &str) -> Value {
 }
 
 #[test]
-fn many_deaths_are_told_once_in_few_messages_and_a_late_queue_too() {
+fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let origin = format!("http://{}", listener.local_addr().unwrap());
     let messages: Arc<Mutex<Vec<Value>>> = Arc::default();
@@ -58,17 +58,17 @@ fn many_deaths_are_told_once_in_few_messages_and_a_late_queue_too() {
     std::fs::write(project.path("many.ndjson"), lines).unwrap();
     assert_eq!(project.jobq(&["enqueue", "--bulk", "many.ndjson"]).code, 0);
 
-    let told = || {
+    let reported = || {
         let messages = messages.lock().unwrap();
         messages.iter().map(|message| message["dead"]["count"].as_u64().unwrap()).sum::<u64>()
     };
-    eventually("every death to be told", || Some(()).filter(|()| told() >= 500));
+    eventually("every death to be told", || Some(()).filter(|()| reported() >= 500));
     let is_late = |message: &Value| message["late"]["type"] == "echo";
     eventually("the wait to be told", || Some(()).filter(|()| messages.lock().unwrap().iter().any(is_late)));
     eventually("the message that nobody took to be dead", || {
         Some(()).filter(|()| project.count("SELECT count(*) FROM jobs WHERE type = 'webhook' AND status = 'dead'") == 1)
     });
-    assert_eq!(told(), 500);
+    assert_eq!(reported(), 500);
     let messages = messages.lock().unwrap();
     assert_eq!(messages.iter().filter(|message| is_late(message)).count(), 1, "{messages:#?}");
     let first = &messages[0];

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use jobq_harness::{eventually, guest, postgres};
 
-use crate::project::{Daemon, Said, Server, TestProject};
+use crate::project::{CommandOutput, Daemon, Server, TestProject};
 
 /// A daemon on another host has another directory for its files.
 const ELSEWHERE: [(&str, &str); 1] = [("JOBQ_PLUGINS__CACHE_DIR", ".jobq/cache")];
@@ -80,17 +80,23 @@ fn a_role_that_may_not_create_tables_is_told_how_they_are_created() {
     let Server { url, schema } = project.server.as_ref().unwrap();
     let psql = |user: &str, sql: &str| {
         let url = url.replace("jobq@", &format!("{user}@"));
-        Said::from(Command::new("psql").args([&url, "-qAt", "-v", "ON_ERROR_STOP=1", "-c", sql]).output().unwrap())
+        CommandOutput::from(
+            Command::new("psql").args([&url, "-qAt", "-v", "ON_ERROR_STOP=1", "-c", sql]).output().unwrap(),
+        )
     };
     let role = format!("daemon_{schema}");
     assert_eq!(psql("jobq", &format!("CREATE ROLE {role} LOGIN")).code, 0);
     let enqueue = || {
         let mut command = project.command(&["enqueue", "work", "1", "--force"]);
-        Said::from(command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap())
+        CommandOutput::from(
+            command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap(),
+        )
     };
     let check = || {
         let mut command = project.command(&["check"]);
-        Said::from(command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap())
+        CommandOutput::from(
+            command.env("JOBQ_QUEUE__DATABASE", url.replace("jobq@", &format!("{role}@"))).output().unwrap(),
+        )
     };
     assert!(check().stdout.contains("GRANT CREATE ON DATABASE postgres TO daemon_"), "{:?}", check());
     let refused = enqueue();
@@ -130,8 +136,8 @@ fn a_queue_moves_from_sqlite_by_command() {
     let refused = moved();
     assert_eq!((refused.code, refused.stderr.contains("1 daemon is running")), (4, true), "{refused:?}");
     daemon.stop();
-    let said = moved();
-    assert_eq!((said.code, said.stdout.starts_with("moved to postgres://")), (0, true), "{said:?}");
+    let output = moved();
+    assert_eq!((output.code, output.stdout.starts_with("moved to postgres://")), (0, true), "{output:?}");
     assert_eq!(moved().code, 4);
     let daemon = target.daemon();
     eventually("the other job to run", || (target.show(&waiting)["result"] == "[2]").then_some(()));
@@ -148,8 +154,8 @@ fn a_pushed_plugin_serves_on_all_hosts() {
     let daemons = [first.daemon_with(&fetching), second.daemon_with(&fetching)];
     let push = |file: &Path| first.jobq(&["plugin", "push", file.to_str().unwrap(), "--type", "greet"]);
     for name in ["version_two", "echo"] {
-        let said = push(&guest(name));
-        assert_eq!((said.code, said.stdout.starts_with("pushed ")), (0, true), "{said:?}");
+        let output = push(&guest(name));
+        assert_eq!((output.code, output.stdout.starts_with("pushed ")), (0, true), "{output:?}");
         for host in [&first, &second] {
             let is_there =
                 || fs::read(host.path("plugins/greet.wasm")).is_ok_and(|file| file == fs::read(guest(name)).unwrap());
@@ -159,11 +165,11 @@ fn a_pushed_plugin_serves_on_all_hosts() {
     let refused = push(&first.path("jobq.toml"));
     assert_eq!(refused.code, 5, "{refused:?}");
     assert_eq!(first.count("SELECT count(*) FROM jobs__plugin_files"), 1);
-    let said = second.jobq(&["enqueue", "greet", "1", "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = second.jobq(&["enqueue", "greet", "1", "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
 
     let third = TestProject::at(first.server.clone(), "[schedules]\nhourly = { type = \"greet\", every = \"1h\" }\n");
-    let check = Said::from(third.command(&["check"]).envs(fetching).output().unwrap());
+    let check = CommandOutput::from(third.command(&["check"]).envs(fetching).output().unwrap());
     assert!(check.stdout.contains("types that can be served: greet"), "{check:?}");
     fs::write(first.path("plugins/greet.wasm"), "put here by hand").unwrap();
     let removed = second.jobq(&["plugin", "remove", "greet"]);
@@ -178,14 +184,14 @@ fn a_pushed_plugin_serves_on_all_hosts() {
 }
 
 #[test]
-fn the_demo_leaves_a_queue_to_look_at_in_a_schema_of_its_own() {
+fn the_demo_leaves_a_queue_to_inspect_in_a_schema_of_its_own() {
     let project = TestProject::new("");
     let url = project.server.as_ref().unwrap().url.clone();
-    let said = project.jobq(&["demo", "--database", &url]);
-    assert_eq!((said.code, said.stdout.matches("as expected").count()), (0, 20), "{said:?}");
-    let dir = said.stderr.lines().find_map(|line| line.strip_prefix("A fresh directory: ")).unwrap();
+    let output = project.jobq(&["demo", "--database", &url]);
+    assert_eq!((output.code, output.stdout.matches("as expected").count()), (0, 20), "{output:?}");
+    let dir = output.stderr.lines().find_map(|line| line.strip_prefix("A fresh directory: ")).unwrap();
     let status = Command::new(env!("CARGO_BIN_EXE_jobq")).arg("status").current_dir(dir).output().unwrap();
-    assert!(Said::from(status).stdout.starts_with("pending: 0, running: 0, completed: 14"), "{said:?}");
+    assert!(CommandOutput::from(status).stdout.starts_with("pending: 0, running: 0, completed: 14"), "{output:?}");
     fs::remove_dir_all(dir).unwrap();
 }
 
@@ -205,8 +211,8 @@ fn hosts_may_share_the_sessions_of_pgbouncer() {
         assert_eq!((&job["result"], &job["attempts"]), (&number.to_string().into(), &1.into()));
     }
     let begun = Instant::now();
-    let said = first.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "1\n"), "{said:?}");
+    let output = first.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "{output:?}");
     assert!(begun.elapsed() < Duration::from_secs(240), "it looked at the job only at the end");
     daemons.into_iter().for_each(Daemon::stop);
     assert!(!server.log().contains("prepared statement"), "{}", server.log());
@@ -244,10 +250,10 @@ fn an_outage_of_the_server_is_logged_when_it_begins_and_when_it_ends() {
 }
 
 #[test]
-fn a_daemon_that_stops_during_an_outage_says_what_runs_again() {
+fn a_daemon_that_stops_during_an_outage_reports_what_runs_again() {
     let server = postgres::Server::start();
-    let place = Server { url: server.url().to_owned(), schema: "away".to_owned() };
-    let project = TestProject::at(Some(place), "[worker]\nshutdown_grace = \"3s\"\n");
+    let location = Server { url: server.url().to_owned(), schema: "away".to_owned() };
+    let project = TestProject::at(Some(location), "[worker]\nshutdown_grace = \"3s\"\n");
     project.plugin("sleep", "sleep");
     let mut daemon = project.daemon();
     let id = project.enqueue("sleep", r#"{"ms": 2000}"#, &[]);

@@ -53,13 +53,13 @@ fn a_certificate_authority_of_the_system_is_trusted() {
     std::fs::write(project.path("authority.pem"), authority).unwrap();
     let pem = project.path("authority.pem").display().to_string();
     let daemon = project.daemon_with(&[("SSL_CERT_FILE", &pem)]);
-    let said = project.jobq(&["enqueue", "http", &json!({"url": url}).to_string(), "--wait=5m"]);
-    assert!(said.stdout.contains(r#""status":200"#) && said.stdout.contains("trusted"), "{said:?}");
+    let output = project.jobq(&["enqueue", "http", &json!({"url": url}).to_string(), "--wait=5m"]);
+    assert!(output.stdout.contains(r#""status":200"#) && output.stdout.contains("trusted"), "{output:?}");
     daemon.stop();
 
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "http", &json!({"url": url}).to_string(), "--wait=5m"]);
-    assert!(said.stdout.contains("TlsCertificateError"), "{said:?}");
+    let output = project.jobq(&["enqueue", "http", &json!({"url": url}).to_string(), "--wait=5m"]);
+    assert!(output.stdout.contains("TlsCertificateError"), "{output:?}");
     daemon.stop();
 }
 

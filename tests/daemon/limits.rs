@@ -11,8 +11,8 @@ fn loops_are_stopped_and_other_types_run_meanwhile() {
     let daemon = project.daemon();
     let loops: Vec<String> = (0..3).map(|_| project.enqueue("spin", "{}", &[])).collect();
     project.await_status(&loops[0], "running");
-    let said = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
-    assert_eq!(said.stdout, "1\n");
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!(output.stdout, "1\n");
     for id in loops {
         let job = project.await_status(&id, "dead");
         assert_eq!(job["attempts_log"][0]["outcome"], "timed_out");
@@ -26,9 +26,9 @@ fn an_outcome_listed_in_dead_on_is_final_at_once() {
     let project = TestProject::new("[defaults]\nfuel = 1000000\ndead_on = [\"out_of_fuel\"]\n");
     project.plugin("spin", "spin");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "spin", "{}", "--wait=5m"]);
-    assert_eq!(said.code, 100, "{said:?}");
-    let id = said.stderr.lines().next().unwrap();
+    let output = project.jobq(&["enqueue", "spin", "{}", "--wait=5m"]);
+    assert_eq!(output.code, 100, "{output:?}");
+    let id = output.stderr.lines().next().unwrap();
     let job = project.show(id);
     assert_eq!((job["attempts"].as_i64(), job["attempts_log"][0]["outcome"].as_str()), (Some(1), Some("out_of_fuel")));
     daemon.stop();
@@ -41,9 +41,9 @@ fn an_outcome_can_have_its_own_limit_of_attempts() {
     let project = TestProject::new(settings);
     project.plugin("spin", "spin");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "spin", "{}", "--wait=5m"]);
-    assert_eq!(said.code, 100, "{said:?}");
-    let job = project.show(said.stderr.lines().next().unwrap());
+    let output = project.jobq(&["enqueue", "spin", "{}", "--wait=5m"]);
+    assert_eq!(output.code, 100, "{output:?}");
+    let job = project.show(output.stderr.lines().next().unwrap());
     assert_eq!((job["status"].as_str(), job["attempts"].as_i64()), (Some("dead"), Some(2)));
     daemon.stop();
 }
@@ -53,9 +53,9 @@ fn a_job_can_have_its_own_timeout() {
     let project = TestProject::new("[defaults]\nmax_attempts = 1\n");
     project.plugin("spin", "spin");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "spin", "{}", "--timeout", "300ms", "--wait=5m"]);
-    assert_eq!(said.code, 100, "{said:?}");
-    assert!(said.stderr.contains("300ms"), "{said:?}");
+    let output = project.jobq(&["enqueue", "spin", "{}", "--timeout", "300ms", "--wait=5m"]);
+    assert_eq!(output.code, 100, "{output:?}");
+    assert!(output.stderr.contains("300ms"), "{output:?}");
     daemon.stop();
 }
 

@@ -81,7 +81,7 @@ fn json_is_an_object_a_line() {
 }
 
 #[test]
-fn a_shutdown_says_what_it_waits_for_and_what_it_stops() {
+fn a_shutdown_reports_what_it_waits_for_and_what_it_stops() {
     let project = TestProject::new("[worker]\nshutdown_grace = \"1s\"\n");
     project.plugin("spin", "spin");
     let id = project.enqueue("spin", "{}", &[]);

@@ -5,7 +5,7 @@ mod compile;
 mod crash;
 mod drain;
 mod expiry;
-mod foreign;
+mod external;
 mod hooks;
 mod hosts;
 mod http;

@@ -44,9 +44,9 @@ fn an_attempt_is_a_span_between_who_enqueued_it_and_what_it_enqueues() {
     let daemon = project.daemon_with(&[("OTEL_EXPORTER_OTLP_ENDPOINT", &url)]);
     let (trace, parent) = ("4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7");
     let payload = r#"{"jobs": [{"type": "echo", "payload": "[7]"}]}"#;
-    let said =
+    let output =
         project.jobq(&["enqueue", "follow", payload, "--wait=5m", "--traceparent", &format!("00-{trace}-{parent}-01")]);
-    let added: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
+    let added: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
     let follow_up = project.await_status(added[0]["id"].as_str().unwrap(), "completed");
     daemon.stop();
     let (path, body) = received.recv().unwrap();

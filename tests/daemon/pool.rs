@@ -6,8 +6,8 @@ use crate::project::TestProject;
 
 fn bulk(project: &TestProject, lines: impl IntoIterator<Item = String>) {
     let text = lines.into_iter().collect::<Vec<_>>().join("\n");
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], text.as_bytes());
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], text.as_bytes());
+    assert_eq!(output.code, 0, "{output:?}");
 }
 
 fn await_all_completed(project: &TestProject) {
@@ -38,8 +38,8 @@ fn a_job_does_not_start_before_its_time() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "echo", "1", "--in", "1500ms", "--wait=5m"]);
-    assert_eq!(said.stdout, "1\n");
+    let output = project.jobq(&["enqueue", "echo", "1", "--in", "1500ms", "--wait=5m"]);
+    assert_eq!(output.stdout, "1\n");
     let early = "SELECT count(*) FROM jobs WHERE started_at < scheduled_at OR scheduled_at < created_at + 1500";
     assert_eq!(project.count(early), 0);
     daemon.stop();
@@ -89,12 +89,12 @@ fn follow_ups_are_added_with_the_completion_or_not_at_all() {
     project.plugin("follow", "follow").plugin("echo", "echo");
     let daemon = project.daemon();
     let jobs = r#""jobs": [{"type": "echo", "payload": "[7]"}]"#;
-    let said = project.jobq(&["enqueue", "follow", &format!("{{{jobs}, \"then\": \"fatal\"}}"), "--wait=5m"]);
-    assert_eq!(said.code, 100, "{said:?}");
+    let output = project.jobq(&["enqueue", "follow", &format!("{{{jobs}, \"then\": \"fatal\"}}"), "--wait=5m"]);
+    assert_eq!(output.code, 100, "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs"), 1, "a failed attempt enqueues nothing");
-    let said = project.jobq(&["enqueue", "follow", &format!("{{{jobs}}}"), "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let ids: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
+    let output = project.jobq(&["enqueue", "follow", &format!("{{{jobs}}}"), "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let ids: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
     let child = ids[0]["id"].as_str().unwrap();
     assert_eq!(project.await_status(child, "completed")["result"], "[7]");
     daemon.stop();
@@ -111,11 +111,11 @@ fn a_follow_up_waits_for_the_jobs_that_its_options_name() {
         serde_json::json!({ "type": "echo", "options": options })
     };
     let jobs = serde_json::json!({ "jobs": [follow_up("nobody"), follow_up(&parent)] }).to_string();
-    let said = project.jobq(&["enqueue", "follow", &jobs, "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let fates: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
-    assert_eq!(fates[0], serde_json::json!({ "invalid": "there is no job `nobody` to wait for" }));
-    let child = fates[1]["id"].as_str().unwrap();
+    let output = project.jobq(&["enqueue", "follow", &jobs, "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let outcomes: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(outcomes[0], serde_json::json!({ "invalid": "there is no job `nobody` to wait for" }));
+    let child = outcomes[1]["id"].as_str().unwrap();
     assert_eq!(project.count("SELECT count(*) FROM jobs__after"), 1);
     assert_eq!(project.count(&format!("SELECT timeout_ms FROM jobs WHERE id = '{child}'")), 60_000);
     assert_eq!(project.show(child)["status"], "pending");
@@ -156,7 +156,7 @@ fn finished_jobs_are_deleted_after_their_retention_and_others_are_kept() {
 }
 
 #[test]
-fn jobs_claimed_ahead_of_a_long_job_are_given_back_without_a_trace() {
+fn jobs_claimed_ahead_of_a_long_job_are_unclaimed_without_a_trace() {
     let project = TestProject::new("[worker]\nconcurrency = 1\n");
     project.plugin("sleep", "sleep");
     let line = |ms: u32| format!("{{\"type\": \"sleep\", \"payload\": {{\"ms\": {ms}}}}}");

@@ -12,8 +12,8 @@ END";
 
 fn bulk(project: &TestProject, count: usize, line: &str) {
     let lines = format!("{line}\n").repeat(count);
-    let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.as_bytes());
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], lines.as_bytes());
+    assert_eq!(output.code, 0, "{output:?}");
 }
 
 fn await_completed(project: &TestProject, count: i64) {
@@ -43,13 +43,13 @@ fn two_daemons_keep_a_limit_while_they_are_killed() {
 }
 
 #[test]
-fn a_reload_changes_the_limits_and_says_so() {
+fn a_reload_changes_the_limits_and_reports_it() {
     let project = TestProject::new("[jobs.echo]\nmax_running = 3\nper_key = { rate = \"5/1m\" }\n");
     project.plugin("echo", "echo");
     let mut daemon = project.daemon();
     daemon.await_line("`echo` has new limits on this queue: max_running 3, per key rate 5/1m (before: no limits)");
-    let said = project.jobq(&["enqueue", "echo"]);
-    assert!(said.stderr.contains("it has no `--group`"), "{said:?}");
+    let output = project.jobq(&["enqueue", "echo"]);
+    assert!(output.stderr.contains("it has no `--group`"), "{output:?}");
     await_completed(&project, 1);
     project.configure("[jobs.echo]\nrate = \"2/1h\"\n");
     daemon.signal("HUP");

@@ -18,15 +18,15 @@ fn a_new_file_serves_the_next_attempt_and_running_ones_finish_on_the_old_version
     project.await_status(&slow, "running");
     project.plugin("v", "version_two");
     eventually("the new version", || (project.await_plugin("v", "serving")["digest"] != old).then_some(()));
-    let said = project.jobq(&["enqueue", "v", "{}", "--wait=5m"]);
+    let output = project.jobq(&["enqueue", "v", "{}", "--wait=5m"]);
     let slow = project.await_status(&slow, "completed");
-    assert_ne!(said.stdout.trim_end(), slow["result"].as_str().unwrap(), "two versions have answered");
+    assert_ne!(output.stdout.trim_end(), slow["result"].as_str().unwrap(), "two versions have answered");
     assert_eq!(slow["attempts_log"][0]["digest"], old);
     daemon.stop();
 }
 
 #[test]
-fn a_file_that_does_not_load_leaves_the_old_version_serving_and_says_why() {
+fn a_file_that_does_not_load_leaves_the_old_version_serving_and_reports_why() {
     let project = TestProject::new("");
     project.plugin("e", "echo");
     let mut daemon = project.daemon();
@@ -45,8 +45,8 @@ fn a_file_that_does_not_load_leaves_the_old_version_serving_and_says_why() {
             row["reason"].as_str().unwrap().contains(why).then_some(row)
         });
         assert!(row["digest"].is_string(), "the old version is still there");
-        let said = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
-        assert_eq!((said.code, said.stdout.as_str()), (0, "[1]\n"));
+        let output = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
+        assert_eq!((output.code, output.stdout.as_str()), (0, "[1]\n"));
     }
     daemon.await_line("the previous version keeps serving");
     project.plugin_bytes("e", &good);
@@ -68,8 +68,8 @@ fn files_that_cannot_be_plugins_are_reported_and_block_nothing() {
     let made = std::process::Command::new("mkfifo").arg(project.path("plugins/pipe.wasm")).status().unwrap();
     assert!(made.success());
     let mut daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "echo", "[1]", "--wait=5m"]);
-    assert_eq!((said.code, said.stdout.as_str()), (0, "[1]\n"), "{said:?}");
+    let output = project.jobq(&["enqueue", "echo", "[1]", "--wait=5m"]);
+    assert_eq!((output.code, output.stdout.as_str()), (0, "[1]\n"), "{output:?}");
     for (name, why) in [
         ("native", "native code"),
         ("dir", "not a regular file"),
@@ -80,8 +80,8 @@ fn files_that_cannot_be_plugins_are_reported_and_block_nothing() {
         let reason = project.await_plugin(name, "broken")["reason"].as_str().unwrap().to_owned();
         assert!(reason.contains(why), "{name}: {reason}");
     }
-    let said = project.jobq(&["plugin", "list"]);
-    assert!(!said.stdout.contains("fast"), "{}", said.stdout);
+    let output = project.jobq(&["plugin", "list"]);
+    assert!(!output.stdout.contains("fast"), "{}", output.stdout);
     let check = project.jobq(&["check"]).stdout;
     for (file, reason) in [
         ("fast.cwasm", "native code is never loaded"),
@@ -107,8 +107,8 @@ fn daemons_share_a_cache() {
     let daemons: Vec<_> = homes.iter().map(TestProject::spawn).collect();
     for (project, daemon) in homes.iter().zip(&daemons) {
         for (job_type, payload) in [("e", "[1]"), ("a", r#"{"do": "ok", "message": "[1]"}"#)] {
-            let said = project.jobq(&["enqueue", job_type, payload, "--wait=5m"]);
-            assert_eq!((said.code, said.stdout.as_str()), (0, "[1]\n"), "{said:?}\n{}", daemon.log());
+            let output = project.jobq(&["enqueue", job_type, payload, "--wait=5m"]);
+            assert_eq!((output.code, output.stdout.as_str()), (0, "[1]\n"), "{output:?}\n{}", daemon.log());
         }
     }
     daemons.into_iter().for_each(crate::project::Daemon::stop);
@@ -130,8 +130,8 @@ fn jobs_of_a_type_whose_file_is_missing_wait() {
     fs::remove_file(project.path("plugins/e.wasm")).unwrap();
     project.await_plugin("e", "missing");
     let waiting = project.enqueue("e", "1", &[]);
-    let said = project.jobq(&["enqueue", "other", "2", "--wait=5m"]);
-    assert_eq!(said.stdout, "2\n");
+    let output = project.jobq(&["enqueue", "other", "2", "--wait=5m"]);
+    assert_eq!(output.stdout, "2\n");
     let job = project.show(&waiting);
     assert_eq!((job["status"].as_str(), job["attempts"].as_i64()), (Some("pending"), Some(0)));
     project.plugin("e", "echo");
@@ -158,8 +158,8 @@ fn reloads_under_load_lose_no_job_and_fail_none() {
     let daemon = project.daemon();
     project.await_plugin("v", "serving");
     let bulk = |project: &TestProject| {
-        let said = project.jobq_with_input(&["enqueue", "--bulk", "-"], "{\"type\": \"v\"}\n".repeat(300).as_bytes());
-        assert_eq!(said.code, 0, "{said:?}");
+        let output = project.jobq_with_input(&["enqueue", "--bulk", "-"], "{\"type\": \"v\"}\n".repeat(300).as_bytes());
+        assert_eq!(output.code, 0, "{output:?}");
     };
     for (file, state) in [("version_two", "serving"), ("", "broken"), ("version_one", "serving")] {
         bulk(&project);
@@ -194,8 +194,8 @@ fn a_corrupt_cache_entry_is_compiled_again() {
         }
     }
     let daemon = project.daemon_serving("e");
-    let said = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
-    assert_eq!(said.stdout, "[1]\n", "{}", daemon.log());
+    let output = project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]);
+    assert_eq!(output.stdout, "[1]\n", "{}", daemon.log());
     daemon.stop();
 }
 
@@ -208,22 +208,25 @@ impl TestProject {
 }
 
 #[test]
-fn waiting_for_a_plugin_that_does_not_load_says_so() {
+fn waiting_for_a_plugin_that_does_not_load_reports_it() {
     let project = TestProject::new("");
     project.plugin_bytes("junk", b"not a plugin");
     let daemon = project.daemon();
     project.await_plugin("junk", "broken");
-    let said = project.jobq(&["enqueue", "junk", "{}", "--wait=200ms"]);
-    assert_eq!(said.code, 124, "{said:?}");
-    assert!(said.stderr.contains("no running daemon can load the plugin of `junk`: `jobq plugin list`"), "{said:?}");
+    let output = project.jobq(&["enqueue", "junk", "{}", "--wait=200ms"]);
+    assert_eq!(output.code, 124, "{output:?}");
+    assert!(
+        output.stderr.contains("no running daemon can load the plugin of `junk`: `jobq plugin list`"),
+        "{output:?}"
+    );
     daemon.stop();
 }
 
 /// The result of a job of this type.
 fn result(project: &TestProject, job_type: &str) -> String {
-    let said = project.jobq(&["enqueue", job_type, "{}", "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    said.stdout.trim_end().to_owned()
+    let output = project.jobq(&["enqueue", job_type, "{}", "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    output.stdout.trim_end().to_owned()
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn a_drain_runs_a_slot_that_was_missed() {
     let insert =
         "INSERT INTO jobs__schedules (name, type, cron, next_at) VALUES ('yearly', 'echo', '0 0 1 1 *', 1700000000000)";
     project.sql().execute(insert, []).unwrap();
-    let said = project.jobq(&["run", "--drain"]);
-    assert!(said.stderr.contains("drained; no job is left"), "{said:?}");
+    let output = project.jobq(&["run", "--drain"]);
+    assert!(output.stderr.contains("drained; no job is left"), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed'"), 2);
 }

@@ -39,13 +39,13 @@ fn no_stored_or_printed_text_contains_a_secret() {
     let mut shown = vec![daemon.log(), seen.stdout + &seen.stderr];
     for id in [seen.stderr.lines().next().unwrap(), panicked.stderr.lines().next().unwrap()] {
         for command in [&["show", id][..], &["show", id, "-o", "json"], &["logs", id]] {
-            let said = project.jobq(command);
-            shown.push(said.stdout + &said.stderr);
+            let output = project.jobq(command);
+            shown.push(output.stdout + &output.stderr);
         }
     }
     for command in [&["list"][..], &["plugin", "list"], &["status"], &["check"]] {
-        let said = project.jobq(command);
-        shown.push(said.stdout + &said.stderr);
+        let output = project.jobq(command);
+        shown.push(output.stdout + &output.stderr);
     }
     shown.iter().for_each(|text| assert!(!text.contains("hunter2"), "{text}"));
     let of_queue = fs::read_dir(project.path(".")).unwrap().map(|entry| entry.unwrap().path());
@@ -62,20 +62,20 @@ fn no_stored_or_printed_text_contains_a_secret() {
 fn a_reload_reads_the_file_again() {
     let project = project();
     let mut daemon = project.daemon_with(&[("THE_SECRET", IN_VARIABLE)]);
-    let answer = |message: &str| {
+    let reply = |message: &str| {
         let payload = json!({"do": "ok", "message": message}).to_string();
         project.jobq(&["enqueue", "answers", &payload, "--wait=5m"]).stdout
     };
-    assert_eq!(answer(&format!("\"{IN_FILE}\"")), "\"[secret B]\"\n");
+    assert_eq!(reply(&format!("\"{IN_FILE}\"")), "\"[secret B]\"\n");
     write(&project, "another-value");
     daemon.signal("HUP");
     daemon.await_line("settings reloaded");
-    assert_eq!(answer("\"another-value\""), "\"[secret B]\"\n");
+    assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n");
     fs::remove_file(project.path("b")).unwrap();
     daemon.signal("HUP");
     daemon.await_line("nothing was changed");
     assert!(daemon.log().contains("the secret `B` of `answers` cannot be read"), "{}", daemon.log());
-    assert_eq!(answer("\"another-value\""), "\"[secret B]\"\n", "what was read before still holds");
+    assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n", "what was read before still holds");
     daemon.stop();
 }
 
@@ -83,9 +83,9 @@ fn a_reload_reads_the_file_again() {
 fn only_commands_that_run_guests_need_secrets() {
     let project = project();
     for command in [&["run"][..], &["check"]] {
-        let said = project.jobq(command);
-        assert_eq!(said.code, 2, "{said:?}");
-        let text = said.stdout + &said.stderr;
+        let output = project.jobq(command);
+        assert_eq!(output.code, 2, "{output:?}");
+        let text = output.stdout + &output.stderr;
         assert!(text.contains("the secret `A` of `env` is not set") && text.contains("THE_SECRET"), "{text}");
         assert_eq!(text.contains("types that can be served: answers, env, panic"), command == ["check"], "{text}");
     }
@@ -94,8 +94,8 @@ fn only_commands_that_run_guests_need_secrets() {
     assert_eq!(project.show(&id)["status"], "pending");
 
     let env = project.path("plugins/env.wasm").display().to_string();
-    let said = project.jobq(&["plugin", "inspect", &env, "-o", "json"]);
-    let inspected: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
+    let output = project.jobq(&["plugin", "inspect", &env, "-o", "json"]);
+    let inspected: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
     let imports = inspected["imports"].as_array().unwrap();
     let named = |import: &&serde_json::Value| {
         import["interface"].as_str().is_some_and(|name| name.starts_with("wasi:cli/environment"))

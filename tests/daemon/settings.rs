@@ -38,8 +38,8 @@ fn a_missing_settings_file_changes_nothing() {
     daemon.signal("HUP");
     daemon.await_line("nothing was changed: `jobq.toml` is gone");
     fs::rename(project.path("away.toml"), project.path("jobq.toml")).unwrap();
-    let said = project.jobq(&["enqueue", "mail", "1", "--wait=5m"]);
-    assert_eq!(said.stdout, "1\n", "{said:?}");
+    let output = project.jobq(&["enqueue", "mail", "1", "--wait=5m"]);
+    assert_eq!(output.stdout, "1\n", "{output:?}");
     daemon.signal("TERM");
     daemon.await_line("running attempts have 1h to finish");
     assert!(daemon.await_end().success());

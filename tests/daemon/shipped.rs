@@ -33,20 +33,20 @@ fn project() -> TestProject {
 fn the_sample_requests_produce_a_total_a_mail_and_a_report() {
     let project = project();
     let daemon = project.daemon();
-    let said = project.jobq(&["enqueue", "process_csv", "@examples/request.json", "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let totals: Value = serde_json::from_str(&said.stdout).unwrap();
+    let output = project.jobq(&["enqueue", "process_csv", "@examples/request.json", "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let totals: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!((&totals["rows"], &totals["total"]), (&Value::from(338), &Value::from("26540.41")));
 
     let mail = r#"{"to": "ana@example.com", "subject": "¡Hola!", "text": "Bienvenida"}"#;
-    let said = project.jobq(&["enqueue", "send_email", mail, "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let id = said.stderr.lines().next().unwrap();
+    let output = project.jobq(&["enqueue", "send_email", mail, "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let id = output.stderr.lines().next().unwrap();
     let message = fs::read_to_string(project.path(&format!("examples/outbox/{id}.eml"))).unwrap();
     assert!(message.contains("To: <ana@example.com>") && message.contains("From: <noreply@example.com>"), "{message}");
 
-    let said = project.jobq(&["enqueue", "generate_report", r#"{"path": "sales.csv"}"#, "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = project.jobq(&["enqueue", "generate_report", r#"{"path": "sales.csv"}"#, "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
     let report = fs::read_dir(project.path("examples/reports")).unwrap().next().unwrap().unwrap().path();
     assert!(fs::read_to_string(report).unwrap().contains("540.41"));
     daemon.stop();
@@ -57,9 +57,9 @@ fn a_photograph_becomes_a_thumbnail() {
     let project = project();
     let daemon = project.daemon();
     let payload = r#"{"input": "sunset.jpg", "max_width": 200, "max_height": 200, "output": "small/sunset.png"}"#;
-    let said = project.jobq(&["enqueue", "thumbnail", payload, "--wait=5m"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let made: Value = serde_json::from_str(&said.stdout).unwrap();
+    let output = project.jobq(&["enqueue", "thumbnail", payload, "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let made: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!((&made["width"], &made["height"]), (&Value::from(200), &Value::from(150)));
     let png = fs::read(project.path("examples/images/small/sunset.png")).unwrap();
     assert_eq!(Value::from(png.len()), made["bytes"]);
@@ -73,22 +73,22 @@ fn a_webhook_without_a_grant_dies_and_names_the_grant() {
     let project = project();
     let daemon = project.daemon();
     let payload = r#"{"url": "https://hooks.example.org/orders?key=hunter2", "body": {"order": 17}}"#;
-    let said = project.jobq(&["enqueue", "webhook", payload, "--wait=5m"]);
-    assert_eq!(said.code, 100, "{said:?}");
+    let output = project.jobq(&["enqueue", "webhook", payload, "--wait=5m"]);
+    assert_eq!(output.code, 100, "{output:?}");
     for part in ["POST https://hooks.example.org", "http = [\"https://hooks.example.org\"]", "[jobs.webhook]"] {
-        assert!(said.stderr.contains(part), "{part}: {said:?}");
+        assert!(output.stderr.contains(part), "{part}: {output:?}");
     }
-    assert!(!said.stderr.contains("hunter2"), "{said:?}");
+    assert!(!output.stderr.contains("hunter2"), "{output:?}");
     daemon.stop();
 }
 
 /// Users have to grant the origins of webhooks themselves.
 #[test]
 fn check_finds_no_problems_and_notes_the_webhook() {
-    let said = project().jobq(&["check"]);
-    assert_eq!(said.code, 0, "{said:?}");
-    let note = said.stdout.lines().find(|line| line.contains("type `webhook` imports ")).unwrap_or_default();
-    assert!(said.stdout.contains("0 problems, 1 note") && note.contains("http"), "{said:?}");
+    let output = project().jobq(&["check"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    let note = output.stdout.lines().find(|line| line.contains("type `webhook` imports ")).unwrap_or_default();
+    assert!(output.stdout.contains("0 problems, 1 note") && note.contains("http"), "{output:?}");
 }
 
 /// An application adds what it wants to its payloads, such as the id of its customer.

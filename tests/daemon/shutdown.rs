@@ -9,27 +9,27 @@ use crate::project::TestProject;
 /// What a busy machine may take on top of what is promised.
 const SLACK: Duration = Duration::from_secs(20);
 
-fn assert_given_back(project: &TestProject, spinning: i64) {
+fn assert_requeued(project: &TestProject, spinning: i64) {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running'"), 0);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending' AND attempts = 0"), spinning);
     assert_eq!(project.count("SELECT count(*) FROM jobs__attempts WHERE outcome = 'given_back'"), spinning);
     assert_eq!(project.count("SELECT count(*) FROM jobs__daemons"), 0, "it has signed off");
 }
 
-fn spinning(project: &TestProject, how_many: i64) {
+fn spinning(project: &TestProject, count: i64) {
     project.plugin("spin", "spin");
-    (0..how_many).for_each(|_| _ = project.enqueue("spin", "{}", &[]));
+    (0..count).for_each(|_| _ = project.enqueue("spin", "{}", &[]));
 }
 
 /// Waits until the daemon says that so many guests run; a job whose guest has not started leaves no trace when it is given back.
-fn await_running(project: &TestProject, how_many: i64) {
+fn await_running(project: &TestProject, count: i64) {
     eventually("all to run", || {
-        (project.count("SELECT coalesce(sum(busy), 0) FROM jobs__daemons") == how_many).then_some(())
+        (project.count("SELECT coalesce(sum(busy), 0) FROM jobs__daemons") == count).then_some(())
     });
 }
 
 #[test]
-fn guests_that_never_yield_are_given_back_after_the_grace_period() {
+fn guests_that_never_yield_are_requeued_after_the_grace_period() {
     let project = TestProject::new("[worker]\nconcurrency = 4\nshutdown_grace = \"1s\"\n");
     spinning(&project, 4);
     let mut daemon = project.daemon();
@@ -38,7 +38,7 @@ fn guests_that_never_yield_are_given_back_after_the_grace_period() {
     daemon.signal("TERM");
     assert!(daemon.await_end().success());
     assert!(asked.elapsed() >= Duration::from_secs(1), "the grace was theirs");
-    assert_given_back(&project, 4);
+    assert_requeued(&project, 4);
 }
 
 #[test]
@@ -54,11 +54,11 @@ fn a_second_signal_ends_it_at_once() {
     let log = daemon.log();
     assert!(log.contains("asked to stop at once: stopping 2 running attempts"), "{log}");
     assert!(!log.contains("grace period is over") && !log.contains("0ns"), "{log}");
-    assert_given_back(&project, 2);
+    assert_requeued(&project, 2);
 }
 
 #[test]
-fn a_guest_blocked_in_a_host_call_is_given_back_too() {
+fn a_guest_blocked_in_a_host_call_is_requeued_too() {
     let project = TestProject::new("[worker]\nshutdown_grace = \"100ms\"\n[defaults]\ntimeout = \"1h\"\n");
     project.plugin("sleep", "sleep");
     project.enqueue("sleep", r#"{"ms": 3000000}"#, &[]);
@@ -66,7 +66,7 @@ fn a_guest_blocked_in_a_host_call_is_given_back_too() {
     await_running(&project, 1);
     daemon.signal("TERM");
     assert!(daemon.await_end().success());
-    assert_given_back(&project, 1);
+    assert_requeued(&project, 1);
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn loop_with_lines() -> Vec<u8> {
 }
 
 #[test]
-fn many_guests_with_debug_information_are_given_back_in_time() {
+fn many_guests_with_debug_information_are_requeued_in_time() {
     let grace = Duration::from_secs(1);
     let project =
         TestProject::new("[worker]\nconcurrency = 16\nshutdown_grace = \"1s\"\n[defaults]\ntimeout = \"1h\"\n");
@@ -127,5 +127,5 @@ fn many_guests_with_debug_information_are_given_back_in_time() {
     daemon.signal("TERM");
     assert!(daemon.await_end().success());
     assert!(asked.elapsed() < grace + Duration::from_secs(1) + SLACK, "{:?}", asked.elapsed());
-    assert_given_back(&project, 16);
+    assert_requeued(&project, 16);
 }

@@ -162,7 +162,7 @@ fn a_changed_plugin_uses_the_steps_of_the_old_one_unless_the_settings_say_otherw
 }
 
 #[test]
-fn a_retry_by_hand_can_start_over_or_at_a_step() {
+fn a_manual_retry_can_start_over_or_at_a_step() {
     for (flags, expected) in [(&[][..], "d"), (&["--from", "b"], "bcd"), (&["--fresh"], "abcd")] {
         let project = project("");
         let daemon = project.daemon();

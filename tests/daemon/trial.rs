@@ -16,8 +16,8 @@ const ONCE: &str = "[defaults]\nmax_attempts = 1\n";
 impl TestProject {
     fn enqueue_many(&self, job_type: &str, count: usize) {
         let line = format!("{{\"type\": {job_type:?}, \"payload\": {PAYLOAD}}}\n");
-        let said = self.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(count).as_bytes());
-        assert_eq!(said.code, 0, "{said:?}");
+        let output = self.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(count).as_bytes());
+        assert_eq!(output.code, 0, "{output:?}");
     }
 
     fn await_completed(&self, count: i64) {
@@ -33,9 +33,9 @@ impl TestProject {
     }
 
     fn result(&self, job_type: &str) -> String {
-        let said = self.jobq(&["enqueue", job_type, PAYLOAD, "--wait=5m"]);
-        assert_eq!(said.code, 0, "{said:?}");
-        said.stdout.trim_end().to_owned()
+        let output = self.jobq(&["enqueue", job_type, PAYLOAD, "--wait=5m"]);
+        assert_eq!(output.code, 0, "{output:?}");
+        output.stdout.trim_end().to_owned()
     }
 
     /// Replaces the plugin of a type and waits until the new version serves.
@@ -95,8 +95,8 @@ fn a_quarantine_holds_after_a_restart_until_the_version_is_released_or_replaced(
     assert_eq!(project.result("v"), "version one", "from its copy: the file holds the other one");
     project.await_plugin("v", "refused");
     assert_eq!(project.bad_attempts(), bad);
-    let said = project.jobq(&["plugin", "release", "v"]);
-    assert!(said.code == 0 && said.stdout.contains("is on trial again"), "{said:?}");
+    let output = project.jobq(&["plugin", "release", "v"]);
+    assert!(output.code == 0 && output.stdout.contains("is on trial again"), "{output:?}");
     project.await_plugin("v", "serving");
     project.enqueue_many("v", 10);
     project.await_completed(22);
@@ -153,8 +153,8 @@ fn what_one_daemon_has_quarantined_no_other_serves() {
     let daemons = [project.daemon(), project.daemon()];
     assert_eq!(project.result("v"), "version one");
     let rows = |state: &str| {
-        let said = project.jobq(&["plugin", "list", "-o", "ndjson"]);
-        said.stdout.lines().filter(|line| line.contains(&format!("\"state\":\"{state}\""))).count()
+        let output = project.jobq(&["plugin", "list", "-o", "ndjson"]);
+        output.stdout.lines().filter(|line| line.contains(&format!("\"state\":\"{state}\""))).count()
     };
     project.deploy("v", "panic");
     project.enqueue_many("v", 30);
@@ -189,9 +189,9 @@ fn a_trial_can_be_off_or_only_report() {
 fn a_pinned_type_is_served_by_no_other_version() {
     let project = TestProject::new("");
     project.plugin("v", "version_one");
-    let said =
+    let output =
         project.jobq(&["plugin", "inspect", &project.path("plugins/v.wasm").display().to_string(), "-o", "json"]);
-    let one = serde_json::from_str::<Value>(&said.stdout).unwrap()["digest"].as_str().unwrap().to_owned();
+    let one = serde_json::from_str::<Value>(&output.stdout).unwrap()["digest"].as_str().unwrap().to_owned();
     project.configure(&format!("[jobs.v]\ndigest = \"sha256:{one}\"\n"));
     let mut daemon = project.daemon();
     assert_eq!(project.result("v"), "version one");

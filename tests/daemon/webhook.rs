@@ -47,11 +47,11 @@ fn a_webhook_is_retried_as_the_receiver_asks_with_the_same_key_and_a_signature()
     let id = project.enqueue("webhook", &payload, &[]);
 
     // The backoff is an hour, so the second attempt only comes because the receiver asks for it.
-    let answers = ["429 Too Many Requests\r\nretry-after: 1", "200 OK"];
-    let received = answers.map(|answer| {
+    let responses = ["429 Too Many Requests\r\nretry-after: 1", "200 OK"];
+    let received = responses.map(|response| {
         let (mut stream, _) = listener.accept().unwrap();
         let received = receive(&stream);
-        stream.write_all(format!("HTTP/1.1 {answer}\r\ncontent-length: 2\r\n\r\nok").as_bytes()).unwrap();
+        stream.write_all(format!("HTTP/1.1 {response}\r\ncontent-length: 2\r\n\r\nok").as_bytes()).unwrap();
         received
     });
     let job = project.await_status(&id, "completed");

@@ -10,7 +10,7 @@ use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
-use super::client::{Answer, Served, health};
+use super::client::{Response, Served, health};
 use crate::project::TestProject;
 
 /// The settings of a token whose text is its name.
@@ -19,7 +19,7 @@ fn token(name: &str, roles: &str) -> String {
     format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
 }
 
-fn send(served: &Served, token: &str, method: &str, path: &str, body: &str) -> Answer {
+fn send(served: &Served, token: &str, method: &str, path: &str, body: &str) -> Response {
     let authorization = format!("Bearer {token}");
     served.send(method, path, &[("Content-Type", "application/json"), ("Authorization", &authorization)], body)
 }
@@ -87,8 +87,8 @@ fn tls_with_a_certificate_that_is_renewed_by_sighup() {
         let client = ClientConnection::new(Arc::new(client.with_no_client_auth()), name).unwrap();
         let mut stream = StreamOwned::new(client, TcpStream::connect(&address).unwrap());
         stream.write_all(b"GET /livez HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).map(|_| answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).map(|_| response)
     };
     assert!(get(&first).unwrap().ends_with("ok\n"));
     assert_eq!(health(&project, &address).stdout, "ready\n");

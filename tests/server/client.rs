@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::project::{Daemon, Said, TestProject};
+use crate::project::{CommandOutput, Daemon, TestProject};
 
 /// How long an answer may take. Generous: a slow machine must pass.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A project with a running daemon.
 pub(super) struct Served {
@@ -20,14 +20,14 @@ pub(super) struct Served {
 
 /// An answer.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) status: u16,
     /// Names in lower case.
     pub(super) head: String,
     pub(super) body: String,
 }
 
-impl Answer {
+impl Response {
     pub(super) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
@@ -71,18 +71,18 @@ impl Served {
     }
 
     /// What `jobq health` says about the daemon.
-    pub(super) fn health(&self) -> Said {
+    pub(super) fn health(&self) -> CommandOutput {
         health(&self.project, &self.address.to_string())
     }
 
     pub(super) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
     }
 
     /// Sends a request with these headers besides `Host`, which can be replaced.
-    pub(super) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answer {
+    pub(super) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
         let mut stream = self.connect();
         let mut head = format!("{method} {path} HTTP/1.1\r\nConnection: close\r\n");
         if !headers.iter().any(|(name, _)| *name == "Host") {
@@ -94,26 +94,26 @@ impl Served {
         headers.iter().for_each(|(name, value)| head += &format!("{name}: {value}\r\n"));
         // A server that refuses a request doesn't read all of it.
         _ = stream.write_all(format!("{head}\r\n{body}").as_bytes());
-        let mut answer = Vec::new();
-        _ = stream.read_to_end(&mut answer);
-        let answer = String::from_utf8(answer).unwrap();
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {answer:?}"));
+        let mut response = Vec::new();
+        _ = stream.read_to_end(&mut response);
+        let response = String::from_utf8(response).unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {response:?}"));
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-        Answer { status, head: head.to_ascii_lowercase(), body: body.to_owned() }
+        Response { status, head: head.to_ascii_lowercase(), body: body.to_owned() }
     }
 
     /// The JSON at `path`.
     pub(super) fn get(&self, path: &str) -> Value {
-        let answer = self.send("GET", path, &[], "");
-        assert_eq!(answer.status, 200, "{path}: {answer:?}");
-        answer.json()
+        let response = self.send("GET", path, &[], "");
+        assert_eq!(response.status, 200, "{path}: {response:?}");
+        response.json()
     }
 
-    pub(super) fn with_json(&self, method: &str, path: &str, body: &str) -> Answer {
+    pub(super) fn with_json(&self, method: &str, path: &str, body: &str) -> Response {
         self.send(method, path, &[("Content-Type", "application/json")], body)
     }
 
-    pub(super) fn post(&self, path: &str, body: &str) -> Answer {
+    pub(super) fn post(&self, path: &str, body: &str) -> Response {
         self.with_json("POST", path, body)
     }
 
@@ -131,9 +131,9 @@ impl Served {
 }
 
 /// What `jobq health` says about a daemon of the project that listens at `address`.
-pub(super) fn health(project: &TestProject, address: &str) -> Said {
+pub(super) fn health(project: &TestProject, address: &str) -> CommandOutput {
     let asked = project.command(&["health"]).env("JOBQ_SERVER__LISTEN", address).output().unwrap();
-    Said::from(asked)
+    CommandOutput::from(asked)
 }
 
 /// A stream of events.

@@ -1,9 +1,9 @@
 //! The dashboard is served by the daemon itself.
 
-use super::client::{Answer, Served};
+use super::client::{Response, Served};
 
 #[test]
-fn places_in_the_dashboard_are_the_same_page_and_missing_files_are_not() {
+fn routes_in_the_dashboard_are_the_same_page_and_missing_files_are_not() {
     let served = Served::with("", &[]);
     let page = served.send("GET", "/", &[], "");
     assert_eq!((page.status, page.header("content-type")), (200, Some("text/html; charset=utf-8")));
@@ -16,7 +16,7 @@ fn places_in_the_dashboard_are_the_same_page_and_missing_files_are_not() {
         assert!(asset.header("cache-control").unwrap().contains("immutable"), "{path}");
         let compressed = served.send("HEAD", path, &[("Accept-Encoding", "gzip, br")], "");
         assert_eq!(compressed.header("content-encoding"), Some("gzip"), "{path}");
-        let length = |answer: &Answer| answer.header("content-length").unwrap().parse::<usize>().unwrap();
+        let length = |response: &Response| response.header("content-length").unwrap().parse::<usize>().unwrap();
         assert!(length(&compressed) < length(&asset), "{path}");
     }
 }

@@ -15,7 +15,7 @@ const ON_A_SMALL_DISK: [&str; 7] =
     ["--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=4m small disk && exec \"$@\"", "sh"];
 
 #[test]
-fn a_daemon_on_a_full_disk_is_not_ready_and_says_why() {
+fn a_daemon_on_a_full_disk_is_not_ready_and_reports_why() {
     let project = TestProject::new("");
     std::fs::create_dir(project.path("disk")).unwrap();
     let on_a_small_disk = || {
@@ -35,7 +35,7 @@ fn a_daemon_on_a_full_disk_is_not_ready_and_says_why() {
     let served = Served::by(project, daemon);
     let ready = |status: u16| {
         eventually(&format!("the status {status}"), || {
-            Some(served.send("GET", "/readyz", &[], "")).filter(|answer| answer.status == status)
+            Some(served.send("GET", "/readyz", &[], "")).filter(|response| response.status == status)
         })
     };
     ready(200);
@@ -47,8 +47,8 @@ fn a_daemon_on_a_full_disk_is_not_ready_and_says_why() {
     while filler.write(&[0; 4096]).is_ok() {}
     let job = format!(r#"{{"type": "large", "payload": "{}"}}"#, "x".repeat(1_000_000));
     served.post("/v1/jobs?force=true", &job).problem(503, "unavailable");
-    let answer = ready(503);
-    assert!(answer.body.starts_with("no space is left on the disk of `") && answer.body.contains("disk/jobq.db`"));
+    let response = ready(503);
+    assert!(response.body.starts_with("no space is left on the disk of `") && response.body.contains("disk/jobq.db`"));
     let metrics = served.send("GET", "/metrics", &[], "").body;
     assert!(!metrics.contains("jobq_failed_writes_total 0"), "{metrics}");
 

@@ -46,8 +46,8 @@ fn the_history_has_what_happened() {
 fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
     let served = served();
     served.project.plugin("idle", "echo").await_plugin("idle", "serving");
-    let answer = served.send("GET", "/metrics", &[], "");
-    assert_eq!(answer.header("content-type"), Some("text/plain; version=0.0.4"));
+    let response = served.send("GET", "/metrics", &[], "");
+    assert_eq!(response.header("content-type"), Some("text/plain; version=0.0.4"));
     for line in [
         r#"jobq_enqueued_jobs_total{type="echo"} 1"#,
         r#"jobq_attempts_total{type="echo",outcome="completed"} 1"#,
@@ -65,9 +65,9 @@ fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
         "jobq_daemons 1",
         "jobq_failed_writes_total 0",
     ] {
-        assert!(answer.body.lines().any(|found| found == line), "{line} is missing in\n{}", answer.body);
+        assert!(response.body.lines().any(|found| found == line), "{line} is missing in\n{}", response.body);
     }
-    let types = answer.body.lines().filter_map(|line| line.strip_prefix("# TYPE "));
+    let types = response.body.lines().filter_map(|line| line.strip_prefix("# TYPE "));
     let known: BTreeSet<&str> = types.filter_map(|rest| rest.split(' ').next()).collect();
     // Nothing is paused or has a rate here.
     let absent = ["jobq_paused", "jobq_starts_left"];

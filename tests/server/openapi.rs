@@ -61,7 +61,7 @@ fn schema(description: &Value, method: &str, path: &str, status: u16) -> Value {
 }
 
 #[test]
-fn every_route_is_described_and_answers_as_described() {
+fn every_route_is_described_and_responds_as_described() {
     let settings =
         "[schedules.nightly]\ntype = \"echo\"\ncron = \"30 2 * * *\"\n[jobs.invoice]\nhandler = \"external\"\n";
     let served = Served::with(settings, &["echo", "answers"]);
@@ -80,12 +80,12 @@ fn every_route_is_described_and_answers_as_described() {
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h", "--after", &parent]);
     served.post("/v1/types/answers/pause", "{}");
     let check = |method: &str, path: &str, at: &str, body: &str| {
-        let answer = served.with_json(&method.to_uppercase(), at, body);
-        let schema = schema(&description, method, path, answer.status);
+        let response = served.with_json(&method.to_uppercase(), at, body);
+        let schema = schema(&description, method, path, response.status);
         let validator = jsonschema::validator_for(&schema).unwrap();
-        let errors: Vec<String> = validator.iter_errors(&answer.json()).map(|error| error.to_string()).collect();
-        assert!(errors.is_empty(), "{method} {at}: {errors:#?}\n{}", answer.body);
-        assert_ne!(answer.json(), json!({}));
+        let errors: Vec<String> = validator.iter_errors(&response.json()).map(|error| error.to_string()).collect();
+        assert!(errors.is_empty(), "{method} {at}: {errors:#?}\n{}", response.body);
+        assert_ne!(response.json(), json!({}));
     };
     for path in [
         "/v1/daemons",
@@ -101,8 +101,8 @@ fn every_route_is_described_and_answers_as_described() {
         check("get", path, path, "");
     }
     let worker = served.get("/v1/daemons")["daemons"][0]["worker"].as_str().unwrap().to_owned();
-    for verb in ["drain", "resume"] {
-        check("post", &format!("/v1/daemons/{{worker}}/{verb}"), &format!("/v1/daemons/{worker}/{verb}"), "");
+    for operation in ["drain", "resume"] {
+        check("post", &format!("/v1/daemons/{{worker}}/{operation}"), &format!("/v1/daemons/{worker}/{operation}"), "");
     }
     for id in [&dead, &waiting] {
         check("get", "/v1/jobs/{id}", &format!("/v1/jobs/{id}"), "");
@@ -117,8 +117,8 @@ fn every_route_is_described_and_answers_as_described() {
     check("post", "/v1/jobs", "/v1/jobs", r#"{"type": 1}"#);
     check("post", "/v1/jobs/bulk", "/v1/jobs/bulk", r#"[{"type": "echo"}]"#);
     check("post", "/v1/jobs/bulk", "/v1/jobs/bulk", "[5]");
-    for verb in ["retry", "cancel", "delete"] {
-        let path = format!("/v1/jobs/{verb}");
+    for operation in ["retry", "cancel", "delete"] {
+        let path = format!("/v1/jobs/{operation}");
         check("post", &path, &path, r#"{"all": true, "dry_run": true}"#);
         check("post", &path, &path, r#"{"all": true}"#);
     }
@@ -128,7 +128,12 @@ fn every_route_is_described_and_answers_as_described() {
     check("post", "/v1/work/renew", "/v1/work/renew", r#"{"leases": ["1.1.web~1"]}"#);
     check("post", "/v1/work/complete", "/v1/work/complete", r#"{"lease": "1.1.web~1"}"#);
     check("post", "/v1/types/{type}/resume", "/v1/types/answers/resume", "");
-    for verb in ["run", "pause", "resume"] {
-        check("post", &format!("/v1/schedules/{{name}}/{verb}"), &format!("/v1/schedules/nightly/{verb}"), "");
+    for operation in ["run", "pause", "resume"] {
+        check(
+            "post",
+            &format!("/v1/schedules/{{name}}/{operation}"),
+            &format!("/v1/schedules/nightly/{operation}"),
+            "",
+        );
     }
 }

@@ -67,7 +67,7 @@ fn one_job_has_the_same_shape_as_on_the_command_line() {
 }
 
 #[test]
-fn the_state_of_the_queue_is_told() {
+fn the_state_of_the_queue_is_reported() {
     let settings = "[jobs.echo]\nhttp = [\"https://api.example.com\"]\nenv = { CURRENCY = \"a value\" }\n\
                     secrets = { KEY = { env = \"JOBQ_TEST_KEY\" } }\n[schedules.nightly]\ntype = \"echo\"\ncron = \"30 2 * * *\"\n";
     let project = TestProject::new(settings);
@@ -76,8 +76,8 @@ fn the_state_of_the_queue_is_told() {
     let project = {
         let file = project.path("key");
         std::fs::write(&file, "very secret").unwrap();
-        let place = format!("{{ file = {:?} }}", file.display().to_string());
-        project.configure(&settings.replace("{ env = \"JOBQ_TEST_KEY\" }", &place));
+        let location = format!("{{ file = {:?} }}", file.display().to_string());
+        project.configure(&settings.replace("{ env = \"JOBQ_TEST_KEY\" }", &location));
         project
     };
     let served = Served::start(project);

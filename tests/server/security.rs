@@ -4,7 +4,7 @@ use super::client::Served;
 use crate::project::TestProject;
 
 #[test]
-fn only_own_names_are_answered_and_other_sites_cannot_post() {
+fn only_own_names_are_served_and_other_sites_cannot_post() {
     let served = Served::with("[server]\nhosts = [\"Jobs.example.com\"]\n", &["echo"]);
     let get = |host: &str| served.send("GET", "/v1/status", &[("Host", host)], "");
     get("evil.example:7440").problem(403, "forbidden");
@@ -17,11 +17,11 @@ fn only_own_names_are_answered_and_other_sites_cannot_post() {
     assert_eq!(post(("Sec-Fetch-Site", "same-origin")).status, 201);
 
     for path in ["/", "/v1/status", "/v1/nothing", "/openapi.json"] {
-        let answer = served.send("GET", path, &[], "");
-        let policy = answer.header("content-security-policy").unwrap();
+        let response = served.send("GET", path, &[], "");
+        let policy = response.header("content-security-policy").unwrap();
         assert!(policy.starts_with("default-src 'none'") && !policy.contains("unsafe"), "{path}: {policy}");
-        assert_eq!(answer.header("x-content-type-options"), Some("nosniff"), "{path}");
-        assert_eq!(answer.header("access-control-allow-origin"), None, "{path}");
+        assert_eq!(response.header("x-content-type-options"), Some("nosniff"), "{path}");
+        assert_eq!(response.header("access-control-allow-origin"), None, "{path}");
     }
 }
 

@@ -27,7 +27,7 @@ fn clients_that_hang_do_not_delay_the_end() {
 }
 
 #[test]
-fn a_daemon_that_stops_takes_no_new_jobs_but_answers() {
+fn a_daemon_that_stops_takes_no_new_jobs_but_responds() {
     let mut served = Served::with("[worker]\nshutdown_grace = \"1h\"\n", &["sleep"]);
     let id = served.project.enqueue("sleep", r#"{"ms": 25000}"#, &[]);
     served.project.await_status(&id, "running");
@@ -51,7 +51,7 @@ fn a_daemon_that_stops_takes_no_new_jobs_but_answers() {
 }
 
 #[test]
-fn a_drained_daemon_claims_nothing_whichever_daemon_is_asked() {
+fn a_quiet_daemon_claims_nothing_whichever_daemon_is_asked() {
     let served = Served::with("", &["echo"]);
     let mut other = served.project.daemon();
     let daemons = || served.get("/v1/daemons")["daemons"].as_array().unwrap().clone();
@@ -62,7 +62,7 @@ fn a_drained_daemon_claims_nothing_whichever_daemon_is_asked() {
         })
     };
     let (own, others) = (name(served.daemon.pid()), name(other.pid()));
-    let ask = |worker: &str, verb: &str| served.post(&format!("/v1/daemons/{worker}/{verb}"), "");
+    let ask = |worker: &str, operation: &str| served.post(&format!("/v1/daemons/{worker}/{operation}"), "");
 
     assert!(ask(&others, "drain").json()["drained_at"].is_string());
     other.await_line("drained by an operator");
@@ -88,8 +88,8 @@ fn a_drained_daemon_claims_nothing_whichever_daemon_is_asked() {
 fn a_daemon_that_stops_leaves_only_the_database() {
     let served = Served::with("", &["echo"]);
     let line = format!("{{\"type\": \"echo\", \"payload\": \"{}\", \"in\": \"1h\"}}\n", "x".repeat(3_000));
-    let said = served.project.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(1_500).as_bytes());
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = served.project.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(1_500).as_bytes());
+    assert_eq!(output.code, 0, "{output:?}");
     // Every thread of the HTTP interface has read from the database.
     (0..8).for_each(|_| _ = served.get("/v1/jobs"));
     served.daemon.stop();

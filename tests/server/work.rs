@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use jobq_harness::eventually;
 use serde_json::{Value, json};
 
-use super::client::{Answer, Served};
+use super::client::{Response, Served};
 use crate::project::TestProject;
 
 const SETTINGS: &str = "[jobs.invoice]\nhandler = \"external\"\n";
@@ -22,16 +22,16 @@ impl Served {
     fn add(&self, fields: &Value) -> String {
         let mut job = json!({ "type": "invoice" });
         job.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        let answer = self.post("/v1/jobs", &job.to_string());
-        assert_eq!(answer.status, 201, "{answer:?}");
-        answer.json()["id"].as_str().unwrap().to_owned()
+        let response = self.post("/v1/jobs", &job.to_string());
+        assert_eq!(response.status, 201, "{response:?}");
+        response.json()["id"].as_str().unwrap().to_owned()
     }
 
-    fn claim(&self, wait: &str, most: usize) -> Vec<Value> {
-        let body = json!({ "types": ["invoice"], "max": most, "worker": "web-1" });
-        let answer = self.post(&format!("/v1/work/claim?wait={wait}"), &body.to_string());
-        assert_eq!(answer.status, 200, "{answer:?}");
-        answer.json()["jobs"].as_array().unwrap().clone()
+    fn claim(&self, wait: &str, limit: usize) -> Vec<Value> {
+        let body = json!({ "types": ["invoice"], "max": limit, "worker": "web-1" });
+        let response = self.post(&format!("/v1/work/claim?wait={wait}"), &body.to_string());
+        assert_eq!(response.status, 200, "{response:?}");
+        response.json()["jobs"].as_array().unwrap().clone()
     }
 
     /// Claims the next job, and returns its lease.
@@ -39,15 +39,15 @@ impl Served {
         self.claim("60s", 1)[0]["lease"].clone()
     }
 
-    fn report(&self, verb: &str, lease: &Value, fields: &Value) -> Answer {
+    fn report(&self, operation: &str, lease: &Value, fields: &Value) -> Response {
         let mut body = json!({ "lease": lease });
         body.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        self.post(&format!("/v1/work/{verb}"), &body.to_string())
+        self.post(&format!("/v1/work/{operation}"), &body.to_string())
     }
 
-    fn done(&self, verb: &str, lease: &Value, fields: &Value) {
-        let answer = self.report(verb, lease, fields);
-        assert_eq!((answer.status, &*answer.body), (204, ""), "{verb}: {answer:?}");
+    fn done(&self, operation: &str, lease: &Value, fields: &Value) {
+        let response = self.report(operation, lease, fields);
+        assert_eq!((response.status, &*response.body), (204, ""), "{operation}: {response:?}");
     }
 
     fn renew(&self, leases: &[&Value]) -> Value {
@@ -122,11 +122,11 @@ fn a_worker_runs_a_job_from_its_claim_to_its_result() {
 #[test]
 fn each_end_of_an_attempt_has_the_effect_that_it_has_for_plugins() {
     let served = Served::external("[defaults]\nbackoff = { base = \"1h\" }\nmax_result = \"10B\"\n");
-    let end = |verb: &str, fields: Value| {
+    let end = |operation: &str, fields: Value| {
         let id = served.add(&json!({}));
         let lease = served.lease();
-        served.done(verb, &lease, &fields);
-        served.done(verb, &lease, &fields);
+        served.done(operation, &lease, &fields);
+        served.done(operation, &lease, &fields);
         (id, lease)
     };
     let (id, _) = end("fail", json!({ "error": "no answer" }));
@@ -159,13 +159,13 @@ fn a_worker_hears_that_its_job_was_cancelled_or_took_too_long() {
     let lease = served.lease();
     served.post(&format!("/v1/jobs/{cancelled}/cancel"), "");
     assert_eq!(served.renew(&[&lease]), json!({ "held": [], "ended": [{ "lease": lease, "reason": "cancelled" }] }));
-    for (verb, fields) in [
+    for (operation, fields) in [
         ("complete", json!({ "result": 1 })),
         ("snooze", json!({ "for_ms": 1 })),
         ("log", json!({ "lines": [] })),
         ("progress", json!({ "percent": 1 })),
     ] {
-        let problem = served.report(verb, &lease, &fields).problem(409, "lease_lost");
+        let problem = served.report(operation, &lease, &fields).problem(409, "lease_lost");
         assert!(problem["detail"].as_str().unwrap().contains("cancelled"), "{problem}");
     }
     assert_eq!(
@@ -272,7 +272,7 @@ fn limits_and_pauses_hold_for_workers_too() {
 }
 
 #[test]
-fn every_worker_that_waits_gets_its_turn() {
+fn every_worker_that_waits_is_served() {
     const WORKERS: usize = 40;
     let served = Served::external("");
     let started = Instant::now();
@@ -369,7 +369,7 @@ fn the_log_of_an_attempt_is_kept_up_to_its_limit() {
 }
 
 #[test]
-fn a_type_for_workers_is_served_by_no_daemon_and_says_so() {
+fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
     let project = TestProject::new(SETTINGS);
     project.plugin("invoice", "echo").plugin("echo", "echo");
     let mut served = Served::start(project);
@@ -425,12 +425,12 @@ fn follow_up_jobs_are_added_with_the_end_of_the_attempt_or_not_at_all() {
 }
 
 #[test]
-fn a_finished_step_is_not_repeated_and_an_interrupted_one_says_so() {
+fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     let served = Served::external("[defaults]\nbackoff = { base = \"1ms\", max = \"1ms\", jitter = 0.0 }\n");
     let id = served.add(&json!({}));
     let begin = |lease: &Value, name: &str| {
-        let answer = served.report("step/begin", lease, &json!({ "name": name })).json();
-        (answer["value"].clone(), answer["interrupted"].clone())
+        let response = served.report("step/begin", lease, &json!({ "name": name })).json();
+        (response["value"].clone(), response["interrupted"].clone())
     };
     let first = served.lease();
     assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)));

@@ -8,11 +8,11 @@ use super::client::Served;
 #[test]
 fn a_job_is_enqueued_with_every_field_and_runs() {
     let served = Served::with("", &["echo"]);
-    let answer = served.post("/v1/jobs", r#"{"type": "echo", "payload": {"a": 1.0}}"#);
-    assert_eq!(answer.status, 201, "{answer:?}");
-    let id = answer.json()["id"].as_str().unwrap().to_owned();
-    assert_eq!(answer.header("location"), Some(&*format!("/v1/jobs/{id}")));
-    assert_eq!(answer.json(), json!({ "id": id, "added": true, "replaced": false }));
+    let response = served.post("/v1/jobs", r#"{"type": "echo", "payload": {"a": 1.0}}"#);
+    assert_eq!(response.status, 201, "{response:?}");
+    let id = response.json()["id"].as_str().unwrap().to_owned();
+    assert_eq!(response.header("location"), Some(&*format!("/v1/jobs/{id}")));
+    assert_eq!(response.json(), json!({ "id": id, "added": true, "replaced": false }));
     let job = served.get(&format!("/v1/jobs/{id}?wait=30s"));
     assert_eq!((&job["result"], &job["payload"]), (&json!(r#"{"a": 1.0}"#), &json!(r#"{"a": 1.0}"#)), "byte for byte");
 
@@ -48,9 +48,9 @@ fn wrong_jobs_are_refused_and_named() {
         (r#"{"type": "echo", "after": ["0193a5c2-0000"]}"#, 404, "0193a5c2-0000"),
         (&format!(r#"{{"type": "echo", "payload": "{}"}}"#, "x".repeat(1001)), 400, "1003 bytes"),
     ] {
-        let answer = served.post("/v1/jobs", body);
-        assert_eq!(answer.status, code, "{body}: {answer:?}");
-        assert!(answer.json()["detail"].as_str().unwrap().contains(named), "{body}: {answer:?}");
+        let response = served.post("/v1/jobs", body);
+        assert_eq!(response.status, code, "{body}: {response:?}");
+        assert!(response.json()["detail"].as_str().unwrap().contains(named), "{body}: {response:?}");
     }
     let ehco = served.post("/v1/jobs", r#"{"type": "ehco"}"#).json();
     assert!(ehco["hint"].as_str().unwrap().contains("`echo`? the parameter `force=true`"), "{ehco}");
@@ -61,7 +61,7 @@ fn wrong_jobs_are_refused_and_named() {
     assert_eq!(served.post("/v1/jobs?force=true", r#"{"type": "ehco"}"#).status, 201);
     assert_eq!(served.post("/v1/jobs", r#"{"type": "echo", "in": "1h"}"#).status, 201);
     let full = eventually("the queue to be full", || {
-        Some(served.post("/v1/jobs", r#"{"type": "echo", "in": "1h"}"#)).filter(|answer| answer.status != 201)
+        Some(served.post("/v1/jobs", r#"{"type": "echo", "in": "1h"}"#)).filter(|response| response.status != 201)
     });
     full.problem(429, "too_many_requests");
     assert!(full.header("retry-after").is_some());
@@ -71,9 +71,9 @@ fn wrong_jobs_are_refused_and_named() {
 fn many_jobs_are_added_together_or_not_at_all() {
     let served = Served::with("", &["echo"]);
     let lines = "{\"type\": \"echo\", \"ref\": \"a\"}\n\n{\"type\": \"echo\", \"after\": [\"a\"]}\n";
-    let answer = served.send("POST", "/v1/jobs/bulk", &[("Content-Type", "application/x-ndjson")], lines);
-    assert_eq!(answer.status, 200, "{answer:?}");
-    assert_eq!(answer.json()["jobs"].as_array().unwrap().len(), 2);
+    let response = served.send("POST", "/v1/jobs/bulk", &[("Content-Type", "application/x-ndjson")], lines);
+    assert_eq!(response.status, 200, "{response:?}");
+    assert_eq!(response.json()["jobs"].as_array().unwrap().len(), 2);
     let bad = r#"[{"type": "echo"}, {"type": "echo", "x": 1}, 5]"#;
     let problem = served.post("/v1/jobs/bulk", bad).problem(400, "bad_request");
     let indexes: Vec<&Value> = problem["errors"].as_array().unwrap().iter().map(|error| &error["index"]).collect();
@@ -105,7 +105,7 @@ fn a_repeated_request_adds_no_second_job() {
 }
 
 #[test]
-fn jobs_are_changed_by_hand_and_the_record_says_by_whom() {
+fn jobs_are_changed_manually_and_the_record_says_by_whom() {
     let served = Served::with("", &["echo", "answers"]);
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h"]);
     let path = format!("/v1/jobs/{waiting}");
@@ -173,7 +173,7 @@ fn types_and_schedules_are_paused() {
     assert_eq!(served.send("POST", "/v1/types/*/pause", &[], "").json()["type"], Value::Null);
     assert_eq!(served.send("POST", "/v1/types/*/resume", &[], "").status, 200);
 
-    let schedule = |verb: &str| served.send("POST", &format!("/v1/schedules/nightly/{verb}"), &[], "").json();
+    let schedule = |operation: &str| served.send("POST", &format!("/v1/schedules/nightly/{operation}"), &[], "").json();
     assert!(schedule("pause")["paused_at"].is_string());
     assert!(schedule("resume")["paused_at"].is_null());
     let id = schedule("run")["id"].as_str().unwrap().to_owned();

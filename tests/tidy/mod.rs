@@ -1,6 +1,6 @@
 //! Rules about the sources that the compiler does not enforce.
 
-mod circles;
+mod cycles;
 mod workspace;
 
 use std::fs;

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 const SPIN: &[u8] = include_bytes!("../../../tests/guests/spin.wasm");
 
 /// The duration of the timer whose delay is measured.
-const BEAT: Duration = Duration::from_millis(10);
+const TICK: Duration = Duration::from_millis(10);
 
 /// How long to wait until all loops run.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -140,7 +140,7 @@ async fn await_loops(bench_pool: &BenchPool, loops: u32) -> anyhow::Result<()> {
             let message = format!("only {running} of {loops} loops started within {TIMEOUT:?}");
             return Err(BenchError::Stalled(message).into());
         }
-        tokio::time::sleep(BEAT).await;
+        tokio::time::sleep(TICK).await;
     }
 }
 
@@ -158,8 +158,8 @@ impl Timer {
             let mut late = Vec::new();
             while !stop.is_cancelled() {
                 let set = Instant::now();
-                tokio::time::sleep(BEAT).await;
-                late.push(set.elapsed().saturating_sub(BEAT));
+                tokio::time::sleep(TICK).await;
+                late.push(set.elapsed().saturating_sub(TICK));
             }
             late
         });

@@ -63,8 +63,8 @@ pub(crate) struct HeldSettings {
 impl Report {
     /// Fails unless all attempts ran at once.
     pub(crate) fn require_all_at_once(&self) -> Result<(), BenchError> {
-        let (most, wanted) = (self.held_at_once, self.settings.attempts);
-        if most < u64::from(wanted) { Err(BenchError::NotAllAtOnce { most, wanted }) } else { Ok(()) }
+        let (peak, wanted) = (self.held_at_once, self.settings.attempts);
+        if peak < u64::from(wanted) { Err(BenchError::NotAllAtOnce { peak, wanted }) } else { Ok(()) }
     }
 }
 
@@ -92,14 +92,14 @@ pub(crate) async fn measure(
         bench_pool.pool.waker().wake();
     }
     progress(&format!("{attempts} guests sleep for {:?}", plan.hold));
-    while instrumented.most_at_once() < attempts as u64 && bench_pool.pool.recorded() < attempts as u64 {
+    while instrumented.peak_concurrency() < attempts as u64 && bench_pool.pool.recorded() < attempts as u64 {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let seconds_to_hold = started.elapsed().as_secs_f64();
     bench_pool.await_ends(attempts as u64).await?;
     let after = ProcessUsage::of_self()?;
     Ok(Report {
-        held_at_once: instrumented.most_at_once(),
+        held_at_once: instrumented.peak_concurrency(),
         seconds_to_hold,
         rss_before_mb: megabytes(before.rss),
         peak_rss_mb: megabytes(after.peak_rss),

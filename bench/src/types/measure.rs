@@ -143,14 +143,14 @@ impl Bench<'_> {
 
     /// How long the no-op jobs take when another connection enqueues them.
     async fn time_enqueued_elsewhere(&self, bench_pool: &BenchPool) -> anyhow::Result<Duration> {
-        let foreign = pool::open(bench_pool.queue_dir(), self.plan.durability)?;
+        let external = pool::open(bench_pool.queue_dir(), self.plan.durability)?;
         let batch = NonZeroUsize::new(BATCH).unwrap_or(NonZeroUsize::MIN);
         let load = Load { jobs: self.plan.jobs, outstanding: NonZeroUsize::MIN, batch };
         let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
-        load.enqueue(&foreign, None, &self.noop).await?;
+        load.enqueue(&external, None, &self.noop).await?;
         bench_pool.await_ends(ended + self.plan.jobs.get() as u64).await?;
         let took = started.elapsed();
-        foreign.close().await;
+        external.close().await;
         Ok(took)
     }
 }

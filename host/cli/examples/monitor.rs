@@ -9,7 +9,7 @@ use jobq::queue::prelude::*;
 use jobq::queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq::queue::{
     AttemptFailure, Claim, DropSteps, Filter, JobType, NewJob, Next, Order, Outcome, Payload, Receipt, Retention,
-    RetryPolicies, Status, Store, Want, WorkerName, summary,
+    RetryPolicies, Status, Want, WorkerName, summary,
 };
 
 #[tokio::main]

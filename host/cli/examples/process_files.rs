@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq::queue::prelude::*;
 use jobq::queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
-use jobq::queue::{Backoff, Due, Filter, JobType, NewJob, Payload, RetryPolicy, Status, Store, Timestamp};
+use jobq::queue::{Backoff, Due, Filter, JobType, NewJob, Payload, RetryPolicy, Status, Timestamp};
 use jobq::worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio_util::sync::CancellationToken;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use jobq::queue::prelude::*;
 use jobq::queue::sqlite::rusqlite::Connection;
 use jobq::queue::sqlite::{self, OpenMode, SqliteStore, TableName};
-use jobq::queue::{Counts, JobType, NewJob, Payload, Status, Store, summary};
+use jobq::queue::{Counts, JobType, NewJob, Payload, Status, summary};
 use jobq::worker::{JobError, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;

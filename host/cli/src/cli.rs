@@ -147,7 +147,7 @@ pub fn main() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(mut error) => {
-            keep_good_advice(&mut error);
+            filter_suggestions(&mut error);
             _ = error.print();
             let code = if error.use_stderr() { Code::Usage } else { Code::Ok };
             return code.into();
@@ -165,7 +165,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Removes clap's suggestions that aren't similar to what was typed, and its tip to pass an unknown flag as a value.
-fn keep_good_advice(error: &mut clap::Error) {
+fn filter_suggestions(error: &mut clap::Error) {
     for (typed, suggested) in [
         (ContextKind::InvalidSubcommand, ContextKind::SuggestedSubcommand),
         (ContextKind::InvalidArg, ContextKind::SuggestedArg),

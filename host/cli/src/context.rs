@@ -14,7 +14,7 @@ use crate::exit::{Code, Failure};
 use crate::print::output::Format;
 
 /// How long a command waits for another process that holds the database.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Flags of every command.
 #[derive(Clone, Debug, clap::Args)]
@@ -80,12 +80,12 @@ impl Context {
 
     /// The queue of the settings.
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
-        jobq_queue::open(settings.store_options(Some(PATIENCE)), mode).map_err(|error| explain(error, settings))
+        jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode).map_err(|error| explain(error, settings))
     }
 
     /// Opens the queue for a command that only reads. Works for users who can't write it.
     pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
-        match jobq_queue::open(settings.store_options(Some(PATIENCE)), OpenMode::Existing) {
+        match jobq_queue::open(settings.store_options(Some(TIMEOUT)), OpenMode::Existing) {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
             opened => opened.map_err(|error| explain(error, settings)),
         }

@@ -2,15 +2,15 @@
 
 use jobq_daemon::StartError;
 use jobq_daemon::api::RequestError;
-pub use jobq_daemon::api::{Code, Failure};
-use jobq_daemon::config::{ConfigError, Look};
+pub(crate) use jobq_daemon::api::{Code, Failure};
+use jobq_daemon::config::{ConfigError, RenderStyle};
 use jobq_queue::{OpenError, StoreError};
 
 use crate::print::render::paragraph;
 use crate::print::{log, output, terminal};
 
 /// The exit codes, for `--help`.
-pub const HELP: &str = "\
+pub(crate) const HELP: &str = "\
 Exit codes:
   0 success · 1 unexpected error · 2 usage error · 3 not found · 4 conflict, such as a job in the
   wrong state · 5 `check` found problems, or a plugin cannot be loaded
@@ -32,20 +32,20 @@ pub(crate) fn report(error: &anyhow::Error) -> Code {
 pub(crate) fn report_error(message: &str, hint: Option<&str>) {
     if log::is_json() {
         let hint = hint.map_or(String::new(), |hint| format!("; {hint}"));
-        return log::say_error(format!("{message}{hint}"));
+        return log::write_error(format!("{message}{hint}"));
     }
     let colour = terminal::has_colour(&std::io::stderr());
     let label = |word: &str, code: u8| if colour { format!("\u{1b}[{code}m{word}\u{1b}[0m") } else { word.to_owned() };
-    output::talk(format!("{} {}", label("error:", 31), paragraph(message)));
+    output::print_stderr(format!("{} {}", label("error:", 31), paragraph(message)));
     if let Some(hint) = hint {
-        output::talk(format!("{} {}", label("hint:", 36), paragraph(hint)));
+        output::print_stderr(format!("{} {}", label("hint:", 36), paragraph(hint)));
     }
 }
 
 /// Prints every problem of the settings on stderr.
 pub(crate) fn report_settings(error: &ConfigError) {
-    let look = if terminal::has_colour(&std::io::stderr()) { Look::Colour } else { Look::Plain };
-    log::say_error(error.render(look).trim_end_matches('\n'));
+    let style = if terminal::has_colour(&std::io::stderr()) { RenderStyle::Colour } else { RenderStyle::Plain };
+    log::write_error(error.render(style).trim_end_matches('\n'));
 }
 
 /// The exit code of an error.

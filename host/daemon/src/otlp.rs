@@ -33,7 +33,7 @@ const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORT
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the last spans may take when the daemon stops.
-const LAST_SPANS: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why spans cannot be exported as the `OTEL_*` variables ask.
 #[derive(Debug, thiserror::Error)]
@@ -78,7 +78,7 @@ impl SpanExporter {
 
     /// Sends what is left.
     pub(crate) async fn stop(self) {
-        let stop = move || self.0.shutdown_with_timeout(LAST_SPANS);
+        let stop = move || self.0.shutdown_with_timeout(FLUSH_TIMEOUT);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(stop).await {
             tracing::warn!("the last spans were not exported: {error}");
         }

@@ -17,7 +17,7 @@ pub use self::model::author::acting_for;
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
 pub use self::model::daemon::{Daemon, PluginReport};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
-pub use self::model::incident::{HookNews, HookState, Incident, IncidentKind, Telling};
+pub use self::model::incident::{HookAdvance, HookState, Incident, IncidentKind, PendingHookEvents};
 pub use self::model::job::{Job, JobSummary};
 pub use self::model::lease::{Lease, StaleLease, WorkerName};
 pub use self::model::lease_state::{HeldJob, LeaseState};
@@ -48,11 +48,11 @@ pub use self::policy::limits::{Quota, Rate, TypeLimits};
 pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
 pub use self::policy::state::{Event, Outcome, Status};
 pub use self::policy::trial::{
-    AfterTrip, BadAttempt, GivenBack, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
+    AfterTrip, BadAttempt, Refund, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
 };
 #[cfg(feature = "postgres")]
 pub use self::postgres::PostgresOptions;
-pub use self::sqlite::files::owner::ForeignFile;
+pub use self::sqlite::files::owner::UnownedFile;
 pub use self::sqlite::{BackupError, Durability, OpenMode, QueueOptions, backup};
 pub use self::store::Store;
 pub use self::store::admin::Admin;
@@ -62,7 +62,7 @@ pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
 pub use self::store::maintenance::Maintenance;
 pub use self::store::monitor::Monitor;
-pub use self::store::parked_claim::{ParkedAnswer, ParkedClaim};
+pub use self::store::parked_claim::{ParkedClaim, ParkedReply};
 pub use self::store::producer::Producer;
 pub use self::store::results::{
     BulkResult, Cancelled, ChangeCursor, Deleted, Enqueued, Expired, Rescued, Resolved, Retried, Selected,

@@ -83,8 +83,8 @@ impl From<sqlite::OpenError> for OpenError {
         let text = error.to_string();
         match error {
             sqlite::OpenError::NoDatabase { .. } | sqlite::OpenError::NoTable { .. } => Self::Missing(text),
-            sqlite::OpenError::ForeignTable { .. } | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
-            sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::Foreign { .. } => Self::ReadOnly(text),
+            sqlite::OpenError::UnrelatedTable { .. } | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
+            sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::WrongOwner { .. } => Self::ReadOnly(text),
             _ => Self::Failed(text),
         }
     }
@@ -97,7 +97,7 @@ impl From<postgres::OpenError> for OpenError {
         match error {
             postgres::OpenError::NoTable { .. } => Self::Missing(text),
             postgres::OpenError::Unreachable(_) => Self::Unreachable(text),
-            postgres::OpenError::ForeignTable { .. } | postgres::OpenError::Newer { .. } => Self::Conflict(text),
+            postgres::OpenError::UnrelatedTable { .. } | postgres::OpenError::Newer { .. } => Self::Conflict(text),
             _ => Self::Failed(text),
         }
     }

@@ -133,14 +133,14 @@ mod tests {
     #[test]
     fn output_that_was_put_back_comes_first_and_a_newer_progress_stays() {
         let handle = AttemptHandle::default();
-        let say = |message: &str| {
+        let emit = |message: &str| {
             let (time, message) = (SystemTime::UNIX_EPOCH, message.to_owned());
             handle.push(Line { time, source: Source::Log, level: None, message });
         };
-        say("a");
+        emit("a");
         handle.report(1, String::new());
         let taken = (handle.take_lines(), handle.take_progress());
-        say("b");
+        emit("b");
         handle.put_back(taken.0, taken.1);
         let messages: Vec<String> = handle.take_lines().into_iter().map(|line| line.message).collect();
         assert_eq!(messages, ["a", "b"]);

@@ -25,7 +25,7 @@ pub use self::attempt_handle::{AttemptHandle, Line, Source};
 pub use self::engine::code_settings::CodeSettings;
 pub use self::engine::{EngineError, Sandbox, SandboxOptions, wasmtime_version};
 pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError};
-pub use self::grants::secrets::{LOG_BOUNDS, LONGEST_SECRET, SHORTEST_SECRET, Secret, Secrets};
+pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 pub use self::grants::tcp::{TcpGrant, TcpGrantError};
 pub use self::grants::{DirGrant, Grants};
 pub use self::imports::network::{NetworkOptions, Resolver, SystemResolver};

@@ -2,7 +2,7 @@
 //!
 //! Start with [`Pool`]. What each file holds:
 //! - `pool`: starting, waking, reconfiguring and stopping a pool; `pool_state`: what its tasks share.
-//!   `last_moments`: how long the last writes of a stopping daemon may take.
+//!   `final_flush`: how long the last writes of a stopping daemon may take.
 //! - `dispatcher`: the loop that claims jobs and starts attempts.
 //! - `machine`: the decisions of all loops as pure state machines; `simulation` tests them with a fake clock.
 //! - `run`: one attempt from its lease to its outcome; `attempt`: what an outcome means for the job.
@@ -39,7 +39,7 @@ mod telemetry;
 pub use self::attempt::end::{AttemptEnd, decide};
 pub use self::external::attempts::is_external;
 pub use self::external::claims::{ExternalJob, Wanted};
-pub use self::external::steps::StepAnswer;
+pub use self::external::steps::StepResponse;
 pub use self::external::workers::{ExternalWorkers, Over, Report, Reported};
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};
@@ -49,7 +49,7 @@ pub use self::maintenance::trials::quarantine;
 pub use self::options::{
     HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions, auto_concurrency,
 };
-pub use self::pool::final_flush::last_moments;
+pub use self::pool::final_flush::final_flush;
 pub use self::pool::{Pool, Setup, Waker};
 pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence};
 pub use self::telemetry::events::{FailedAttempt, Failures};

@@ -187,7 +187,7 @@ pub struct JobTypeOptions {
     /// The longest timeout that a job may set for itself. Default 1 h.
     pub max_timeout: Duration,
     /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. Default: no.
-    pub hold_key_on_retry_after: bool,
+    pub hold_group_on_retry_after: bool,
     /// Whether the steps of a job are kept when it completes. Default: no.
     pub keep_steps: bool,
     /// Which stored steps a new version of the handler may use. Default: all.
@@ -212,7 +212,7 @@ impl Default for JobTypeOptions {
             policy: RetryPolicy::default(),
             priority: 0,
             max_timeout: Duration::from_secs(3600),
-            hold_key_on_retry_after: false,
+            hold_group_on_retry_after: false,
             keep_steps: false,
             step_reuse: StepReuse::AnyVersion,
             start_within: None,

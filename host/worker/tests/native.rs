@@ -41,7 +41,7 @@ impl App {
             .on("panic", |_| async { panic!("no paper in the tray") })
             .on("forever", |_| std::future::pending())
             .on("endless", endless)
-            .on("polite", polite)
+            .on("polite", cooperative)
             .on("fatal", |_| async { Err(JobError::Fatal("no such account".into())) })
             .on("parent", parent)
             .on("two_steps", two_steps)
@@ -104,7 +104,7 @@ async fn endless(job: NativeJob) -> Result<String, JobError> {
     std::future::pending().await
 }
 
-async fn polite(job: NativeJob) -> Result<String, JobError> {
+async fn cooperative(job: NativeJob) -> Result<String, JobError> {
     job.progress(1, "begun");
     while !job.is_cancelled() {
         tokio::time::sleep(Duration::from_millis(5)).await;
@@ -161,7 +161,7 @@ async fn follow_ups_and_log_lines_are_stored() {
 }
 
 #[tokio::test]
-async fn a_stop_gives_back_a_job_that_does_not_end() {
+async fn a_stop_requeues_a_job_that_does_not_end() {
     let app = App::new();
     let id = app.enqueue("endless").await;
     app.until(&id, |job| job.progress.is_some()).await;
@@ -169,7 +169,7 @@ async fn a_stop_gives_back_a_job_that_does_not_end() {
     pool.stop(CancellationToken::new()).await;
     let job = store.find(&id).await.unwrap().unwrap();
     assert_eq!((job.status, job.attempts), (Status::Pending, 0));
-    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::GivenBack);
+    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
 }
 
 #[tokio::test]

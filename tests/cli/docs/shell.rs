@@ -9,7 +9,8 @@ pub(super) fn jobq_commands(text: &str) -> Vec<Vec<String>> {
 pub(super) fn sql(text: &str) -> Vec<String> {
     let arguments = commands(text).into_iter().filter(|words| words.iter().any(|word| word == "sqlite3"));
     let statements = arguments.filter_map(|mut words| words.pop());
-    let is_statement = |text: &String| ["SELECT ", "INSERT ", "ATTACH "].iter().any(|verb| text.starts_with(verb));
+    let is_statement =
+        |text: &String| ["SELECT ", "INSERT ", "ATTACH "].iter().any(|keyword| text.starts_with(keyword));
     let here = text.split("<<'SQL'\n").skip(1).filter_map(|rest| rest.split("\nSQL").next().map(str::to_owned));
     statements.filter(is_statement).chain(here).collect()
 }

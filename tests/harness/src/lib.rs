@@ -25,7 +25,7 @@ mod runner;
 pub use inventory;
 pub use jobq_harness_macros::test;
 
-pub use self::eventually::{PATIENCE, eventually};
+pub use self::eventually::{TIMEOUT, eventually};
 pub use self::paths::{guest, plugins, repository};
 pub use self::port::ReservedPort;
 pub use self::runner::{Backend, Test, run, skip};

@@ -36,7 +36,7 @@ pub struct Server {
 struct Process {
     /// Its input takes commands.
     shell: Child,
-    answers: BufReader<ChildStdout>,
+    replies: BufReader<ChildStdout>,
 }
 
 /// Initialises a server in the directory `$1` and runs it until the input ends, however this process ends. Then it carries out
@@ -104,8 +104,8 @@ impl Server {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let answers = BufReader::new(shell.stdout.take().unwrap());
-        let mut process = Process { shell, answers };
+        let replies = BufReader::new(shell.stdout.take().unwrap());
+        let mut process = Process { shell, replies };
         let is_ready = process.is_ready();
         let url = format!("postgres://jobq@{}/postgres", directory.to_string_lossy().replace('/', "%2F"));
         let server = Self { url, directory, process: Some(Mutex::new(process)) };
@@ -153,9 +153,9 @@ impl Server {
 
 impl Process {
     fn is_ready(&mut self) -> bool {
-        let mut answer = String::new();
-        self.answers.read_line(&mut answer).unwrap();
-        answer == "ready\n"
+        let mut reply = String::new();
+        self.replies.read_line(&mut reply).unwrap();
+        reply == "ready\n"
     }
 }
 

@@ -12,15 +12,15 @@ impl Table {
 
     /// [`cancel`](Self::cancel) for every job of `jobs` that is still in one of the states `from`.
     pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], now: Timestamp) -> BulkResult {
-        let mut answer = BulkResult::default();
+        let mut result = BulkResult::default();
         for job in jobs {
             let asked = self.rows.get(job).is_some_and(|row| from.contains(&row.job.status));
             match asked.then(|| self.cancel_one(*job, now)) {
-                Some(Cancelled::From(_)) => answer.moved += 1,
-                Some(Cancelled::Forbidden(_) | Cancelled::NotFound) | None => answer.gone += 1,
+                Some(Cancelled::From(_)) => result.moved += 1,
+                Some(Cancelled::Forbidden(_) | Cancelled::NotFound) | None => result.gone += 1,
             }
         }
-        answer
+        result
     }
 
     fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {

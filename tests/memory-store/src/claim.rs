@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use jobq_queue::policy::limits::Gate;
-use jobq_queue::policy::round_robin::Turns;
+use jobq_queue::policy::round_robin::RoundRobin;
 use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Want};
 
 use crate::gates::GroupsOfType;
@@ -16,15 +16,15 @@ impl Table {
     pub fn claim(&mut self, claim: &Claim, now: Timestamp) -> Claims {
         self.resolve_dependencies(now);
         let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
-        let mut answer = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
+        let mut reply = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
             if types.iter().all(|found| found.want.job_type != want.job_type) {
-                types.extend(self.open(want, claim.slots, now, &mut answer));
+                types.extend(self.open(want, claim.slots, now, &mut reply));
             }
         }
         let mut free = claim.slots;
         while let Some((found, position)) = next(&mut types, free) {
-            answer.jobs.extend(self.lease(position, &found.want, claim, now));
+            reply.jobs.extend(self.lease(position, &found.want, claim, now));
             self.count_start(position.job, now);
             found.take(position, &mut free);
             if found.want.slots > 0 || found.want.ahead > 0 {
@@ -32,12 +32,12 @@ impl Table {
             }
         }
         for found in types {
-            answer.exhausted.extend(self.exhausted(&found, now));
-            if let Some(job) = found.turns.end() {
-                self.turns.insert(found.want.job_type, job);
+            reply.exhausted.extend(self.exhausted(&found, now));
+            if let Some(job) = found.round_robin.end() {
+                self.round_robin_positions.insert(found.want.job_type, job);
             }
         }
-        answer
+        reply
     }
 
     /// Whether a job of `job_type` waits that a claim would take.
@@ -48,9 +48,9 @@ impl Table {
     }
 
     /// Begins to claim a type; `None` if it is paused or at its limits, which the answer says then.
-    fn open(&self, want: &Want, free: usize, now: Timestamp, answer: &mut Claims) -> Option<TypeClaim> {
+    fn open(&self, want: &Want, free: usize, now: Timestamp, reply: &mut Claims) -> Option<TypeClaim> {
         if let Some(until) = self.paused_until(want.job_type.as_str(), now) {
-            answer.exhausted.push(closed_until(&want.job_type, until, now, false));
+            reply.exhausted.push(closed_until(&want.job_type, until, now, false));
             return None;
         }
         let has_waiting = self.indexes.waiting.get(want.job_type.as_str()).is_some_and(|waiting| !waiting.is_empty());
@@ -58,18 +58,18 @@ impl Table {
             if has_waiting {
                 return Some(TypeClaim::open(self, want.clone(), now));
             }
-            answer.exhausted.push(closed_until(&want.job_type, None, now, false));
+            reply.exhausted.push(closed_until(&want.job_type, None, now, false));
             return None;
         };
-        answer.limited.push(want.job_type.clone());
+        reply.limited.push(want.job_type.clone());
         let usage = self.usage(want.job_type.as_str(), None);
-        let want = Want { slots: want.slots.min(limits.total.room(usage, now)), ahead: 0, ..want.clone() };
+        let want = Want { slots: want.slots.min(limits.total.capacity(usage, now)), ahead: 0, ..want.clone() };
         if want.is_open(free) {
             return Some(TypeClaim::open(self, want, now));
         }
         if let Gate::Closed(until) = limits.total.gate(usage, now) {
             let is_held = until.is_some() && self.has_due(&want.job_type, now);
-            answer.exhausted.push(closed_until(&want.job_type, until, now, is_held));
+            reply.exhausted.push(closed_until(&want.job_type, until, now, is_held));
         }
         None
     }
@@ -83,9 +83,9 @@ impl Table {
             let is_held = until.is_some() && self.has_due(job_type, now);
             return Some(closed_until(job_type, until, now, is_held));
         }
-        let Gate::Closed(next_of_groups) = found.turns.gate() else { return None };
+        let Gate::Closed(next_of_groups) = found.round_robin.gate() else { return None };
         let next = found.next_due.into_iter().chain(next_of_groups).min();
-        found.is_exhausted.then(|| closed_until(job_type, next, now, found.turns.is_held()))
+        found.is_exhausted.then(|| closed_until(job_type, next, now, found.round_robin.is_held()))
     }
 
     fn has_due(&self, job_type: &JobType, now: Timestamp) -> bool {
@@ -139,21 +139,21 @@ struct TypeClaim {
     /// Whether every due job without a group has been taken.
     is_exhausted: bool,
     /// The jobs with a group.
-    turns: Turns,
+    round_robin: RoundRobin,
 }
 
 impl TypeClaim {
     fn open(table: &Table, want: Want, now: Timestamp) -> Self {
-        let last = table.turns.get(&want.job_type).copied();
-        let Ok(turns) = Turns::begin(&groups(table, &want.job_type), last, want.slots + want.ahead, now);
+        let last = table.round_robin_positions.get(&want.job_type).copied();
+        let Ok(round_robin) = RoundRobin::begin(&groups(table, &want.job_type), last, want.slots + want.ahead, now);
         let mut found =
-            Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, turns };
+            Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, round_robin };
         found.advance(table, now);
         found
     }
 
     fn first(&self) -> Option<ClaimPosition> {
-        self.first.into_iter().chain(self.turns.first().map(ClaimPosition::of_head)).min()
+        self.first.into_iter().chain(self.round_robin.first().map(ClaimPosition::of_head)).min()
     }
 
     fn take(&mut self, position: ClaimPosition, free: &mut usize) {
@@ -161,13 +161,13 @@ impl TypeClaim {
         if self.first == Some(position) {
             self.first = None;
         } else {
-            self.turns.take();
+            self.round_robin.take();
         }
     }
 
     /// Moves to the next due jobs.
     fn advance(&mut self, table: &Table, now: Timestamp) {
-        let Ok(()) = self.turns.advance(&groups(table, &self.want.job_type), self.want.slots + self.want.ahead);
+        let Ok(()) = self.round_robin.advance(&groups(table, &self.want.job_type), self.want.slots + self.want.ahead);
         if self.first.is_none() {
             self.advance_ungrouped(table, table.indexes.waiting.get(self.want.job_type.as_str()), now);
         }
@@ -198,7 +198,7 @@ impl TypeClaim {
 
 fn groups<'t>(table: &'t Table, job_type: &'t JobType) -> GroupsOfType<'t> {
     let limits = table.limits.get(job_type.as_str()).copied().unwrap_or_default();
-    GroupsOfType { table, job_type, quota: limits.per_key }
+    GroupsOfType { table, job_type, quota: limits.per_group }
 }
 
 /// The type whose first job comes next, among those that may take one with this many free slots.

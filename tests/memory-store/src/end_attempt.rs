@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::policy::retry::LONGEST_DELAY;
+use jobq_queue::policy::retry::MAX_DELAY;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Lease, NewJob, Outcome, Receipt, Status, StoreError, Timestamp, snooze_delay,
 };
@@ -65,7 +65,7 @@ impl Table {
         });
         if holds {
             if let Some(length) = group_hold {
-                self.hold_group(lease.job, now.after(length.min(LONGEST_DELAY)));
+                self.hold_group(lease.job, now.after(length.min(MAX_DELAY)));
             }
             self.count_attempt(trial, &lease, outcome, Some(&error), now);
         }
@@ -90,14 +90,14 @@ impl Table {
     }
 
     /// running → pending at the same position in the queue.
-    pub fn give_back(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
+    pub fn requeue(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
         self.complete_cancelled(&receipt, now);
-        self.count_end(&receipt, Outcome::GivenBack, now);
+        self.count_end(&receipt, Outcome::Requeued, now);
         let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
             row.job.lease_until = None;
-            row.end_attempt(receipt, Outcome::GivenBack, None, now);
+            row.end_attempt(receipt, Outcome::Requeued, None, now);
         });
         written(holds)
     }
@@ -118,12 +118,12 @@ impl Table {
     }
 
     /// running → pending at the same position in the queue, without an attempt.
-    pub fn release(&mut self, leases: &[Lease]) {
+    pub fn unclaim(&mut self, leases: &[Lease]) {
         for lease in leases {
             self.change_held(lease, |row| {
                 row.job.status = Status::Pending;
                 row.job.lease_until = None;
-                row.forget_attempt();
+                row.undo_attempt();
             });
         }
     }

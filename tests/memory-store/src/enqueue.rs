@@ -122,7 +122,7 @@ impl Table {
     /// Makes a waiting job the new one. It is due at the latest `max_wait` after it was first enqueued.
     fn replace(&mut self, job: JobRef, mut new: NewJob, max_wait: Option<Duration>, now: Timestamp) {
         let Some(created_at) = self.rows.get(&job).map(|row| row.job.created_at) else { return };
-        let latest = max_wait.map_or(Timestamp::LATEST_DUE, |most| created_at.after(most));
+        let latest = max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait));
         let due = new.due.instant(now).min(latest);
         new.due = Due::At(due);
         let waits_for_parents = self.dependencies.set_due(job, due);

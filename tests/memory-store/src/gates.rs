@@ -33,7 +33,7 @@ impl Table {
         let Some(row) = self.rows.get(&job) else { return };
         let (job_type, group) = (row.job.job_type.clone(), row.job.group.clone());
         let Some(limits) = self.limits.get(&job_type).copied() else { return };
-        let of_group = group.map(|group| (limits.per_key, Some(group)));
+        let of_group = group.map(|group| (limits.per_group, Some(group)));
         for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {
             let mut usage = self.usage(&job_type, group.as_deref());
             quota.start(&mut usage, now);
@@ -94,12 +94,12 @@ impl Groups for GroupsOfType<'_> {
         Ok(head.map(|head| (head, usage(&head))))
     }
 
-    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>, Infallible> {
+    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Infallible> {
         let Some(group) = self.group_of(job) else { return Ok(Vec::new()) };
         let behind = self.waiting_behind(first_position(priority, group.clone()));
         let of_group =
             behind.take_while(|head| head.priority == priority && self.group_of(head.job).as_ref() == Some(&group));
-        Ok(of_group.take(most).collect())
+        Ok(of_group.take(limit).collect())
     }
 }
 

@@ -102,7 +102,7 @@ impl Row {
     }
 
     /// Restores worker and start to before the attempt, which never started.
-    pub(crate) fn forget_attempt(&mut self) {
+    pub(crate) fn undo_attempt(&mut self) {
         self.job.worker = None;
         self.job.started_at = self.history.attempts.last().map(|entry| entry.started_at);
     }

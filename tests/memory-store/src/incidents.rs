@@ -1,25 +1,26 @@
 //! The verbs for incidents and hooks.
 
-use jobq_queue::{HookNews, HookState, StoreError, Telling, Timestamp};
+use jobq_queue::{HookAdvance, HookState, PendingHookEvents, StoreError, Timestamp};
 
 use crate::incident_rows::Incidents;
 use crate::table::Table;
 
 impl Table {
     /// What a hook has to tell.
-    pub fn hook_news(&self, hook: &str, now: Timestamp) -> HookNews {
+    pub fn pending_hook_events(&self, hook: &str, now: Timestamp) -> PendingHookEvents {
         let Incidents { all, newest, hooks } = &self.incidents;
         let state = hooks.get(hook).copied();
-        let since = |state: HookState| all.iter().filter(|incident| incident.number > state.told).cloned().collect();
-        HookNews { now, state, incidents: state.map_or_else(Vec::new, since), newest: *newest }
+        let since =
+            |state: HookState| all.iter().filter(|incident| incident.number > state.watermark).cloned().collect();
+        PendingHookEvents { now, state, incidents: state.map_or_else(Vec::new, since), newest: *newest }
     }
 
     /// Moves a hook on and adds the job that carries its message. `false` if it has moved since it was read.
     ///
     /// # Errors
     /// [`StoreError::Refused`] if the job is refused. Nothing has changed then.
-    pub fn tell(&mut self, telling: Telling, now: Timestamp) -> Result<bool, StoreError> {
-        let Telling { hook, before, after, job } = telling;
+    pub fn advance_hook(&mut self, advance: HookAdvance, now: Timestamp) -> Result<bool, StoreError> {
+        let HookAdvance { hook, before, after, job } = advance;
         if self.incidents.hooks.get(&hook) != before.as_ref() {
             return Ok(false);
         }

@@ -61,8 +61,8 @@ impl Table {
     }
 
     /// Notes how long the oldest due job of each type has been due.
-    pub fn note_oldest_due(&mut self, ages: &[(String, Duration)], now: Timestamp) {
-        ages.iter().for_each(|(job_type, age)| self.activity.note_oldest_due(job_type, *age, now));
+    pub fn record_oldest_due(&mut self, ages: &[(String, Duration)], now: Timestamp) {
+        ages.iter().for_each(|(job_type, age)| self.activity.record_oldest_due(job_type, *age, now));
     }
 
     /// What happened since `last` before now.

@@ -69,7 +69,7 @@ impl Table {
     fn put_back(&mut self, lease: &Lease) -> Option<Rescued> {
         let job = &self.rows.get(&lease.job)?.job;
         let (id, job_type, worker) = (job.id.clone(), job.job_type.clone(), job.worker.clone());
-        self.release(std::slice::from_ref(lease));
+        self.unclaim(std::slice::from_ref(lease));
         Some(Rescued { id, job_type, worker, status: Status::Pending })
     }
 

@@ -20,17 +20,17 @@ impl Table {
         steps: &DropSteps,
         now: Timestamp,
     ) -> BulkResult {
-        let mut answer = BulkResult::default();
+        let mut result = BulkResult::default();
         for job in jobs {
             let asked = self.rows.get(job).is_some_and(|row| from.contains(&row.job.status));
             match asked.then(|| self.retry_one(*job, policies, steps, now)) {
-                Some(Retried::From(_)) => answer.moved += 1,
-                Some(Retried::KeyTaken(_)) => answer.key_taken += 1,
-                Some(Retried::NoStep(_)) => answer.no_step += 1,
-                Some(Retried::Forbidden(_) | Retried::NotFound) | None => answer.gone += 1,
+                Some(Retried::From(_)) => result.moved += 1,
+                Some(Retried::KeyTaken(_)) => result.key_taken += 1,
+                Some(Retried::NoStep(_)) => result.no_step += 1,
+                Some(Retried::Forbidden(_) | Retried::NotFound) | None => result.gone += 1,
             }
         }
-        answer
+        result
     }
 
     fn retry_one(&mut self, job: JobRef, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {

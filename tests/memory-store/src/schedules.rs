@@ -40,7 +40,7 @@ impl Table {
     }
 
     /// Notes why a schedule enqueues nothing. Returns whether that is new.
-    pub fn note_schedule_error(&mut self, name: &str, error: &str) -> bool {
+    pub fn record_schedule_error(&mut self, name: &str, error: &str) -> bool {
         let schedule = self.schedules.get_mut(name).filter(|schedule| schedule.error.as_deref() != Some(error));
         schedule.map(|schedule| schedule.error = Some(error.to_owned())).is_some()
     }

@@ -9,12 +9,13 @@ use jobq_queue::model::author::author;
 use jobq_queue::model::job::Leased;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, GivenBack,
-    HookNews, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange,
-    Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, Producer, Progress, Pruned,
-    PushedPlugin, Receipt, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
-    ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite,
-    Store, StoreError, StoredStep, Telling, Tick, Ticked, Timestamp, TypeLimits, TypeStates, VersionRecord, WorkerName,
+    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
+    Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor,
+    NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress,
+    Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies,
+    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish,
+    StepRecord, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeStates,
+    VersionRecord, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -71,12 +72,12 @@ impl MemoryStore {
     }
 
     /// Reads the queue.
-    fn look<T>(&self, look: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
+    fn with_state<T>(&self, f: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
         let mut state = self.lock();
         if state.is_closed {
             return Err(StoreError::Closed);
         }
-        Ok(look(&mut state, (self.clock)()))
+        Ok(f(&mut state, (self.clock)()))
     }
 
     /// Changes the queue and notifies waiting calls.
@@ -90,11 +91,11 @@ impl MemoryStore {
         changed: impl FnOnce(&T) -> bool,
         write: impl FnOnce(&mut State, Timestamp) -> T,
     ) -> Result<T, StoreError> {
-        let answer = self.look(write)?;
-        if changed(&answer) {
+        let result = self.with_state(write)?;
+        if changed(&result) {
             self.changes.send_modify(|newest| *newest = newest.next());
         }
-        Ok(answer)
+        Ok(result)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -127,9 +128,9 @@ impl State {
     }
 
     fn run_parked_claim(&mut self, now: Timestamp) {
-        if let Some((claim, answer)) = self.parked.take().and_then(|parked| parked.take()) {
+        if let Some((claim, result)) = self.parked.take().and_then(|parked| parked.take()) {
             // Receiver dropped.
-            _ = answer.send(Ok(self.table.claim(&claim, now)));
+            _ = result.send(Ok(self.table.claim(&claim, now)));
         }
     }
 }
@@ -141,7 +142,7 @@ impl Producer for MemoryStore {
     }
 
     async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
-        self.look(|state, now| state.table.holder(key, except.as_ref(), now).cloned())
+        self.with_state(|state, now| state.table.holder(key, except.as_ref(), now).cloned())
     }
 }
 
@@ -168,11 +169,11 @@ impl Executor for MemoryStore {
     }
 
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
-        self.look(|state, _| state.table.stale(&leases))
+        self.with_state(|state, _| state.table.stale(&leases))
     }
 
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError> {
-        self.look(|state, _| state.table.lease_states(&leases))
+        self.with_state(|state, _| state.table.lease_states(&leases))
     }
 
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
@@ -180,7 +181,7 @@ impl Executor for MemoryStore {
     }
 
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {
-        self.look(|state, _| state.table.load_steps(&lease))
+        self.with_state(|state, _| state.table.load_steps(&lease))
     }
 
     async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError> {
@@ -212,12 +213,12 @@ impl Executor for MemoryStore {
         self.write(|state, now| state.table.snooze(receipt, delay, now))
     }
 
-    async fn give_back(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
-        self.write(|state, now| state.table.give_back(receipt, now))
+    async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.requeue(receipt, now))
     }
 
-    async fn release(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
-        self.write(|state, _| state.table.release(&leases))
+    async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
+        self.write(|state, _| state.table.unclaim(&leases))
     }
 
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {
@@ -228,15 +229,15 @@ impl Executor for MemoryStore {
 #[async_trait]
 impl Inspector for MemoryStore {
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
-        self.look(|state, _| state.table.resolve(id))
+        self.with_state(|state, _| state.table.resolve(id))
     }
 
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
-        self.look(|state, _| state.table.find(id).map(|job| state.shown(job)))
+        self.with_state(|state, _| state.table.find(id).map(|job| state.shown(job)))
     }
 
     async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError> {
-        self.look(|state, now| state.table.list(&filter, |job| state.shown(job), now))
+        self.with_state(|state, now| state.table.list(&filter, |job| state.shown(job), now))
     }
 
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError> {
@@ -244,74 +245,74 @@ impl Inspector for MemoryStore {
         Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
     }
 
-    async fn matching(&self, filter: Filter, most: usize) -> Result<usize, StoreError> {
-        self.look(|state, now| state.table.matching(&filter, |job| state.shown(job), now).len().min(most))
+    async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError> {
+        self.with_state(|state, now| state.table.matching(&filter, |job| state.shown(job), now).len().min(limit))
     }
 
     async fn select(&self, filter: Filter) -> Result<Selected, StoreError> {
-        self.look(|state, now| state.table.select(&filter, now))
+        self.with_state(|state, now| state.table.select(&filter, now))
     }
 
     async fn attempts(&self, id: &Id) -> Result<Vec<AttemptRecord>, StoreError> {
-        self.look(|state, _| state.table.attempts(id).to_vec())
+        self.with_state(|state, _| state.table.attempts(id).to_vec())
     }
 
     async fn history(&self, id: &Id) -> Result<Option<(Job, Vec<AttemptRecord>)>, StoreError> {
-        self.look(|state, _| Some((state.shown(state.table.find(id)?), state.table.attempts(id).to_vec())))
+        self.with_state(|state, _| Some((state.shown(state.table.find(id)?), state.table.attempts(id).to_vec())))
     }
 
     async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError> {
-        self.look(|state, _| state.table.steps(id))
+        self.with_state(|state, _| state.table.steps(id))
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
-        self.look(|state, _| state.table.row(id).map_or_else(Vec::new, |row| row.history.changes.clone()))
+        self.with_state(|state, _| state.table.row(id).map_or_else(Vec::new, |row| row.history.changes.clone()))
     }
 
     async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError> {
-        self.look(|state, _| state.table.relatives(id))
+        self.with_state(|state, _| state.table.relatives(id))
     }
 
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError> {
-        self.look(|state, _| state.table.logs(id).get(skip..).unwrap_or_default().to_vec())
+        self.with_state(|state, _| state.table.logs(id).get(skip..).unwrap_or_default().to_vec())
     }
 
     async fn obstacle(&self, id: &Id) -> Result<Option<Obstacle>, StoreError> {
-        self.look(|state, now| state.table.obstacle(id, now))
+        self.with_state(|state, now| state.table.obstacle(id, now))
     }
 
-    async fn change(&self, since: ChangeCursor, _: Duration, _: Duration) -> Result<ChangeCursor, StoreError> {
+    async fn wait_for_change(&self, since: ChangeCursor, _: Duration, _: Duration) -> Result<ChangeCursor, StoreError> {
         let mut changes = self.changes.subscribe();
         let newest = changes.wait_for(|newest| *newest > since).await.map_err(|_| StoreError::Closed)?;
         let newest = *newest;
-        self.look(|_, _| newest)
+        self.with_state(|_, _| newest)
     }
 }
 
 #[async_trait]
 impl Monitor for MemoryStore {
     async fn counts(&self) -> Result<Counts, StoreError> {
-        self.look(|state, _| state.table.counts())
+        self.with_state(|state, _| state.table.counts())
     }
 
     async fn overview(&self) -> Result<Overview, StoreError> {
-        self.look(|state, now| state.table.overview(now, |job| state.shown(job)))
+        self.with_state(|state, now| state.table.overview(now, |job| state.shown(job)))
     }
 
     async fn types(&self) -> Result<TypeStates, StoreError> {
-        self.look(|state, now| state.table.types(now))
+        self.with_state(|state, now| state.table.types(now))
     }
 
     async fn activity(&self, last: Duration) -> Result<Activities, StoreError> {
-        self.look(|state, now| state.table.activity(last, now))
+        self.with_state(|state, now| state.table.activity(last, now))
     }
 
     async fn has_running(&self) -> Result<bool, StoreError> {
-        self.look(|state, _| state.table.running().next().is_some())
+        self.with_state(|state, _| state.table.running().next().is_some())
     }
 
     async fn due_within(&self, within: Duration) -> Result<u64, StoreError> {
-        self.look(|state, now| state.table.due_within(within, now))
+        self.with_state(|state, now| state.table.due_within(within, now))
     }
 
     async fn health(&self) -> Result<Option<String>, StoreError> {
@@ -388,7 +389,7 @@ impl Admin for MemoryStore {
 #[async_trait]
 impl Scheduler for MemoryStore {
     async fn schedules(&self) -> Result<Schedules, StoreError> {
-        self.look(|state, now| state.table.schedules(now))
+        self.with_state(|state, now| state.table.schedules(now))
     }
 
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError> {
@@ -400,8 +401,8 @@ impl Scheduler for MemoryStore {
         self.write(|state, now| state.tick(tick, now))?
     }
 
-    async fn note_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
-        self.write(|state, _| state.table.note_schedule_error(name, error))
+    async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
+        self.write(|state, _| state.table.record_schedule_error(name, error))
     }
 
     async fn pause_schedule(&self, name: &str) -> Result<bool, StoreError> {
@@ -443,30 +444,30 @@ impl Maintenance for MemoryStore {
     }
 
     async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {
-        self.look(|state, now| state.table.prunable(&retention, now))
+        self.with_state(|state, now| state.table.prunable(&retention, now))
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
         self.write(|state, _| state.table.set_limits(&limits))
     }
 
-    async fn note_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        self.write(|state, now| state.table.note_oldest_due(&ages, now))
+    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
+        self.write(|state, now| state.table.record_oldest_due(&ages, now))
     }
 
-    async fn hook_news(&self, hook: &str) -> Result<HookNews, StoreError> {
-        self.look(|state, now| state.table.hook_news(hook, now))
+    async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {
+        self.with_state(|state, now| state.table.pending_hook_events(hook, now))
     }
 
-    async fn tell(&self, telling: Telling) -> Result<bool, StoreError> {
-        self.write(|state, now| state.table.tell(telling, now))?
+    async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError> {
+        self.write(|state, now| state.table.advance_hook(advance, now))?
     }
 }
 
 #[async_trait]
 impl Fleet for MemoryStore {
     async fn register(&self, worker: &WorkerName) -> Result<(), StoreError> {
-        self.look(|state, _| state.daemons.register(worker))
+        self.with_state(|state, _| state.daemons.register(worker))
     }
 
     async fn announce(&self, daemon: Daemon) -> Result<(), StoreError> {
@@ -478,27 +479,27 @@ impl Fleet for MemoryStore {
     }
 
     async fn daemons(&self) -> Result<Vec<Daemon>, StoreError> {
-        self.look(|state, _| state.daemons.announced())
+        self.with_state(|state, _| state.daemons.announced())
     }
 
-    async fn set_drained(&self, worker: &WorkerName, drained: bool) -> Result<bool, StoreError> {
-        self.write(|state, now| state.daemons.set_drained(worker, drained, now))
+    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
+        self.write(|state, now| state.daemons.set_quiet(worker, quiet, now))
     }
 
-    async fn is_drained(&self, worker: &WorkerName) -> Result<bool, StoreError> {
-        self.look(|state, _| state.daemons.is_drained(worker))
+    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+        self.with_state(|state, _| state.daemons.is_quiet(worker))
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
-        self.look(|state, _| state.table.versions())
+        self.with_state(|state, _| state.table.versions())
     }
 
     async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError> {
         self.write(|state, now| state.table.activate_version(&job_type, digest, now))
     }
 
-    async fn give_back_spent(&self, job_type: JobType, digest: Digest) -> Result<GivenBack, StoreError> {
-        self.write(|state, _| state.table.give_back_spent(&job_type, digest))
+    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
+        self.write(|state, _| state.table.refund_attempts(&job_type, digest))
     }
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
@@ -517,11 +518,11 @@ impl Fleet for MemoryStore {
     }
 
     async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError> {
-        self.look(|state, _| state.plugins.values().map(|(plugin, _)| plugin.clone()).collect())
+        self.with_state(|state, _| state.plugins.values().map(|(plugin, _)| plugin.clone()).collect())
     }
 
     async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError> {
-        self.look(|state, _| state.plugins.get(&name).map(|(_, content)| content.clone()))
+        self.with_state(|state, _| state.plugins.get(&name).map(|(_, content)| content.clone()))
     }
 }
 

@@ -31,7 +31,7 @@ pub struct Table {
     /// The groups that are held, by type and group.
     pub(crate) holds: BTreeMap<(String, String), Timestamp>,
     /// By type, a job of the group that had its turn last.
-    pub(crate) turns: BTreeMap<JobType, JobRef>,
+    pub(crate) round_robin_positions: BTreeMap<JobType, JobRef>,
     pub(crate) versions: Versions,
     pub(crate) activity: Tally,
     pub(crate) incidents: Incidents,
@@ -97,7 +97,7 @@ impl Table {
         let row = self.rows.get_mut(&job)?;
         self.indexes.remove(&row.job);
         let before = row.job.status;
-        let answer = change(row);
+        let result = change(row);
         self.indexes.add(&row.job);
         if row.job.status != before && row.job.status == Status::Dead {
             self.incidents.job_died(&row.job);
@@ -105,7 +105,7 @@ impl Table {
         if row.job.status != before {
             self.dependencies.parent_changed(job);
         }
-        Some(answer)
+        Some(result)
     }
 
     pub(crate) fn delete(&mut self, job: JobRef) {

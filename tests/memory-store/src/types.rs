@@ -36,7 +36,7 @@ impl Table {
             let usage = self.usage(name, None);
             let rate = Quota { max_running: None, ..limits.total };
             let running = if limits.total.max_running.is_some() { usage.running } else { 0 };
-            TypeState { pause, limits, running, starts_left: rate.rate.map(|_| rate.room(usage, now)) }
+            TypeState { pause, limits, running, starts_left: rate.rate.map(|_| rate.capacity(usage, now)) }
         };
         TypeStates::of(self.pauses.keys().chain(self.limits.keys()).map(|name| (name.clone(), state(name))).collect())
     }
@@ -47,7 +47,7 @@ impl Table {
         if let Some(pause) = self.types(now).pause_of(&job.job_type) {
             return Some(Obstacle::Paused(pause.clone()));
         }
-        let TypeLimits { total, per_key } = self.limits.get(&job.job_type).copied().unwrap_or_default();
+        let TypeLimits { total, per_group } = self.limits.get(&job.job_type).copied().unwrap_or_default();
         if let Gate::Closed(until) = total.gate(self.usage(&job.job_type, None), now) {
             return Some(Obstacle::TypeLimit(total, until));
         }
@@ -55,8 +55,8 @@ impl Table {
         if let Some(until) = of_group.hold(now) {
             return Some(Obstacle::GroupHeld(until));
         }
-        match per_key.gate(of_group, now) {
-            Gate::Closed(until) => Some(Obstacle::GroupLimit(per_key, until)),
+        match per_group.gate(of_group, now) {
+            Gate::Closed(until) => Some(Obstacle::GroupLimit(per_group, until)),
             Gate::Open => None,
         }
     }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::policy::trial::Spent;
+use jobq_queue::policy::trial::SpentAttempts;
 use jobq_queue::{Digest, JobRef, VersionRecord};
 
 /// The versions of all types.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Versions {
     pub(crate) records: BTreeMap<(String, Digest), VersionRecord>,
-    pub(crate) spent: BTreeMap<(String, Digest), BTreeMap<JobRef, Spent>>,
+    pub(crate) spent: BTreeMap<(String, Digest), BTreeMap<JobRef, SpentAttempts>>,
 }
 
 impl Versions {

@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use jobq_queue::policy::trial::{Restore, Spent};
+use jobq_queue::policy::trial::{Restore, SpentAttempts};
 use jobq_queue::{
-    Digest, GivenBack, IncidentKind, JobRef, JobType, Lease, Outcome, Status, Timestamp, Trial, TrialAttempt,
+    Digest, IncidentKind, JobRef, JobType, Lease, Outcome, Refund, Status, Timestamp, Trial, TrialAttempt,
     VersionRecord, VersionState,
 };
 
@@ -16,8 +16,8 @@ impl Table {
     pub fn versions(&self) -> Vec<VersionRecord> {
         let Versions { records, spent } = &self.versions;
         let with_debt = |(key, record): (&(String, Digest), &VersionRecord)| {
-            let owes = record.state == VersionState::Quarantined && spent.contains_key(key);
-            VersionRecord { owes, ..record.clone() }
+            let has_pending_refund = record.state == VersionState::Quarantined && spent.contains_key(key);
+            VersionRecord { has_pending_refund, ..record.clone() }
         };
         records.iter().map(with_debt).collect()
     }
@@ -31,7 +31,7 @@ impl Table {
             state: VersionState::Trial,
             since: now,
             trial: Trial::default(),
-            owes: false,
+            has_pending_refund: false,
         };
         let records = &mut self.versions.records;
         records.entry((new.job_type.clone(), digest)).or_insert(new).activated_at = now;
@@ -68,8 +68,8 @@ impl Table {
         let of_type = self.versions.records.values().filter(|record| record.job_type == key.0);
         let before = VersionRecord::trial_before(attempt.digest, of_type).cloned();
         let Some(record) = self.versions.records.get_mut(&key) else { return };
-        if record.state != VersionState::Good && attempt.can_be_given_back(outcome) {
-            let new = Spent { job: lease.job, token: 0, attempts: 0, scheduled_at: attempt.scheduled_at };
+        if record.state != VersionState::Good && attempt.is_refundable(outcome) {
+            let new = SpentAttempts { job: lease.job, token: 0, attempts: 0, scheduled_at: attempt.scheduled_at };
             let spent = self.versions.spent.entry(key.clone()).or_default().entry(lease.job).or_insert(new);
             spent.token = lease.token;
             spent.attempts += 1;
@@ -102,9 +102,9 @@ impl Table {
     }
 
     /// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
-    pub fn give_back_spent(&mut self, job_type: &JobType, digest: Digest) -> GivenBack {
+    pub fn refund_attempts(&mut self, job_type: &JobType, digest: Digest) -> Refund {
         let key = (job_type.as_str().to_owned(), digest);
-        let mut given_back = GivenBack::default();
+        let mut refund = Refund::default();
         for (job, spent) in self.versions.spent.remove(&key).unwrap_or_default() {
             let Some(row) = self.rows.get(&job) else { continue };
             let (status, unique_key) = (row.job.status, row.job.key.clone());
@@ -115,11 +115,11 @@ impl Table {
                 Restore::Position
                     if is_dead && unique_key.is_some_and(|key| self.unfinished_holder(&key).is_some()) =>
                 {
-                    given_back.key_taken += 1;
+                    refund.key_taken += 1;
                 }
                 Restore::Position | Restore::Count => {
-                    given_back.attempts += u64::from(spent.attempts);
-                    given_back.revived += u64::from(is_dead);
+                    refund.attempts += u64::from(spent.attempts);
+                    refund.revived += u64::from(is_dead);
                     self.change(job, |row| {
                         row.job.attempts = row.job.attempts.saturating_sub(spent.attempts);
                         if restore == Restore::Position {
@@ -132,6 +132,6 @@ impl Table {
                 Restore::Nothing => {}
             }
         }
-        given_back
+        refund
     }
 }

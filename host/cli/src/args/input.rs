@@ -31,14 +31,14 @@ pub(crate) fn read_file(path: &Path) -> Result<Vec<u8>, Failure> {
     read(path, usize::MAX)
 }
 
-/// The first `most` bytes.
-fn read(path: &Path, most: usize) -> Result<Vec<u8>, Failure> {
-    let most = u64::try_from(most).unwrap_or(u64::MAX);
+/// The first `limit` bytes.
+fn read(path: &Path, limit: usize) -> Result<Vec<u8>, Failure> {
+    let limit = u64::try_from(limit).unwrap_or(u64::MAX);
     let mut bytes = Vec::new();
     let read = if path == Path::new("-") {
-        std::io::stdin().take(most).read_to_end(&mut bytes)
+        std::io::stdin().take(limit).read_to_end(&mut bytes)
     } else {
-        File::open(path).and_then(|file| file.take(most).read_to_end(&mut bytes))
+        File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes))
     };
     match read {
         Ok(_) => Ok(bytes),

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-pub use jobq_daemon::api::parse::{FARTHEST, duration, moment, tag, tags};
+pub(crate) use jobq_daemon::api::parse::{MAX_DELAY, duration, moment, tag, tags};
 use jobq_queue::{Priority, Status};
 
 use crate::exit::Failure;

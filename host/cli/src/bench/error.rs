@@ -36,10 +36,10 @@ pub enum BenchError {
         reason: String,
     },
     /// Fewer attempts ran at once than asked for.
-    #[error("only {most} of {wanted} attempts ran at once")]
+    #[error("only {peak} of {wanted} attempts ran at once")]
     NotAllAtOnce {
         /// The most that ran at once.
-        most: u64,
+        peak: u64,
         /// How many should have.
         wanted: u32,
     },

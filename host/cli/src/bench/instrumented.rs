@@ -49,7 +49,7 @@ struct Measurements {
     /// Guests that run now.
     inside: AtomicU64,
     /// The most that ran at once.
-    most: AtomicU64,
+    peak: AtomicU64,
 }
 
 impl InstrumentedHandlers {
@@ -68,8 +68,8 @@ impl InstrumentedHandlers {
     }
 
     /// The most guests that ran at once.
-    pub fn most_at_once(&self) -> u64 {
-        self.measurements.most.load(Ordering::Relaxed)
+    pub fn peak_concurrency(&self) -> u64 {
+        self.measurements.peak.load(Ordering::Relaxed)
     }
 }
 
@@ -117,7 +117,7 @@ impl Handler for InstrumentedHandler {
         services: Services,
     ) -> AttemptReport {
         let inside = self.measurements.inside.fetch_add(1, Ordering::Relaxed) + 1;
-        self.measurements.most.fetch_max(inside, Ordering::Relaxed);
+        self.measurements.peak.fetch_max(inside, Ordering::Relaxed);
         let report = match call.payload.parse().map(Duration::from_nanos) {
             Ok(created) => self.time(created, call, limits, grants, &handle, services).await,
             Err(_) => self.handler.run(call, limits, grants, handle, services).await,

@@ -34,7 +34,7 @@ const INSERT: &str = "INSERT INTO jobs (type, payload) VALUES (?1, ?2)";
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The interval at which the load enqueues jobs.
-const BEAT: Duration = Duration::from_millis(5);
+const TICK: Duration = Duration::from_millis(5);
 
 /// Unfinished jobs of the load at full load.
 const OUTSTANDING: usize = 256;
@@ -87,7 +87,7 @@ pub(crate) struct LatencySettings {
 }
 
 /// The other process: enqueues timed jobs by plain SQL, one after the other.
-pub(crate) async fn write_as_another_program(
+pub(crate) async fn write_as_external_process(
     queue_dir: &Path,
     durability: Durability,
     samples: usize,
@@ -107,7 +107,7 @@ async fn pause() {
     tokio::time::sleep(Duration::from_millis(fastrand::u64(PAUSES))).await;
 }
 
-/// Measures all sources at each load. `writer` is how this program is asked to run [`write_as_another_program`], before its
+/// Measures all sources at each load. `writer` is how this program is asked to run [`write_as_external_process`], before its
 /// arguments.
 pub(crate) async fn measure(
     plan: Plan,
@@ -194,7 +194,7 @@ impl Bench<'_> {
                 let message = format!("only {} of {wanted} handlers were timed", self.instrumented.timed());
                 return Err(BenchError::Stalled(message).into());
             }
-            tokio::time::sleep(BEAT).await;
+            tokio::time::sleep(TICK).await;
         }
         Ok(Percentiles::of(self.instrumented.take_times()))
     }
@@ -209,7 +209,7 @@ enum Rate {
 }
 
 /// The number of jobs enqueued as load, and the rate.
-struct Fed {
+struct GeneratedLoad {
     jobs: usize,
     per_s: f64,
 }
@@ -220,7 +220,7 @@ async fn beside<T>(
     workload: &Workload,
     load: Rate,
     work: impl Future<Output = anyhow::Result<T>>,
-) -> anyhow::Result<(T, Fed)> {
+) -> anyhow::Result<(T, GeneratedLoad)> {
     let (over, started) = (CancellationToken::new(), Instant::now());
     let work = async {
         let done = work.await;
@@ -229,7 +229,7 @@ async fn beside<T>(
     };
     let (done, jobs) = tokio::join!(work, feed(bench_pool, workload, load, &over));
     let jobs = jobs?;
-    Ok((done?, Fed { jobs, per_s: rate(jobs as u64, started.elapsed()) }))
+    Ok((done?, GeneratedLoad { jobs, per_s: rate(jobs as u64, started.elapsed()) }))
 }
 
 /// Enqueues load until `over` is cancelled, and returns the number of jobs.
@@ -240,7 +240,7 @@ async fn feed(
     over: &CancellationToken,
 ) -> anyhow::Result<usize> {
     let (waker, before, started) = (bench_pool.pool.waker(), bench_pool.pool.recorded(), Instant::now());
-    let mut beat = tokio::time::interval(BEAT);
+    let mut beat = tokio::time::interval(TICK);
     let mut fed = 0_usize;
     while !over.is_cancelled() {
         let due = match load {
@@ -248,9 +248,9 @@ async fn feed(
                 beat.tick().await;
                 (started.elapsed().as_secs_f64() * per_s) as usize
             }
-            Rate::Outstanding(most) => {
-                bench_pool.pool.await_recorded(before + fed.saturating_sub(most / 2) as u64).await;
-                most + usize::try_from(bench_pool.pool.recorded() - before)?
+            Rate::Outstanding(limit) => {
+                bench_pool.pool.await_recorded(before + fed.saturating_sub(limit / 2) as u64).await;
+                limit + usize::try_from(bench_pool.pool.recorded() - before)?
             }
         };
         let jobs: Vec<_> = (fed..due).map(|_| workload.job()).collect();

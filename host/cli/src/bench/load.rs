@@ -76,11 +76,11 @@ impl Load {
     }
 }
 
-/// Takes up to `most` from what is left; `None` if nothing is left.
-fn take(left: &AtomicUsize, most: usize) -> Option<usize> {
-    let rest = |left: usize| (left > 0).then(|| left.saturating_sub(most));
+/// Takes up to `limit` from what is left; `None` if nothing is left.
+fn take(left: &AtomicUsize, limit: usize) -> Option<usize> {
+    let rest = |left: usize| (left > 0).then(|| left.saturating_sub(limit));
     let before = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, rest).ok()?;
-    Some(before.min(most))
+    Some(before.min(limit))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 use crate::print::terminal::LiveLine;
 
 /// The most jobs deleted in one transaction.
@@ -112,7 +112,7 @@ async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Re
     }
     drop(line);
     for obstacle in obstacles {
-        talk(format!("some old jobs were kept: {obstacle}"));
+        print_stderr(format!("some old jobs were kept: {obstacle}"));
     }
     Ok(deleted)
 }

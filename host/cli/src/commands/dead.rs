@@ -21,11 +21,11 @@ Examples:
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     let store = context.open_to_read(&context.settings()?)?;
     let found = context.block_on(async { Ok(DeadGroups::read(&*store).await?) })?;
-    output::one(context.format(), &found, || people(&found))?;
+    output::one(context.format(), &found, || render_text(&found))?;
     Ok(Code::Ok)
 }
 
-fn people(found: &DeadGroups) -> String {
+fn render_text(found: &DeadGroups) -> String {
     if found.groups.is_empty() {
         return "no job is dead".to_owned();
     }
@@ -35,7 +35,7 @@ fn people(found: &DeadGroups) -> String {
         Column::Cut("TYPE"),
         Column::Cut("ERROR"),
         Column::Whole("LATEST"),
-        Column::Spare("FOR EXAMPLE"),
+        Column::Optional("FOR EXAMPLE"),
     ];
     let row = |group: &DeadGroup| {
         [

@@ -2,7 +2,7 @@
 
 use jobq_daemon::api::change::Change;
 
-use super::many::Which;
+use super::many::Selector;
 use crate::context::Context;
 use crate::exit::Code;
 
@@ -24,7 +24,7 @@ pub(crate) const USAGE: &str =
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    which: Which,
+    which: Selector,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {

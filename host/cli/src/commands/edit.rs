@@ -10,7 +10,7 @@ use crate::args::parse;
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output;
-use crate::print::output::{Format, talk};
+use crate::print::output::{Format, print_stderr};
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -71,7 +71,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let id = job_id(&*store, &args.id).await?;
         args.fields().apply(&*store, &id, payload, &settings).await?;
         if context.format() == Format::Table {
-            talk(format!("job {id} is edited"));
+            print_stderr(format!("job {id} is edited"));
         } else {
             let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
             output::one(context.format(), &job::Job::from(&job), String::new)?;

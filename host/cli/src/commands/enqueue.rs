@@ -15,10 +15,10 @@ use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 
 /// The most bad lines of a bulk file that are reported.
-const MOST_PROBLEMS: usize = 20;
+const MAX_PROBLEMS: usize = 20;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -131,29 +131,33 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let mut job = fields.job(text, &settings)?;
     known(&settings, args.force).require(&job.job_type, &settings)?;
     if job.group.is_none()
-        && settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_key != Quota::default()
+        && settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group != Quota::default()
     {
-        talk(format!("the limits per_key of `{}` don't count this job: it has no `--group`", job.job_type));
+        print_stderr(format!("the limits per_key of `{}` don't count this job: it has no `--group`", job.job_type));
     }
     let key = job.key.clone();
     let store = context.open(&settings, OpenMode::Create)?;
     context.block_on(async {
         job.after = fields.find_parents(&*store).await?;
-        let answers = store.enqueue(vec![job]).await?;
-        let answer = answers.into_iter().next().context("the store did not answer")?;
-        match (&answer, &key) {
-            (Enqueued::Held(id), Some(key)) => talk(format!("key `{key}` is held by job {id}; nothing was added")),
-            (Enqueued::Replaced(id), _) => talk(format!("job {id} was waiting; it has the new payload and time")),
+        let results = store.enqueue(vec![job]).await?;
+        let result = results.into_iter().next().context("the store did not answer")?;
+        match (&result, &key) {
+            (Enqueued::Held(id), Some(key)) => {
+                print_stderr(format!("key `{key}` is held by job {id}; nothing was added"))
+            }
+            (Enqueued::Replaced(id), _) => {
+                print_stderr(format!("job {id} was waiting; it has the new payload and time"))
+            }
             _ => {}
         }
         match args.wait {
             None => {
-                let object = EnqueuedObject::from(&answer);
-                output::one(context.format(), &object, || answer.id().to_string()).map(|()| Code::Ok)
+                let object = EnqueuedObject::from(&result);
+                output::one(context.format(), &object, || result.id().to_string()).map(|()| Code::Ok)
             }
             Some(Wait(limit)) => {
-                talk(answer.id());
-                wait::await_end(&*store, vec![answer.id().clone()], limit, context.format()).await
+                print_stderr(result.id());
+                wait::await_end(&*store, vec![result.id().clone()], limit, context.format()).await
             }
         }
     })
@@ -204,8 +208,8 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
         }
     }
     if !problems.is_empty() {
-        let more = problems.len().saturating_sub(MOST_PROBLEMS);
-        problems.truncate(MOST_PROBLEMS);
+        let more = problems.len().saturating_sub(MAX_PROBLEMS);
+        problems.truncate(MAX_PROBLEMS);
         let more = if more > 0 { format!("\n  and {more} more") } else { String::new() };
         let message = format!("nothing was added: `{}` has bad lines:\n{}{more}", file.display(), problems.join("\n"));
         return Err(Failure::usage(message)
@@ -213,15 +217,18 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
             .into());
     }
     let store = context.open(settings, OpenMode::Create)?;
-    let answers = context.block_on(async { Ok(store.enqueue(jobs).await?) })?;
-    let held = answers.iter().filter(|answer| matches!(answer, Enqueued::Held(_))).count();
-    let objects: Vec<_> = answers.iter().map(EnqueuedObject::from).collect();
-    let ids = || answers.iter().map(|answer| answer.id().as_str()).collect::<Vec<_>>().join("\n");
-    if !answers.is_empty() {
+    let results = context.block_on(async { Ok(store.enqueue(jobs).await?) })?;
+    let held = results.iter().filter(|result| matches!(result, Enqueued::Held(_))).count();
+    let objects: Vec<_> = results.iter().map(EnqueuedObject::from).collect();
+    let ids = || results.iter().map(|result| result.id().as_str()).collect::<Vec<_>>().join("\n");
+    if !results.is_empty() {
         output::many(context.format(), &objects, ids)?;
     }
     if held > 0 {
-        talk(format!("{held} of {} jobs not added: another job holds the key, and its id is printed", answers.len()));
+        print_stderr(format!(
+            "{held} of {} jobs not added: another job holds the key, and its id is printed",
+            results.len()
+        ));
     }
     Ok(Code::Ok)
 }

@@ -37,10 +37,10 @@ Examples:
 pub(crate) struct Args {}
 
 /// How long the daemon may take to answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Bytes of an answer that are read.
-const LONGEST_ANSWER: usize = 4 << 10;
+const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
     let server = context.settings()?.server;
@@ -49,8 +49,8 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
         return Err(failure.hint("`jobq plugin list` shows what runs, from the database").into());
     };
     let asked = context.block_on(async {
-        let asked = tokio::time::timeout(PATIENCE, ask(address, server.tls.is_some())).await;
-        asked.unwrap_or_else(|_| anyhow::bail!("it has not answered for {} s", PATIENCE.as_secs()))
+        let asked = tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await;
+        asked.unwrap_or_else(|_| anyhow::bail!("it has not answered for {} s", TIMEOUT.as_secs()))
     });
     let (status, text) = asked.with_context(|| format!("no answer from a daemon at {address}"))?;
     let reason = match status {
@@ -75,7 +75,7 @@ fn reachable(listen: SocketAddr) -> SocketAddr {
 }
 
 /// `GET /readyz`.
-async fn ask(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
+async fn probe(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
     let stream = TcpStream::connect(address).await?;
     if !is_secure {
         return get(stream, address).await;
@@ -99,7 +99,8 @@ where
     let request = Request::get("/readyz").header(HOST, address.to_string()).header(CONNECTION, "close");
     let response = sender.send_request(request.body(Empty::<Bytes>::new())?).await?;
     let status = response.status();
-    let body = Limited::new(response.into_body(), LONGEST_ANSWER).collect().await.map_err(anyhow::Error::from_boxed)?;
+    let body =
+        Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map_err(anyhow::Error::from_boxed)?;
     Ok((status, String::from_utf8_lossy(&body.to_bytes()).into_owned()))
 }
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 use crate::shipped;
 
 /// Examples for `--help`.
@@ -69,11 +69,11 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         files.push(".gitignore");
     } else {
         let lines = IGNORED.lines().collect::<Vec<_>>().join(" and ");
-        talk(format!("note: `.gitignore` exists and was not changed; {lines} belong in it"));
+        print_stderr(format!("note: `.gitignore` exists and was not changed; {lines} belong in it"));
     }
     let shown = args.dir.as_deref().unwrap_or(Path::new("."));
     let report = Report { dir: shown.display().to_string(), files, next: next(args.dir.as_deref()) };
-    output::one(context.format(), &report, || people(&report))?;
+    output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
 }
 
@@ -96,7 +96,7 @@ fn next(dir: Option<&Path>) -> Vec<String> {
     enter.into_iter().chain(then).collect()
 }
 
-fn people(report: &Report) -> String {
+fn render_text(report: &Report) -> String {
     let explained = |step: &String| match step.as_str() {
         "jobq check" => "# whether the settings and the plugins work",
         "jobq run" => "# the daemon",

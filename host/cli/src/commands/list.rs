@@ -12,7 +12,7 @@ use crate::args::filter::FilterArgs;
 use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output::{Column, Format, Objects, cell, talk};
+use crate::print::output::{Column, Format, Objects, cell, print_stderr};
 use crate::print::{output, terminal};
 
 /// Examples for `--help`.
@@ -110,11 +110,11 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         };
         if found == 0 {
             match filter.job_type.as_deref().and_then(|typed| unknown_type(typed, &settings)) {
-                Some(hint) => talk(hint),
+                Some(hint) => print_stderr(hint),
                 None if filter.compares_each() || !filter.states.is_empty() || filter.job_type.is_some() => {
-                    talk("no job matches");
+                    print_stderr("no job matches");
                 }
-                None => talk("there are no jobs"),
+                None => print_stderr("there are no jobs"),
             }
         }
         Ok(Code::Ok)
@@ -140,7 +140,7 @@ async fn in_pages<J>(
             return Ok((found, after.is_some()));
         }
         if compared >= COMPARED {
-            talk(gave_up(filter));
+            print_stderr(gave_up(filter));
             return Ok((found, false));
         }
     }
@@ -183,13 +183,13 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let ids = shown_ids(store, &jobs).await?;
     output::print(&table(&jobs, ids, &running, settings))?;
     if more && filter.compares_each() {
-        talk("there may be more; `--limit` lists them");
+        print_stderr("there may be more; `--limit` lists them");
     } else if more {
         let all = store.matching(filter.clone(), COUNTED + 1).await?;
         // There are none where the last page was full.
         if all > found {
             let all = if all > COUNTED { format!("more than {}", grouped(COUNTED)) } else { grouped(all) };
-            talk(format!("{} of {all} jobs; `--limit` lists more", grouped(found)));
+            print_stderr(format!("{} of {all} jobs; `--limit` lists more", grouped(found)));
         }
     }
     Ok(found)
@@ -203,18 +203,18 @@ async fn shown_ids(store: &dyn Store, jobs: &[JobSummary]) -> anyhow::Result<Vec
     }
     let mut length = SHORT_ID;
     for job in jobs {
-        while let Some(short) = beginning(&job.id, length)
+        while let Some(short) = id_prefix(&job.id, length)
             && store.resolve(&short).await? != Resolved::Job(job.id.clone())
         {
             length += 1;
         }
     }
-    let short = |job: &JobSummary| beginning(&job.id, length).map_or_else(|| whole(job), |id| cell(id.as_str(), 255));
+    let short = |job: &JobSummary| id_prefix(&job.id, length).map_or_else(|| whole(job), |id| cell(id.as_str(), 255));
     Ok(jobs.iter().map(short).collect())
 }
 
 /// The first characters of an id; `None` where it has no more than that.
-fn beginning(id: &Id, length: usize) -> Option<Id> {
+fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     let (end, _) = id.as_str().char_indices().nth(length)?;
     Id::parse(&id.as_str()[..end]).ok()
 }
@@ -225,10 +225,10 @@ fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &S
         Column::Whole("ID"),
         Column::Cut("TYPE"),
         Column::Whole("STATUS"),
-        Column::Spare("WHEN"),
+        Column::Optional("WHEN"),
         Column::Extra("ATTEMPTS"),
         Column::Extra("PRIO"),
-        Column::Spare("NOTE"),
+        Column::Optional("NOTE"),
     ];
     let row = |(job, id): (&JobSummary, String)| {
         [
@@ -246,9 +246,9 @@ fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &S
 
 /// Attempts so far, including the running one, and their limit.
 pub(crate) fn attempts(job: &JobSummary, settings: &Settings) -> String {
-    let most = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
+    let limit = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
     let running = u32::from(job.status == Status::Running);
-    format!("{}/{most}", job.attempts.saturating_add(running))
+    format!("{}/{limit}", job.attempts.saturating_add(running))
 }
 
 /// Progress, error, or why the job waits, depending on its state.
@@ -295,7 +295,7 @@ mod tests {
     #[test]
     fn the_beginning_of_an_id_ends_between_characters() {
         let id = Id::stored("äöüß");
-        assert_eq!(beginning(&id, 2), Some(Id::stored("äö")));
-        assert_eq!(beginning(&id, 4), None);
+        assert_eq!(id_prefix(&id, 2), Some(Id::stored("äö")));
+        assert_eq!(id_prefix(&id, 4), None);
     }
 }

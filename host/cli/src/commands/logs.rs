@@ -9,11 +9,11 @@ use jobq_queue::{ChangeCursor, Id, Job, LogLine, Status, Timestamp};
 
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output::{Format, cell, talk};
+use crate::print::output::{Format, cell, print_stderr};
 use crate::print::{output, render};
 
 /// How often `--follow` looks for new lines.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The same where the system reports writes.
 const NET: Duration = Duration::from_secs(1);
@@ -50,15 +50,15 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let mut reader = LogReader::default();
         let lines = reader.next(&*store, &id).await?;
         if lines.is_empty() && !args.follow && format == Format::Table {
-            talk(format!("job {} is {} and has no log", job.id, job.status));
+            print_stderr(format!("job {} is {} and has no log", job.id, job.status));
         }
         print(&lines, format, args.follow)?;
         if lines.is_empty() && args.follow && format == Format::Table {
-            talk(format!("-- the job is {}", job.status));
+            print_stderr(format!("-- the job is {}", job.status));
         }
         let mut seen = ChangeCursor::default();
         while args.follow && !job.status.is_terminal() {
-            seen = store.change(seen, LOOK, NET).await?;
+            seen = store.wait_for_change(seen, POLL_INTERVAL, NET).await?;
             let now = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
             print(&reader.next(&*store, &id).await?, format, true)?;
             if format == Format::Table {
@@ -86,10 +86,12 @@ fn report_change(before: &Job, job: &Job) {
     let error = job.error.as_deref().map_or(String::new(), |error| format!(": {}", cell(error, 200)));
     let delay = jobq_duration::format(Duration::from_secs(job.scheduled_at.since(Timestamp::now()).as_secs()));
     match job.status {
-        Status::Running => talk(format!("-- attempt {} is running", job.attempts.saturating_add(1))),
-        Status::Failed => talk(format!("-- attempt {} failed{error}; the next one is due in {delay}", job.attempts)),
-        Status::Pending => talk(format!("-- the job is pending again, due in {delay}")),
-        Status::Dead => talk(format!("-- the job is dead{error}")),
-        Status::Completed | Status::Cancelled => talk(format!("-- the job is {}", job.status)),
+        Status::Running => print_stderr(format!("-- attempt {} is running", job.attempts.saturating_add(1))),
+        Status::Failed => {
+            print_stderr(format!("-- attempt {} failed{error}; the next one is due in {delay}", job.attempts))
+        }
+        Status::Pending => print_stderr(format!("-- the job is pending again, due in {delay}")),
+        Status::Dead => print_stderr(format!("-- the job is dead{error}")),
+        Status::Completed | Status::Cancelled => print_stderr(format!("-- the job is {}", job.status)),
     }
 }

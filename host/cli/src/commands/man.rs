@@ -46,7 +46,7 @@ pub(crate) fn run(args: &Args, command: Command) -> anyhow::Result<Code> {
     fs::create_dir_all(dir)
         .and_then(|()| write_all(&command, dir))
         .map_err(|error| Failure::usage(format!("cannot write the pages into `{}`: {error}", dir.display())))?;
-    output::talk(format!("wrote the pages to {}", dir.display()));
+    output::print_stderr(format!("wrote the pages to {}", dir.display()));
     Ok(Code::Ok)
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jobq_daemon::api::RequestError;
-use jobq_daemon::api::change::{BATCH, Change, ChangedJob, DryRun, Queue, Verb, words};
+use jobq_daemon::api::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, words};
 use jobq_daemon::api::known_types::unknown_type;
 use jobq_daemon::api::lookup::{job_id, no_such_job};
 use jobq_daemon::config::Settings;
@@ -15,12 +15,12 @@ use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure, code_of, report};
 use crate::print::output;
-use crate::print::output::{Format, talk};
+use crate::print::output::{Format, print_stderr};
 use crate::print::terminal::LiveLine;
 
 /// The flags that say which jobs.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Which {
+pub(crate) struct Selector {
     /// The ids of the jobs, or unique prefixes
     #[arg(value_name = "ID", value_parser = Id::parse, conflicts_with_all = ["FilterArgs", "all", "limit"])]
     ids: Vec<Id>,
@@ -43,11 +43,11 @@ pub(crate) fn states(status: clap::Arg, from: &'static [Status]) -> clap::Arg {
     status.value_parser(parse::status(from))
 }
 
-impl Which {
+impl Selector {
     /// Runs the command: changes the jobs with the ids, or those that match the filter.
     pub(crate) fn run(&self, change: &Change, context: &Context) -> anyhow::Result<Code> {
-        let verb = change.verb();
-        let selection = if self.ids.is_empty() { Some(self.selection(verb)?) } else { None };
+        let operation = change.operation();
+        let selection = if self.ids.is_empty() { Some(self.selection(operation)?) } else { None };
         let settings = context.settings()?;
         let store = if self.dry_run {
             context.open_to_read(&settings)?
@@ -57,10 +57,10 @@ impl Which {
         let queue = Queue { store, policies: Arc::new(settings.worker.job_types.policies()) };
         context.block_on(async {
             match selection {
-                None if self.dry_run => would_each(verb, &self.ids, &queue, context).await,
+                None if self.dry_run => dry_run_each(operation, &self.ids, &queue, context).await,
                 None => {
                     let act = |id| change.clone().one(queue.clone(), id);
-                    let done = each_id(&self.ids, verb.now, context.format(), act).await;
+                    let done = each_id(&self.ids, operation.now, context.format(), act).await;
                     if matches!(change, Change::Delete) {
                         queue.store.erase_deleted().await;
                     }
@@ -78,16 +78,16 @@ impl Which {
     ///
     /// # Errors
     /// If there is no filter.
-    fn selection(&self, verb: &Verb) -> Result<Filter, Failure> {
+    fn selection(&self, operation: &OperationWords) -> Result<Filter, Failure> {
         let mut filter = self.filter.filter(JobTime::Latest)?;
         if filter == Filter::default() && !self.all {
-            let default = words(verb.default);
-            return Err(Failure::usage(format!("nothing says which jobs to {}", verb.name)).hint(format!(
+            let default = words(operation.default);
+            return Err(Failure::usage(format!("nothing says which jobs to {}", operation.name)).hint(format!(
                 "give ids, or a filter such as `--type`; `--all` selects every job that is {default}; `--dry-run` shows which"
             )));
         }
         if filter.states.is_empty() {
-            filter.states = verb.default.to_vec();
+            filter.states = operation.default.to_vec();
         }
         Ok(Filter { limit: self.limit.unwrap_or(usize::MAX), ..filter })
     }
@@ -102,36 +102,36 @@ impl Which {
         settings: &Settings,
         context: &Context,
     ) -> anyhow::Result<Code> {
-        let verb = change.verb();
+        let operation = change.operation();
         if selected.jobs.is_empty()
             && let Some(hint) = self.filter.job_type.as_deref().and_then(|typed| unknown_type(typed, settings))
         {
-            talk(hint);
+            print_stderr(hint);
         }
         if self.dry_run {
-            return report_dry_run(verb.name, selected, context);
+            return report_dry_run(operation.name, selected, context);
         }
         let (mut line, all) = (LiveLine::on_stderr(), selected.jobs.len());
         let draw = |changed| {
             if let Some(line) = &mut line {
-                line.draw(&format!("{} {changed} of {all}", verb.done));
+                line.draw(&format!("{} {changed} of {all}", operation.done));
             }
         };
         let sum = change.many(queue, &selected.jobs, from, draw).await?;
         drop(line);
         if sum.key_taken > 0 {
-            talk(format!("skipped {}: another unfinished job holds the key", jobs(sum.key_taken)));
+            print_stderr(format!("skipped {}: another unfinished job holds the key", jobs(sum.key_taken)));
         }
         if sum.no_step > 0 {
-            talk(format!("skipped {}: no such step", jobs(sum.no_step)));
+            print_stderr(format!("skipped {}: no such step", jobs(sum.no_step)));
         }
         if sum.gone > 0 {
-            talk(format!("skipped {}: changed in the meantime", jobs(sum.gone)));
+            print_stderr(format!("skipped {}: changed in the meantime", jobs(sum.gone)));
         }
         for obstacle in &sum.obstacles {
-            talk(format!("skipped {}: {obstacle}", jobs(sum.kept)));
+            print_stderr(format!("skipped {}: {obstacle}", jobs(sum.kept)));
         }
-        output::one(context.format(), &change.object(&sum), || format!("{} {}", verb.done, jobs(sum.changed)))?;
+        output::one(context.format(), &change.object(&sum), || format!("{} {}", operation.done, jobs(sum.changed)))?;
         Ok(Code::Ok)
     }
 }
@@ -152,7 +152,7 @@ where
             match was {
                 Ok(was) => {
                     if format == Format::Table {
-                        talk(format!("{id} was {was} and is now {now}"));
+                        print_stderr(format!("{id} was {was} and is now {now}"));
                     }
                     done.push(ChangedJob { was: Some(was.as_str()), status: Some(now), ..one });
                 }
@@ -195,11 +195,16 @@ where
 }
 
 /// Prints which of the jobs could be changed, without changing them.
-async fn would_each(verb: &Verb, ids: &[Id], queue: &Queue, context: &Context) -> anyhow::Result<Code> {
+async fn dry_run_each(
+    operation: &OperationWords,
+    ids: &[Id],
+    queue: &Queue,
+    context: &Context,
+) -> anyhow::Result<Code> {
     let (mut code, mut selected) = (Code::Ok, Selected::default());
     for batch in ids.chunks(BATCH) {
-        let look = |typed| look(queue.store.clone(), verb.done, verb.from, typed);
-        for found in at_once(batch, look).await? {
+        let preview = |typed| preview(queue.store.clone(), operation.done, operation.from, typed);
+        for found in at_once(batch, preview).await? {
             match found {
                 Ok((id, job)) => {
                     selected.jobs.push(job);
@@ -215,12 +220,12 @@ async fn would_each(verb: &Verb, ids: &[Id], queue: &Queue, context: &Context) -
             }
         }
     }
-    report_dry_run(verb.name, &selected, context)?;
+    report_dry_run(operation.name, &selected, context)?;
     Ok(code)
 }
 
 /// The job that `typed` names, if its state is one of `from`.
-async fn look(
+async fn preview(
     store: Arc<dyn Store>,
     done: &'static str,
     from: &'static [Status],
@@ -242,10 +247,10 @@ fn is_about_one_job(error: &anyhow::Error) -> bool {
 }
 
 /// Prints what a dry run found.
-pub(crate) fn report_dry_run(verb: &str, selected: &Selected, context: &Context) -> anyhow::Result<Code> {
+pub(crate) fn report_dry_run(operation: &str, selected: &Selected, context: &Context) -> anyhow::Result<Code> {
     let object = DryRun::from(selected);
     output::one(context.format(), &object, || {
-        let mut lines = vec![format!("would {verb} {}", jobs(object.matched))];
+        let mut lines = vec![format!("would {operation} {}", jobs(object.matched))];
         lines.extend(object.first.iter().map(|id| format!("  {}", output::cell(id, 255))));
         let more = object.matched.saturating_sub(object.first.len());
         lines.extend((more > 0).then(|| format!("  and {more} more")));

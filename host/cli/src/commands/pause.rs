@@ -22,7 +22,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    which: Which,
+    which: Selector,
     /// Resume by itself after this time, such as 30m or 2h
     #[arg(long = "for", value_name = "DURATION", value_parser = length)]
     length: Option<Duration>,
@@ -34,7 +34,7 @@ pub(crate) struct Args {
 /// What to pause or to resume.
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
-pub(crate) struct Which {
+pub(crate) struct Selector {
     /// The job type
     #[arg(value_name = "TYPE", value_parser = JobType::parse)]
     job_type: Option<JobType>,
@@ -43,7 +43,7 @@ pub(crate) struct Which {
     all: bool,
 }
 
-impl Which {
+impl Selector {
     pub(crate) fn scope(&self) -> PauseScope {
         self.job_type.clone().map_or(PauseScope::AllTypes, PauseScope::Type)
     }
@@ -70,7 +70,7 @@ fn length(text: &str) -> Result<Duration, Failure> {
         Duration::ZERO => {
             Err(Failure::usage(format!("`{text}` is no time at all: leave out `--for` to pause until `jobq resume`")))
         }
-        length if length > parse::FARTHEST => {
+        length if length > parse::MAX_DELAY => {
             Err(Failure::usage(format!("`{text}` is too long: expected at most 1000 years")))
         }
         length => Ok(length),

@@ -3,7 +3,7 @@
 use jobq_daemon::api::pauses::PauseObject;
 use jobq_queue::{OpenMode, PauseScope};
 
-use super::pause::Which;
+use super::pause::Selector;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -19,7 +19,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    which: Which,
+    which: Selector,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
@@ -32,7 +32,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let Some(pause) = ended else { return Err(not_paused(&scope, left.all.is_some()).into()) };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || format!("resumed {scope}"))?;
         if let (PauseScope::Type(_), Some(_)) = (&scope, &left.all) {
-            output::talk("all types are paused too: `jobq resume --all` ends that");
+            output::print_stderr("all types are paused too: `jobq resume --all` ends that");
         }
         Ok(Code::Ok)
     })

@@ -3,7 +3,7 @@
 use jobq_daemon::api::change::Change;
 use jobq_queue::DropSteps;
 
-use super::many::Which;
+use super::many::Selector;
 use crate::context::Context;
 use crate::exit::Code;
 
@@ -34,7 +34,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "STEP", conflicts_with = "fresh")]
     from: Option<String>,
     #[command(flatten)]
-    which: Which,
+    which: Selector,
 }
 
 impl Args {

@@ -96,13 +96,13 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
         serves_http: !args.drain,
     };
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
-    say_ready(&daemon);
+    log_ready(&daemon);
     let end = run_to_end(&mut daemon, args, &mut signals, context).await;
 
     let (grace, at_once) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
     let stopped = daemon.stop(at_once.clone());
     match end {
-        End::Drained => say_drained(&*store).await,
+        End::Drained => report_drained(&*store).await,
         _ if grace.is_zero() => tracing::info!("stopping"),
         _ => tracing::info!(
             "stopping: running attempts have {} to finish; a second signal stops them at once",
@@ -148,7 +148,7 @@ async fn run_to_end(daemon: &mut Daemon, args: &Args, signals: &mut Signals, con
 }
 
 /// Says what a drain has left.
-async fn say_drained(store: &dyn Monitor) {
+async fn report_drained(store: &dyn Monitor) {
     let left = async {
         let counts = store.counts().await?;
         let waiting = [Status::Pending, Status::Failed].iter().filter_map(|status| counts.get(status)).sum::<u64>();
@@ -164,7 +164,7 @@ async fn say_drained(store: &dyn Monitor) {
         Err(error) => vec![format!("cannot count the jobs that are left: {error}")],
     };
     let left = if left.is_empty() { "no job is left".to_owned() } else { format!("left: {}", left.join(", ")) };
-    output::talk(format!("drained; {left}"));
+    output::print_stderr(format!("drained; {left}"));
 }
 
 /// Reads the settings unless a signal asks to stop: a dead file system may block.
@@ -177,7 +177,7 @@ async fn read(context: &Context, signals: &mut Signals) -> Option<anyhow::Result
     }
 }
 
-fn say_ready(daemon: &Daemon) {
+fn log_ready(daemon: &Daemon) {
     let (settings, entries) = (daemon.settings(), daemon.registry().entries());
     let served = entries.iter().filter(|(name, _)| settings.worker.runs(name));
     let each = |(name, entry): (&String, &Entry)| match &entry.state {
@@ -193,7 +193,7 @@ fn say_ready(daemon: &Daemon) {
         types => format!("{types}{more}"),
     };
     let dashboard = daemon.url().map_or(String::new(), |url| format!("; dashboard at {url}"));
-    output::talk(format!(
+    output::print_stderr(format!(
         "jobq is ready: database {}, {} slots, plugins in {}; serves {types}{dashboard}",
         settings.queue.database,
         settings.worker.concurrency,

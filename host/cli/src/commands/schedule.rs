@@ -11,7 +11,7 @@ use jobq_queue::{Enqueued, OpenMode, Schedules, Timestamp};
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output;
-use crate::print::output::{Column, cell, talk};
+use crate::print::output::{Column, cell, print_stderr};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
@@ -109,21 +109,24 @@ fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     let written = settings.worker.schedules.iter().flatten().map(|spec| spec.name.as_str());
     let new: Vec<&str> = written.filter(|name| !is_known(name)).collect();
     if !new.is_empty() {
-        talk(format!("not in the queue yet: {}; a daemon adds them when it starts or gets SIGHUP", new.join(", ")));
+        print_stderr(format!(
+            "not in the queue yet: {}; a daemon adds them when it starts or gets SIGHUP",
+            new.join(", ")
+        ));
     }
     let rows: Vec<ScheduleObject> = all.into_iter().map(|schedule| ScheduleObject::new(schedule, now)).collect();
-    output::many(context.format(), &rows, || people(&rows, now))?;
+    output::many(context.format(), &rows, || render_text(&rows, now))?;
     Ok(Code::Ok)
 }
 
-fn people(rows: &[ScheduleObject], now: Timestamp) -> String {
+fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
     let columns = [
         Column::Whole("NAME"),
         Column::Cut("TYPE"),
         Column::Cut("TIMES"),
-        Column::Spare("LAST"),
+        Column::Optional("LAST"),
         Column::Whole("NEXT"),
-        Column::Spare("UPCOMING"),
+        Column::Optional("UPCOMING"),
     ];
     let cells = |row: &ScheduleObject| {
         let [times, last, next, upcoming] = cells(row, now);
@@ -137,11 +140,11 @@ fn people(rows: &[ScheduleObject], now: Timestamp) -> String {
 
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     let store = context.open(settings, OpenMode::Existing)?;
-    let answer = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
-    if let Enqueued::Held(id) = &answer {
-        talk(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
+    let result = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
+    if let Enqueued::Held(id) = &result {
+        print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
     }
-    output::one(context.format(), &EnqueuedObject::from(&answer), || answer.id().to_string())?;
+    output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;
     Ok(Code::Ok)
 }
 

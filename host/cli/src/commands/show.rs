@@ -42,12 +42,12 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         |version: &&VersionRecord| version.job_type == job.job_type && Some(version.digest.to_string()) == latest;
     let version = versions.iter().find(is_latest).filter(|version| version.state == VersionState::Quarantined);
     let quarantine = version.map(quarantine);
-    output::one(context.format(), &details, || people(&job, &settings, &details, quarantine.as_deref()))?;
+    output::one(context.format(), &details, || render_text(&job, &settings, &details, quarantine.as_deref()))?;
     Ok(Code::Ok)
 }
 
 /// `quarantine`: why the version of the latest attempt is quarantined.
-fn people(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
+fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
     let JobDetails { attempts_log: attempts, steps, parents, children, changes, .. } = details;
     let now = Timestamp::now();
     let summary = JobSummary::from(job);

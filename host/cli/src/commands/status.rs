@@ -25,7 +25,7 @@ Examples:
   jobq status -o json | jq .dead";
 
 /// Less than this on the disk of the database is worth a note: the write-ahead log alone may take it.
-const LITTLE_SPACE: u64 = 64 << 20;
+const LOW_DISK_SPACE: u64 = 64 << 20;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -42,21 +42,22 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     })?;
     let report = StatusObject::new(&overview, &running, &states, &settings);
     output::one(context.format(), &report, || {
-        let little_space = settings.queue.database.file().and_then(|file| little_space(&storage, file));
-        let notes = little_space.map(|note| format!("\nnote: {note}")).unwrap_or_default();
-        people(&overview, &running, &states, &report) + &notes
+        let low_disk_space_warning =
+            settings.queue.database.file().and_then(|file| low_disk_space_warning(&storage, file));
+        let notes = low_disk_space_warning.map(|note| format!("\nnote: {note}")).unwrap_or_default();
+        render_text(&overview, &running, &states, &report) + &notes
     })?;
     Ok(Code::Ok)
 }
 
 /// A note if the disk of the database is full or soon will be.
-fn little_space(storage: &Storage, database: &Path) -> Option<String> {
-    let free = storage.free.filter(|free| *free < LITTLE_SPACE)?;
+fn low_disk_space_warning(storage: &Storage, database: &Path) -> Option<String> {
+    let free = storage.free.filter(|free| *free < LOW_DISK_SPACE)?;
     let (free, database) = (ByteSize::b(free), database.display());
     Some(format!("the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"))
 }
 
-fn people(overview: &Overview, running: &[Daemon], states: &TypeStates, report: &StatusObject) -> String {
+fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, report: &StatusObject) -> String {
     let mut blocks = vec![summary(&overview.counts)];
     if !overview.types.is_empty() {
         blocks.push(String::new());
@@ -120,7 +121,7 @@ pub(crate) fn daemon_table(running: &[Daemon]) -> String {
             cell(&daemon.worker, 200),
             when::relative(daemon.started_at, now),
             when::relative(daemon.seen_at, now),
-            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.drained_at.map_or("", |_| ", drained")),
+            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.quiet_since.map_or("", |_| ", drained")),
         ]
     };
     output::table(columns, running.iter().map(row))

@@ -53,7 +53,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles }, || {
         let roles: Vec<String> = roles.iter().map(|role| format!("\"{role}\"")).collect();
         let roles = roles.join(", ");
-        output::talk(format!(
+        output::print_stderr(format!(
             "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n"
         ));
         token.clone()

@@ -20,26 +20,26 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
         types: TypeObject::all(&found, &settings),
         daemons: found.daemons.iter().map(DaemonObject::from).collect(),
     };
-    output::one(context.format(), &report, || people(&found, &report))?;
+    output::one(context.format(), &report, || render_text(&found, &report))?;
     Ok(Code::Ok)
 }
 
-fn people(found: &TypeFacts, report: &Types) -> String {
+fn render_text(found: &TypeFacts, report: &Types) -> String {
     let now = Timestamp::now();
     let columns = [
         Column::Cut("TYPE"),
         Column::Whole("PENDING"),
         Column::Whole("RUNNING"),
-        Column::Spare("STARTS LEFT"),
+        Column::Optional("STARTS LEFT"),
         Column::Whole("FAILED"),
         Column::Whole("DEAD"),
         Column::Whole("OLDEST DUE"),
-        Column::Spare("VERSION"),
+        Column::Optional("VERSION"),
     ];
     let dash = |text: Option<String>| Cell::new(text.unwrap_or_else(|| "-".to_owned()));
     let row = |found: &TypeObject| {
         let running =
-            found.max_running.map_or(found.running.to_string(), |most| format!("{} of {most}", found.running));
+            found.max_running.map_or(found.running.to_string(), |limit| format!("{} of {limit}", found.running));
         let version = found.digest.as_ref().zip(found.version);
         [
             Cell::new(cell(&found.r#type, 64)),

@@ -23,7 +23,7 @@ const POLL: Duration = Duration::from_millis(20);
 const MAX_POLL: Duration = Duration::from_secs(1);
 
 /// How often the line on the terminal is drawn.
-const DRAW: Duration = Duration::from_millis(100);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The most jobs listed when the wait is over.
 const LISTED: usize = 10;
@@ -83,7 +83,7 @@ pub(crate) async fn await_end(
                 found => ended.push((id, found)),
             }
         }
-        watch.make_room(&unfinished, &ended);
+        watch.clear_line(&unfinished, &ended);
         ended.iter().try_for_each(|(id, job)| printer.ended(id, job.as_ref()))?;
         let Some(first) = unfinished.first() else { return printer.finish() };
         if first.status == Status::Pending {
@@ -201,13 +201,13 @@ impl Watch {
             if left == Some(Duration::ZERO) {
                 return Ok(Some(Over::TimedOut));
             }
-            if drawn.is_none_or(|drawn| drawn.elapsed() >= DRAW) {
+            if drawn.is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
                 self.draw(unfinished);
                 drawn = Some(Instant::now());
             }
-            let pause = left.map_or(DRAW, |left| left.min(DRAW));
+            let pause = left.map_or(REDRAW_INTERVAL, |left| left.min(REDRAW_INTERVAL));
             tokio::select! {
-                change = store.change(self.seen, POLL, MAX_POLL) => {
+                change = store.wait_for_change(self.seen, POLL, MAX_POLL) => {
                     self.seen = change?;
                     return Ok(None);
                 }
@@ -253,7 +253,7 @@ impl Watch {
     }
 
     /// Removes the line before jobs are printed. It comes back while others are unfinished.
-    fn make_room(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
+    fn clear_line(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
         if unfinished.is_empty() {
             self.terminal = None;
         } else if let (Some((line, _)), false) = (&mut self.terminal, ended.is_empty()) {

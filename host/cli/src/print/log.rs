@@ -76,7 +76,7 @@ pub(crate) fn start_for_demo(format: LogFormat) {
     init("error", format, io::stderr);
 }
 
-/// Starts the log of the daemon, which never blocks. Texts of [`say`] and panics go there too.
+/// Starts the log of the daemon, which never blocks. Texts of [`write_message`] and panics go there too.
 pub(crate) fn start_for_daemon(format: LogFormat) {
     let buffer = match Buffer::start(io::stderr()) {
         Ok(buffer) => BUFFER.get_or_init(|| buffer),
@@ -93,12 +93,12 @@ pub(crate) fn start_for_daemon(format: LogFormat) {
 }
 
 /// Writes a text to stderr. A closed stderr is no error.
-pub(crate) fn say(text: impl Display) {
+pub(crate) fn write_message(text: impl Display) {
     write(&line(Level::INFO, &text.to_string()));
 }
 
 /// The same for an error.
-pub(crate) fn say_error(text: impl Display) {
+pub(crate) fn write_error(text: impl Display) {
     write(&line(Level::ERROR, &text.to_string()));
 }
 
@@ -134,8 +134,8 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
     let (thread, backtrace) = (std::thread::current(), Backtrace::capture());
     let thread = thread.name().unwrap_or("unnamed");
     match backtrace.status() {
-        BacktraceStatus::Captured => say_error(format_args!("thread `{thread}` {panic}\n{backtrace}")),
-        _ => say_error(format_args!("thread `{thread}` {panic}")),
+        BacktraceStatus::Captured => write_error(format_args!("thread `{thread}` {panic}\n{backtrace}")),
+        _ => write_error(format_args!("thread `{thread}` {panic}")),
     }
 }
 
@@ -149,7 +149,9 @@ where
     let filter = match asked.as_deref().map(str::parse::<Targets>) {
         Some(Ok(filter)) => filter,
         Some(Err(error)) => {
-            say(format!("warning: JOBQ_LOG is ignored: {error}; expected a filter such as `debug` or `jobq=debug`"));
+            write_message(format!(
+                "warning: JOBQ_LOG is ignored: {error}; expected a filter such as `debug` or `jobq=debug`"
+            ));
             default()
         }
         None => default(),

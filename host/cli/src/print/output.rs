@@ -23,20 +23,24 @@ pub enum Format {
     Ndjson,
 }
 
-/// Prints one thing: as `people` would read it, or as JSON.
-pub fn one<T: Serialize>(format: Format, thing: &T, people: impl FnOnce() -> String) -> anyhow::Result<()> {
+/// Prints one thing: as `render_text` would read it, or as JSON.
+pub fn one<T: Serialize>(format: Format, thing: &T, render_text: impl FnOnce() -> String) -> anyhow::Result<()> {
     let text = match format {
-        Format::Table => people(),
+        Format::Table => render_text(),
         Format::Json => serde_json::to_string_pretty(thing)?,
         Format::Ndjson => serde_json::to_string(thing)?,
     };
     print(&text)
 }
 
-/// Prints many things: as `people` would read them, as a JSON array, or an object a line.
-pub(crate) fn many<T: Serialize>(format: Format, things: &[T], people: impl FnOnce() -> String) -> anyhow::Result<()> {
+/// Prints many things: as `render_text` would read them, as a JSON array, or an object a line.
+pub(crate) fn many<T: Serialize>(
+    format: Format,
+    things: &[T],
+    render_text: impl FnOnce() -> String,
+) -> anyhow::Result<()> {
     if format == Format::Table {
-        return print(&people());
+        return print(&render_text());
     }
     let mut objects = Objects::new(format);
     things.iter().try_for_each(|thing| objects.add(thing))?;
@@ -94,8 +98,8 @@ fn written(result: io::Result<()>) -> anyhow::Result<()> {
 }
 
 /// Writes a message to stderr. A closed stderr is no error.
-pub(crate) fn talk(text: impl Display) {
-    log::say(text);
+pub(crate) fn print_stderr(text: impl Display) {
+    log::write_message(text);
 }
 
 /// A column of a table, and what happens to it on a narrow terminal.
@@ -106,7 +110,7 @@ pub enum Column {
     /// Cut where the line ends.
     Cut(&'static str),
     /// Left out where there is no room for it.
-    Spare(&'static str),
+    Optional(&'static str),
     /// Left out before any spare column.
     Extra(&'static str),
 }
@@ -114,13 +118,13 @@ pub enum Column {
 impl Column {
     const fn name(self) -> &'static str {
         match self {
-            Self::Whole(name) | Self::Cut(name) | Self::Spare(name) | Self::Extra(name) => name,
+            Self::Whole(name) | Self::Cut(name) | Self::Optional(name) | Self::Extra(name) => name,
         }
     }
 
     /// The least width that is worth showing.
-    fn least(self, content: u16) -> u16 {
-        if matches!(self, Self::Whole(_)) { content } else { content.min(LEAST) }
+    fn min_width(self, content: u16) -> u16 {
+        if matches!(self, Self::Whole(_)) { content } else { content.min(MIN_WIDTH) }
     }
 }
 
@@ -128,7 +132,7 @@ impl Column {
 const GAP: u16 = 2;
 
 /// The least of a long cell that is worth showing.
-const LEAST: u16 = 12;
+const MIN_WIDTH: u16 = 12;
 
 /// As much of a long cell as can mostly be understood.
 const READABLE: u16 = 40;
@@ -163,7 +167,7 @@ fn fit(table: &mut Table, columns: &[Column], width: u16) {
         room: width + GAP,
     };
     layout.admit(columns, |column| matches!(column, Column::Whole(_) | Column::Cut(_)), true);
-    layout.admit(columns, |column| matches!(column, Column::Spare(_)), false);
+    layout.admit(columns, |column| matches!(column, Column::Optional(_)), false);
     layout.grow(READABLE);
     layout.admit(columns, |column| matches!(column, Column::Extra(_)), false);
     layout.grow(u16::MAX);
@@ -189,19 +193,19 @@ impl Layout {
     /// Shows these columns at their least width, where there is room or it `must` be.
     fn admit(&mut self, columns: &[Column], is_it: impl Fn(Column) -> bool, must: bool) {
         for (at, column) in columns.iter().enumerate().filter(|(_, column)| is_it(**column)) {
-            let least = column.least(self.contents[at]) + GAP;
-            if must || least <= self.room {
-                self.widths[at] = Some(least);
-                self.room = self.room.saturating_sub(least);
+            let min_width = column.min_width(self.contents[at]) + GAP;
+            if must || min_width <= self.room {
+                self.widths[at] = Some(min_width);
+                self.room = self.room.saturating_sub(min_width);
             }
         }
     }
 
-    /// Widens what is cut, from the left, but not beyond `most`.
-    fn grow(&mut self, most: u16) {
+    /// Widens what is cut, from the left, but not beyond `max`.
+    fn grow(&mut self, max: u16) {
         for (width, content) in self.widths.iter_mut().zip(&self.contents) {
             let Some(width) = width else { continue };
-            let more = ((*content).min(most) + GAP).saturating_sub(*width).min(self.room);
+            let more = ((*content).min(max) + GAP).saturating_sub(*width).min(self.room);
             *width += more;
             self.room -= more;
         }

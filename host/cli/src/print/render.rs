@@ -20,9 +20,9 @@ pub(crate) fn attempts(records: &[Attempt]) -> String {
         Column::Whole("OUTCOME"),
         Column::Extra("STARTED"),
         Column::Whole("TOOK"),
-        Column::Spare("FUEL"),
-        Column::Spare("MEMORY"),
-        Column::Spare("DIGEST"),
+        Column::Optional("FUEL"),
+        Column::Optional("MEMORY"),
+        Column::Optional("DIGEST"),
         Column::Cut("ERROR"),
     ];
     let row = |record: &Attempt| {
@@ -47,9 +47,9 @@ pub(crate) fn steps(steps: &[Step]) -> String {
         Column::Whole("STATE"),
         Column::Extra("BEGUN"),
         Column::Whole("TOOK"),
-        Column::Spare("ATTEMPT"),
+        Column::Optional("ATTEMPT"),
         Column::Whole("INTERRUPTED"),
-        Column::Spare("SIZE"),
+        Column::Optional("SIZE"),
     ];
     let dash = || "-".to_owned();
     let row = |step: &Step| {
@@ -68,7 +68,7 @@ pub(crate) fn steps(steps: &[Step]) -> String {
 
 /// Changes by hand for people: one line each.
 pub(crate) fn changes(changes: &[Change]) -> String {
-    let columns = [Column::Whole("CHANGED"), Column::Spare("BY"), Column::Whole("ACTION"), Column::Cut("DETAIL")];
+    let columns = [Column::Whole("CHANGED"), Column::Optional("BY"), Column::Whole("ACTION"), Column::Cut("DETAIL")];
     let row = |change: &Change| {
         [change.time.to_string(), cell(&change.who, 60), cell(&change.action, 20), cell(&change.detail, 200)]
     };

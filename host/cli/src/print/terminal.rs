@@ -49,7 +49,7 @@ pub(crate) const fn of_status(status: Status) -> Color {
 pub(crate) const fn of_outcome(outcome: Outcome) -> Color {
     match outcome {
         Outcome::Completed => Color::DarkGreen,
-        Outcome::Cancelled | Outcome::Snoozed | Outcome::GivenBack => Color::DarkGrey,
+        Outcome::Cancelled | Outcome::Snoozed | Outcome::Requeued => Color::DarkGrey,
         Outcome::Failed
         | Outcome::Trapped
         | Outcome::TimedOut

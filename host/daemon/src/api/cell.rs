@@ -1,14 +1,14 @@
 //! Text from elsewhere, made safe to print on one line of a terminal.
 
-/// Text that fits a cell: one line of at most `most` characters, without anything that moves a terminal's cursor.
-pub fn cell(text: &str, most: usize) -> String {
+/// Text that fits a cell: one line of at most `limit` characters, without anything that moves a terminal's cursor.
+pub fn cell(text: &str, limit: usize) -> String {
     let mut line: String = text
         .chars()
         .map(|c| if c.is_control() || is_direction(c) { ' ' } else { c })
-        .take(most.saturating_add(1))
+        .take(limit.saturating_add(1))
         .collect();
-    if line.chars().count() > most {
-        line = line.chars().take(most.saturating_sub(1)).collect();
+    if line.chars().count() > limit {
+        line = line.chars().take(limit.saturating_sub(1)).collect();
         line.push('…');
     }
     line
@@ -19,13 +19,13 @@ fn is_direction(c: char) -> bool {
     matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// The first line with text, as a cell of at most `most` characters. A line that ends in a colon, as in the message of a Rust
+/// The first line with text, as a cell of at most `limit` characters. A line that ends in a colon, as in the message of a Rust
 /// panic, is joined with the next.
-pub fn first_line(text: &str, most: usize) -> String {
+pub fn first_line(text: &str, limit: usize) -> String {
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     match lines.next().unwrap_or_default() {
-        line if line.ends_with(':') => cell(format!("{line} {}", lines.next().unwrap_or_default()).trim_end(), most),
-        line => cell(line, most),
+        line if line.ends_with(':') => cell(format!("{line} {}", lines.next().unwrap_or_default()).trim_end(), limit),
+        line => cell(line, limit),
     }
 }
 

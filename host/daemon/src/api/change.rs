@@ -37,7 +37,7 @@ pub enum Change {
 
 /// A change in words.
 #[derive(Debug)]
-pub struct Verb {
+pub struct OperationWords {
     /// The command.
     pub name: &'static str,
     /// Its past participle.
@@ -50,7 +50,7 @@ pub struct Verb {
     pub default: &'static [Status],
 }
 
-pub const RETRY: Verb = Verb {
+pub const RETRY: OperationWords = OperationWords {
     name: "retry",
     done: "retried",
     now: "pending",
@@ -60,10 +60,10 @@ pub const RETRY: Verb = Verb {
 
 const UNFINISHED: &[Status] = &[Status::Pending, Status::Running, Status::Failed];
 
-pub const CANCEL: Verb =
-    Verb { name: "cancel", done: "cancelled", now: "cancelled", from: UNFINISHED, default: UNFINISHED };
+pub const CANCEL: OperationWords =
+    OperationWords { name: "cancel", done: "cancelled", now: "cancelled", from: UNFINISHED, default: UNFINISHED };
 
-pub const DELETE: Verb = Verb {
+pub const DELETE: OperationWords = OperationWords {
     name: "delete",
     done: "deleted",
     now: "deleted",
@@ -111,7 +111,7 @@ impl From<Deleted> for Batch {
 }
 
 impl Change {
-    pub const fn verb(&self) -> &'static Verb {
+    pub const fn operation(&self) -> &'static OperationWords {
         match self {
             Self::Retry(_) => &RETRY,
             Self::Cancel => &CANCEL,
@@ -155,7 +155,12 @@ impl Change {
                     continue;
                 }
                 Err(source) => {
-                    return Err(Interrupted { changed: sum.changed, all: jobs.len(), done: self.verb().done, source });
+                    return Err(Interrupted {
+                        changed: sum.changed,
+                        all: jobs.len(),
+                        done: self.operation().done,
+                        source,
+                    });
                 }
                 Ok(batch) => batch,
             };

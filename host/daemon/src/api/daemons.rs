@@ -43,7 +43,7 @@ impl From<&Daemon> for DaemonObject {
             seen_at: Instant(daemon.seen_at),
             slots: daemon.slots,
             busy: daemon.busy,
-            drained_at: daemon.drained_at.map(Instant),
+            drained_at: daemon.quiet_since.map(Instant),
         }
     }
 }
@@ -71,7 +71,7 @@ pub fn describe(daemons: &[Daemon]) -> String {
 
 fn describe_one(daemon: &Daemon) -> String {
     let worker = cell(&daemon.worker, 80);
-    if daemon.drained_at.is_some() {
+    if daemon.quiet_since.is_some() {
         return format!("{worker} is drained and claims no jobs");
     }
     let types: Vec<String> = served(daemon).map(|plugin| format!("`{}`", cell(&plugin.job_type, 64))).collect();
@@ -85,7 +85,7 @@ fn describe_one(daemon: &Daemon) -> String {
 
 /// The plugins that serve their type, or will once they are compiled.
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
-    daemon.plugins.iter().filter(|_| daemon.drained_at.is_none()).filter(|plugin| {
+    daemon.plugins.iter().filter(|_| daemon.quiet_since.is_none()).filter(|plugin| {
         // A missing, broken or refused file with a digest has an older version that still serves.
         plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "refused")
     })
@@ -197,7 +197,7 @@ mod tests {
             seen_at: Timestamp::now(),
             slots: 1,
             busy: 0,
-            drained_at: None,
+            quiet_since: None,
             plugins: plugins.iter().map(report).collect(),
         }
     }
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_type_that_is_not_served_says_what_runs() {
+    fn a_type_that_is_not_served_reports_what_runs() {
         let daemons = [daemon("one", &[]), daemon("two", &[("a", "serving", Some("1")), ("b", "missing", None)])];
         let advice = Service::of("x", &daemons).advice("x").unwrap();
         let expected = "no running daemon serves `x`: 2 daemons are running: one serves no type; two serves `a`";
@@ -241,9 +241,9 @@ mod tests {
     }
 
     #[test]
-    fn a_drained_daemon_serves_nothing() {
-        let drained = Daemon { drained_at: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
-        let advice = Service::of("a", &[drained]).advice("a").unwrap();
+    fn a_quiet_daemon_serves_nothing() {
+        let quiet = Daemon { quiet_since: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
+        let advice = Service::of("a", &[quiet]).advice("a").unwrap();
         assert!(advice.ends_with("1 daemon is running: one is drained and claims no jobs"), "{advice}");
     }
 

@@ -63,12 +63,12 @@ impl DeadGroups {
 
 /// Groups jobs, which come in the order of their end, the latest first.
 fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
-    let (mut groups, mut places) = (Vec::<DeadGroup>::new(), HashMap::new());
+    let (mut groups, mut indexes) = (Vec::<DeadGroup>::new(), HashMap::new());
     for job in jobs {
         let error = first_line(job.error.as_deref().unwrap_or_default(), MAX_ERROR);
         let same = without_numbers(&error);
         let at = job.completed_at.unwrap_or(Timestamp::from_millis(0));
-        let place = *places.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
+        let index = *indexes.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
             let (r#type, fingerprint) = (job.job_type.clone(), fingerprint(&job.job_type, &same));
             let (first_at, last_at, example) = (Instant(at), Instant(at), job.id.as_str().to_owned());
             groups.push(DeadGroup {
@@ -83,9 +83,9 @@ fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
             });
             groups.len() - 1
         });
-        groups[place].count += 1;
-        groups[place].first_at = Instant(at);
-        groups[place].jobs.push(job.reference);
+        groups[index].count += 1;
+        groups[index].first_at = Instant(at);
+        groups[index].jobs.push(job.reference);
     }
     groups
 }

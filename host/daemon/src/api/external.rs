@@ -32,7 +32,7 @@ fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item =
 }
 
 /// Says that no worker asks for jobs of a type, if that is so.
-pub(crate) fn unasked(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
+pub(crate) fn no_worker_warning(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
     let since = last_asked(job_type, daemons).filter(|since| now.since(*since) >= SILENT)?;
     let (job_type, time) = (cell(job_type, 64), when::coarse(now.since(since)));
     Some(format!("`{job_type}` is served by external workers, and none has asked for jobs for {time}"))

@@ -7,7 +7,7 @@ use jobq_sandbox::plugins::{NotServed, PluginTypes};
 
 use super::cell::cell;
 use super::daemons::Service;
-use super::external::{is_external, unasked};
+use super::external::{is_external, no_worker_warning};
 use super::{Code, Failure};
 use crate::config::{Settings, suggest};
 
@@ -82,7 +82,7 @@ pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
 pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Option<String> {
     let quoted = cell(job_type, 64);
     match Service::of(job_type, running) {
-        Service::Served => unasked(job_type, running, Timestamp::now()),
+        Service::Served => no_worker_warning(job_type, running, Timestamp::now()),
         Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
         Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` says why")),
         Service::Unserved { .. } => {

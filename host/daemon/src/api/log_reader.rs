@@ -21,14 +21,14 @@ impl LogReader {
             lines.drain(..self.seen.min(1));
         } else {
             lines = store.logs(id, 0).await?;
-            self.seen = self.forget_known(&mut lines);
+            self.seen = self.drop_seen(&mut lines);
         }
         self.take(&lines);
         Ok(lines)
     }
 
     /// Drops the lines that were read before and returns their number.
-    fn forget_known(&self, lines: &mut Vec<LogLine>) -> usize {
+    fn drop_seen(&self, lines: &mut Vec<LogLine>) -> usize {
         let lease = self.last.as_ref().map_or(i64::MIN, |line| line.lease);
         let older = lines.iter().take_while(|line| line.lease < lease).count();
         let same = lines[older..].iter().take_while(|line| line.lease == lease).count();
@@ -41,8 +41,8 @@ impl LogReader {
         self.seen += lines.len();
         let Some(last) = lines.last() else { return };
         let of_last = lines.iter().filter(|line| line.lease == last.lease).count();
-        let goes_on = self.last.as_ref().is_some_and(|before| before.lease == last.lease);
-        self.of_last = if goes_on { self.of_last + of_last } else { of_last };
+        let continues = self.last.as_ref().is_some_and(|before| before.lease == last.lease);
+        self.of_last = if continues { self.of_last + of_last } else { of_last };
         self.last = Some(last.clone());
     }
 }
@@ -59,14 +59,14 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_finds_its_place_again_when_attempts_were_forgotten() {
+    fn a_reader_finds_its_position_again_when_attempts_were_forgotten() {
         let mut reader = LogReader::default();
         reader.take(&[line(1, "a"), line(2, "b"), line(2, "b")]);
         let mut kept = vec![line(2, "b"), line(2, "b"), line(2, "b"), line(3, "c")];
-        assert_eq!(reader.forget_known(&mut kept), 2);
+        assert_eq!(reader.drop_seen(&mut kept), 2);
         assert_eq!(kept, [line(2, "b"), line(3, "c")]);
         let mut kept = vec![line(3, "c")];
-        assert_eq!(reader.forget_known(&mut kept), 0);
+        assert_eq!(reader.drop_seen(&mut kept), 0);
         assert_eq!(kept, [line(3, "c")]);
     }
 

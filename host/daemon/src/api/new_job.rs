@@ -194,7 +194,7 @@ pub(crate) fn due(at: Option<&str>, delay: Option<&str>) -> Result<Option<Due>, 
         (Some(_), Some(_)) => Err(Failure::usage("both `at` and `in` are given: expected one of them")),
         (Some(text), None) => parse::instant(text).map(|instant| Some(Due::At(instant))),
         (None, Some(text)) => match parse::duration(text)? {
-            delay if delay <= parse::FARTHEST => Ok(Some(Due::In(delay))),
+            delay if delay <= parse::MAX_DELAY => Ok(Some(Due::In(delay))),
             _ => Err(Failure::usage(format!("`{text}` is too far ahead: expected at most 1000 years"))),
         },
         (None, None) => Ok(None),
@@ -232,11 +232,11 @@ pub struct EnqueuedObject {
 }
 
 impl From<&Enqueued> for EnqueuedObject {
-    fn from(answer: &Enqueued) -> Self {
+    fn from(result: &Enqueued) -> Self {
         Self {
-            id: answer.id().as_str().to_owned(),
-            added: matches!(answer, Enqueued::Added(_)),
-            replaced: matches!(answer, Enqueued::Replaced(_)),
+            id: result.id().as_str().to_owned(),
+            added: matches!(result, Enqueued::Added(_)),
+            replaced: matches!(result, Enqueued::Replaced(_)),
         }
     }
 }

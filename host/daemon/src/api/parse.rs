@@ -10,7 +10,7 @@ use jobq_queue::{Moment, Tags, Timestamp};
 use super::Failure;
 
 /// The farthest that a job may be due from now.
-pub const FARTHEST: Duration = Duration::from_secs(1000 * 366 * 86_400);
+pub const MAX_DELAY: Duration = Duration::from_secs(1000 * 366 * 86_400);
 
 /// A duration such as `2h 30m`.
 pub fn duration(text: &str) -> Result<Duration, Failure> {
@@ -37,7 +37,7 @@ pub(crate) fn instant(text: &str) -> Result<Timestamp, Failure> {
     if instant < Timestamp::EARLIEST_DUE {
         return Err(Failure::usage(format!("`{text}` is too long ago: expected an instant after 2001-09-09")));
     }
-    if instant > Timestamp::now().after(FARTHEST) {
+    if instant > Timestamp::now().after(MAX_DELAY) {
         return Err(Failure::usage(format!("`{text}` is too far ahead: expected at most 1000 years")));
     }
     Ok(instant)

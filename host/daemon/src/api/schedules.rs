@@ -113,6 +113,6 @@ pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Resu
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
     let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
     let job = plan.job(Due::In(Duration::ZERO), priority);
-    let answer = store.enqueue(vec![job]).await?.pop();
-    Ok(answer.ok_or(StoreError::Closed)?)
+    let result = store.enqueue(vec![job]).await?.pop();
+    Ok(result.ok_or(StoreError::Closed)?)
 }

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distances_are_said_in_their_largest_unit() {
+    fn distances_are_formatted_in_their_largest_unit() {
         let now = Timestamp::from_millis(1_700_000_000_000);
         for (seconds, ahead, behind) in [
             (0, "now", "now"),

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::cell::{cell, first_line};
 use super::daemons::Service;
-use super::external::{last_asked, unasked, was_asked};
+use super::external::{last_asked, no_worker_warning, was_asked};
 use super::instant::Instant;
 use super::lookup::no_such_job;
 use super::words::JobStatus;
@@ -236,7 +236,7 @@ fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
 /// It waits for a program outside the daemon.
 fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
     let asked = last_asked(&job.job_type, daemons)?;
-    let message = unasked(&job.job_type, daemons, *now).unwrap_or_else(|| {
+    let message = no_worker_warning(&job.job_type, daemons, *now).unwrap_or_else(|| {
         let waits = format!("it waits for an external worker of `{}`", cell(&job.job_type, 64));
         if was_asked(&job.job_type, daemons) {
             format!("{waits} that has room: the last one asked for jobs {}", when::relative(asked, *now))
@@ -260,11 +260,11 @@ fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Rea
         return Some(Reason::new("slots_full", message));
     }
     let share = |daemon: &&Daemon| match concurrency {
-        Some(most) => most.get() as usize,
+        Some(max_attempts) => max_attempts.get() as usize,
         None => default_share(daemon.slots as usize, daemon.plugins.len()),
     };
-    let most: usize = serving.iter().map(share).sum();
-    (*running >= most).then(|| {
+    let max_attempts: usize = serving.iter().map(share).sum();
+    (*running >= max_attempts).then(|| {
         let message = format!(
             "{running} jobs of `{job_type}` run, as many as one type may: raise `jobs.{job_type}.concurrency`, or wait \
              until one ends"
@@ -316,7 +316,7 @@ mod tests {
             seen_at: now,
             slots: 2,
             busy: 1,
-            drained_at: None,
+            quiet_since: None,
             plugins: vec![plugin("serving", Some("1"))],
         };
         let job = table.jobs().next().unwrap().clone();

@@ -10,17 +10,17 @@ use super::{Database, Queue, Settings};
 
 impl Settings {
     /// How the store of the settings is opened.
-    pub fn store_options(&self, patience: Option<Duration>) -> Backend {
+    pub fn store_options(&self, lock_timeout: Option<Duration>) -> Backend {
         match self.queue.database.clone() {
-            Database::File(file) => self.file_options(file, patience).into(),
+            Database::File(file) => self.file_options(file, lock_timeout).into(),
             Database::Postgres(url) => self.server_options(url).into(),
         }
     }
 
     /// The queue of the settings, in this file.
-    pub fn file_options(&self, database: PathBuf, patience: Option<Duration>) -> QueueOptions {
+    pub fn file_options(&self, database: PathBuf, lock_timeout: Option<Duration>) -> QueueOptions {
         let Queue { table, durability, .. } = self.queue.clone();
-        QueueOptions { database, table, durability, busy_timeout: patience }
+        QueueOptions { database, table, durability, busy_timeout: lock_timeout }
     }
 
     /// The queue of the settings, on this server.

@@ -104,7 +104,7 @@ pub(super) fn word<T: Copy>(words: &'static [(&'static str, T)]) -> Kind<'static
 const DURATION: &str = r"^\s*(0|([0-9]+(\.[0-9]+)?\s*[A-Za-zµ]+\s*)+)\s*$";
 
 /// A duration within `range`, with its unit. `default` shows which unit a number without one most likely means.
-pub fn duration<'k>(range: RangeInclusive<Duration>, default: Duration) -> Kind<'k, Duration> {
+pub(super) fn duration<'k>(range: RangeInclusive<Duration>, default: Duration) -> Kind<'k, Duration> {
     Kind::new(json!({ "type": "string", "pattern": DURATION }), move |setting| {
         let expected = "a duration such as \"30s\" or \"1h30m\"";
         let text = match &setting.value.shape {

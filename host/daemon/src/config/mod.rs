@@ -27,7 +27,7 @@ use self::check::check_valid_parts;
 pub use self::keys::database::Database;
 pub use self::keys::secrets::SecretSource;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
-pub use self::problem::{ConfigError, Look, Problem, render};
+pub use self::problem::{ConfigError, Problem, RenderStyle, render};
 pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
 pub use self::source::environment::Environment;

@@ -79,16 +79,16 @@ pub(super) fn shown(text: &str) -> String {
 
 /// How problems are drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Look {
+pub enum RenderStyle {
     /// ASCII without colour: for files, pipes and `NO_COLOR`.
     Plain,
     /// For a terminal.
     Colour,
 }
 
-/// The settings cannot be used. Holds every problem, in the order of the text; displays as [`Look::Plain`].
+/// The settings cannot be used. Holds every problem, in the order of the text; displays as [`RenderStyle::Plain`].
 #[derive(Debug, Error)]
-#[error("{}", self.render(Look::Plain).trim_end())]
+#[error("{}", self.render(RenderStyle::Plain).trim_end())]
 pub struct ConfigError {
     problems: Vec<Problem>,
 }
@@ -114,16 +114,16 @@ impl ConfigError {
     }
 
     /// Draws the problems, as [`render`] does.
-    pub fn render(&self, look: Look) -> String {
-        render(&self.problems, look)
+    pub fn render(&self, style: RenderStyle) -> String {
+        render(&self.problems, style)
     }
 }
 
 /// Draws each problem with its line, a caret and what would be right.
-pub fn render(problems: &[Problem], look: Look) -> String {
-    let theme = match look {
-        Look::Plain => GraphicalTheme::none(),
-        Look::Colour => GraphicalTheme::unicode(),
+pub fn render(problems: &[Problem], style: RenderStyle) -> String {
+    let theme = match style {
+        RenderStyle::Plain => GraphicalTheme::none(),
+        RenderStyle::Colour => GraphicalTheme::unicode(),
     };
     let handler = GraphicalReportHandler::new_themed(theme)
         .without_syntax_highlighting()

@@ -127,7 +127,7 @@ impl<'a, 'f> Section<'a, 'f> {
                 );
             }
             let help = format!("keys of [{}]: {}", self.path, names().collect::<Vec<_>>().join(", "));
-            return Unknown::Foreign(UnknownKey { key: entry.key.clone(), problem, help });
+            return Unknown::Unrelated(UnknownKey { key: entry.key.clone(), problem, help });
         };
         let label = if entry.key_span.origin() == Origin::Variable {
             let path = format!("{}.{near}", self.path).replace('.', "__");
@@ -142,20 +142,20 @@ impl<'a, 'f> Section<'a, 'f> {
 /// An unknown key: explained by this table, or perhaps a key of another one.
 enum Unknown {
     Explained(Problem),
-    Foreign(UnknownKey),
+    Unrelated(UnknownKey),
 }
 
 impl Unknown {
     fn report(self, findings: &mut Findings) {
         match self {
             Self::Explained(problem) => findings.problems.push(problem),
-            Self::Foreign(key) => findings.unknown_keys.push(key),
+            Self::Unrelated(key) => findings.unknown_keys.push(key),
         }
     }
 }
 
 /// A value that is a table with keys of its own: `declare` declares and reads them into a default value.
-pub fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, &mut T) + 'k) -> Kind<'k, T> {
+pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, &mut T) + 'k) -> Kind<'k, T> {
     let read = move |path: String, value: Option<&Value>, findings: &mut Findings| {
         let mut read = T::default();
         let mut section = Section::open(path, value, findings);

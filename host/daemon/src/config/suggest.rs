@@ -4,7 +4,7 @@
 ///
 /// At most a third of the letters, but at least one, may differ. Of equally close candidates, the first wins.
 pub fn closest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    if word.len() > LONGEST {
+    if word.len() > MAX_LEN {
         return None;
     }
     let word = normal(word);
@@ -17,7 +17,7 @@ pub fn closest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 }
 
 /// Computing the distance costs the product of both lengths; longer words are not typos.
-const LONGEST: usize = 200;
+const MAX_LEN: usize = 200;
 
 fn normal(word: &str) -> String {
     word.to_lowercase().replace('-', "_")
@@ -30,7 +30,7 @@ mod tests {
     #[test]
     fn a_typo_finds_the_word() {
         let words = ["concurrency", "types", "poll_interval", "max_poll_interval", "lease"];
-        for (typed, meant) in [
+        for (typed, intended) in [
             ("concurency", "concurrency"),
             ("Types", "types"),
             ("type", "types"),
@@ -38,7 +38,7 @@ mod tests {
             ("max_pol_intervall", "max_poll_interval"),
             ("laese", "lease"),
         ] {
-            assert_eq!(closest(typed, words), Some(meant), "{typed}");
+            assert_eq!(closest(typed, words), Some(intended), "{typed}");
         }
     }
 

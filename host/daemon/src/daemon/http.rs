@@ -17,7 +17,7 @@ use crate::server::{Certificate, Server, Setup};
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// How long its connections to the database may take to open.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The HTTP interface, or why there is none yet.
 pub(crate) struct Http {
@@ -76,8 +76,8 @@ impl Http {
     }
 
     /// The daemon is stopping.
-    pub(crate) fn drain(&self) {
-        self.server.iter().for_each(Server::drain);
+    pub(crate) fn begin_shutdown(&self) {
+        self.server.iter().for_each(Server::begin_shutdown);
     }
 
     /// Closes every connection. The store that it has read from is left to be closed.
@@ -98,7 +98,7 @@ async fn serve(
     plugins: Arc<Registry>,
 ) -> Result<Server, String> {
     let certificate = settings.server.tls.as_ref().map(Certificate::load).transpose();
-    let certificate = certificate.map_err(|error| format!("{error}; {}", error.cure()))?;
+    let certificate = certificate.map_err(|error| format!("{error}; {}", error.hint()))?;
     let listener = TcpListener::bind(address).await.map_err(|error| {
         let reason = match error.kind() {
             ErrorKind::AddrInUse => {
@@ -109,7 +109,7 @@ async fn serve(
         format!("{reason}; `listen` in [server] of jobq.toml sets another address, or \"off\"")
     })?;
     // Reads with their own threads, so that a long list doesn't delay the daemon.
-    let options = settings.store_options(Some(PATIENCE));
+    let options = settings.store_options(Some(TIMEOUT));
     let reads = tokio::task::spawn_blocking(|| jobq_queue::open(options, OpenMode::Existing)).await;
     let reads = reads.ok().and_then(Result::ok).unwrap_or_else(|| store.clone());
     let setup = Setup {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry, State};
-use jobq_worker::{Pool, Setup, WorkerOptions, last_moments};
+use jobq_worker::{Pool, Setup, WorkerOptions, final_flush};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -157,7 +157,7 @@ impl Daemon {
     /// Running attempts get `worker.shutdown_grace` to finish, and are requeued after that. Cancelling `at_once` ends the
     /// grace period early.
     pub fn stop(self, at_once: CancellationToken) -> impl Future<Output = ()> {
-        self.http.drain();
+        self.http.begin_shutdown();
         let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
         async move {
             self.pool.stop(at_once.clone()).await;
@@ -175,7 +175,7 @@ impl Daemon {
             };
             tokio::select! {
                 () = close => {}
-                () = last_moments(grace_end, &at_once, CLOSE_TIMEOUT) => {
+                () = final_flush(grace_end, &at_once, CLOSE_TIMEOUT) => {
                     tracing::warn!("the database could not be closed in time; nothing is lost");
                 }
             }

@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 const CHECK: Duration = Duration::from_secs(5);
 
 /// Jobs that are announced after a look. More only are counted.
-const MOST: usize = 5;
+const MAX_ANNOUNCED: usize = 5;
 
 /// Jobs that have ended are looked for up to here.
 const COUNTED: usize = 100;
@@ -132,11 +132,11 @@ impl Seen {
             events.push(failed.into());
         }
         events.sort_by_key(|event| std::cmp::Reverse(event.at));
-        let skipped = events.len().saturating_sub(MOST);
+        let skipped = events.len().saturating_sub(MAX_ANNOUNCED);
         if skipped > 0 {
             app.feed.add("skipped", &Skipped { count: skipped });
         }
-        events.iter().take(MOST).rev().for_each(|event| app.feed.add("job", event));
+        events.iter().take(MAX_ANNOUNCED).rev().for_each(|event| app.feed.add("job", event));
         Ok(())
     }
 

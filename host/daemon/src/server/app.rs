@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::cached::Cached;
 use super::feed::Feed;
-use super::pulse::Pulse;
+use super::pulse::ChangeNotifier;
 use crate::api::change::Queue;
 use crate::api::dead_groups::DeadGroups;
 use crate::api::status::count;
@@ -51,9 +51,9 @@ pub(super) struct App {
     /// The name of the daemon in the column `worker`.
     pub(super) worker: String,
     /// Cancelled when the daemon begins to stop.
-    pub(super) draining: CancellationToken,
+    pub(super) stopping: CancellationToken,
     /// Changes of the queue.
-    pub(super) pulse: Pulse,
+    pub(super) pulse: ChangeNotifier,
     /// The number of jobs in each state. Counting millions of completed jobs takes a while.
     counts: Cached<Counts>,
     /// Dead jobs in groups.
@@ -75,12 +75,12 @@ impl App {
     pub(super) fn new(setup: Setup) -> Self {
         let Setup { store, reads, settings, worker, failures, external, plugins } = setup;
         Self {
-            pulse: Pulse::start(reads.clone()),
+            pulse: ChangeNotifier::start(reads.clone()),
             store,
             reads,
             settings: ArcSwap::from_pointee(settings),
             worker,
-            draining: CancellationToken::new(),
+            stopping: CancellationToken::new(),
             counts: Cached::default(),
             dead: Cached::default(),
             large_bodies: Semaphore::new(LARGE_BODIES),

@@ -7,10 +7,10 @@ use jobq_queue::StoreError;
 use parking_lot::Mutex;
 
 /// A value stays valid for this many times as long as it took to read.
-const REST: u32 = 20;
+const COOLDOWN_FACTOR: u32 = 20;
 
 /// A value that takes longer to read is read behind the back of whoever asks.
-const PATIENCE: Duration = Duration::from_millis(20);
+const TIMEOUT: Duration = Duration::from_millis(20);
 
 /// A value that is older helps nobody.
 const MAX_AGE: Duration = Duration::from_secs(60);
@@ -43,7 +43,7 @@ impl<T: Clone + Send + 'static> Cached<T> {
         if let Some(value) = self.latest(Latest::is_valid) {
             return Ok(value);
         }
-        let Some(old) = self.latest(|latest| latest.took > PATIENCE && latest.read_at.elapsed() < MAX_AGE) else {
+        let Some(old) = self.latest(|latest| latest.took > TIMEOUT && latest.read_at.elapsed() < MAX_AGE) else {
             let _reading = self.reading.lock().await;
             return match self.latest(Latest::is_valid) {
                 Some(value) => Ok(value),
@@ -73,7 +73,7 @@ impl<T: Clone + Send + 'static> Cached<T> {
 
 impl<T> Latest<T> {
     fn is_valid(&self) -> bool {
-        self.read_at.elapsed() < self.took * REST
+        self.read_at.elapsed() < self.took * COOLDOWN_FACTOR
     }
 }
 
@@ -110,12 +110,12 @@ mod tests {
         assert_eq!(cached.get(read()).await.unwrap(), 0);
         took(MAX_AGE, Duration::ZERO);
         assert_eq!(cached.get(read()).await.unwrap(), 0, "it is still valid");
-        took(PATIENCE * 2, PATIENCE * 2 * REST);
+        took(TIMEOUT * 2, TIMEOUT * 2 * COOLDOWN_FACTOR);
         assert_eq!(cached.get(read()).await.unwrap(), 0, "the old one, while a new one is read");
         while reads.load(Ordering::SeqCst) < 2 {
             tokio::task::yield_now().await;
         }
-        took(Duration::ZERO, PATIENCE);
+        took(Duration::ZERO, TIMEOUT);
         assert_eq!(cached.get(read()).await.unwrap(), 2, "a fast value is never old");
         took(MAX_AGE, Duration::ZERO);
         cached.forget();

@@ -89,21 +89,21 @@ impl Server {
                 is_new.then_some(certificate)
             }
             Err(error) => {
-                tracing::error!("the certificate of the HTTP API stays as it was: {error}; {}", error.cure());
+                tracing::error!("the certificate of the HTTP API stays as it was: {error}; {}", error.hint());
                 None
             }
         }
     }
 
     /// The daemon is stopping: from now on it takes no new jobs by HTTP, and says that it is not ready.
-    pub(crate) fn drain(&self) {
-        self.app.draining.cancel();
+    pub(crate) fn begin_shutdown(&self) {
+        self.app.stopping.cancel();
     }
 
     /// Closes every connection. Returns after a fraction of a second, whatever the clients do, with the store that it has read
     /// from, which is left to be closed.
     pub(crate) async fn stop(self) -> Arc<dyn Store> {
-        self.drain();
+        self.begin_shutdown();
         self.stop.cancel();
         _ = self.accepting.await;
         self.app.reads.clone()

@@ -23,7 +23,7 @@ pub(super) struct Operation {
     parameters: Vec<Value>,
     has_filter: bool,
     body: Option<MakeSchema>,
-    answer: Option<MakeSchema>,
+    response: Option<MakeSchema>,
     /// The type of an answer that is no JSON.
     text: Option<&'static str>,
     status: u16,
@@ -44,7 +44,7 @@ impl Operation {
             parameters: named.map(parameter).collect(),
             has_filter: false,
             body: None,
-            answer: None,
+            response: None,
             text: None,
             status: 200,
             role: Some(role),
@@ -57,7 +57,7 @@ impl Operation {
     }
 
     /// Clients need no token.
-    pub(super) fn for_everybody(self) -> Self {
+    pub(super) fn unauthenticated(self) -> Self {
         Self { role: None, ..self }
     }
 
@@ -71,9 +71,9 @@ impl Operation {
         self.parameter(name, "header", about)
     }
 
-    fn parameter(mut self, name: &str, place: &str, about: &str) -> Self {
+    fn parameter(mut self, name: &str, location: &str, about: &str) -> Self {
         self.parameters
-            .push(json!({ "name": name, "in": place, "description": about, "schema": { "type": "string" } }));
+            .push(json!({ "name": name, "in": location, "description": about, "schema": { "type": "string" } }));
         self
     }
 
@@ -88,12 +88,12 @@ impl Operation {
     }
 
     /// The answer is a JSON value of this type.
-    pub(super) fn answers<T: JsonSchema>(self) -> Self {
-        Self { answer: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    pub(super) fn responds_with<T: JsonSchema>(self) -> Self {
+        Self { response: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
     /// The answer is text of this type.
-    pub(super) fn answers_text(self, text: &'static str) -> Self {
+    pub(super) fn responds_with_text(self, text: &'static str) -> Self {
         Self { text: Some(text), ..self }
     }
 
@@ -114,14 +114,14 @@ pub(super) struct Description {
     /// For what clients send: a key with a default may be left out.
     requests: SchemaGenerator,
     /// For what they get: every key is there.
-    answers: SchemaGenerator,
+    responds_with: SchemaGenerator,
 }
 
 impl Default for Description {
     fn default() -> Self {
         let settings = || SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = SCHEMAS.into());
-        let (requests, answers) = (settings().for_deserialize(), settings().for_serialize());
-        Self { paths: Map::new(), requests: requests.into_generator(), answers: answers.into_generator() }
+        let (requests, responds_with) = (settings().for_deserialize(), settings().for_serialize());
+        Self { paths: Map::new(), requests: requests.into_generator(), responds_with: responds_with.into_generator() }
     }
 }
 
@@ -132,14 +132,14 @@ impl Description {
         if operation.has_filter {
             parameters.extend(self.filter_parameters());
         }
-        let problem = self.answers.subschema_for::<Problem>();
+        let problem = self.responds_with.subschema_for::<Problem>();
         let mut success = json!({ "description": operation.summary });
         let mut failure = json!({
             "description": "Why not",
             "content": { "application/problem+json": { "schema": problem } },
         });
-        if let Some(answer) = operation.answer {
-            success["content"] = json!({ "application/json": { "schema": answer(&mut self.answers) } });
+        if let Some(response) = operation.response {
+            success["content"] = json!({ "application/json": { "schema": response(&mut self.responds_with) } });
         } else if let Some(text) = operation.text {
             success["content"] = json!({ text: { "schema": { "type": "string" } } });
             failure["content"][text] = json!({ "schema": { "type": "string" } });
@@ -174,7 +174,7 @@ impl Description {
     /// The whole document.
     pub(super) fn document(mut self) -> Value {
         let mut schemas = self.requests.take_definitions(true);
-        schemas.extend(self.answers.take_definitions(true));
+        schemas.extend(self.responds_with.take_definitions(true));
         json!({
             "openapi": "3.1.0",
             "info": {

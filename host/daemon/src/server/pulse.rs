@@ -20,12 +20,12 @@ const MAX_POLL: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Beats when the queue has changed, at most every 25 ms.
-pub(super) struct Pulse {
+pub(super) struct ChangeNotifier {
     beats: watch::Receiver<u64>,
     _task: AbortOnDropHandle<()>,
 }
 
-impl Pulse {
+impl ChangeNotifier {
     pub(super) fn start(store: Arc<dyn Store>) -> Self {
         let (beat, beats) = watch::channel(0);
         Self { beats, _task: AbortOnDropHandle::new(tokio::spawn(follow(store, beat))) }
@@ -42,7 +42,7 @@ impl Pulse {
 async fn follow(store: Arc<dyn Store>, beat: watch::Sender<u64>) {
     let mut seen = ChangeCursor::default();
     loop {
-        match store.change(seen, POLL, MAX_POLL).await {
+        match store.wait_for_change(seen, POLL, MAX_POLL).await {
             Ok(cursor) => {
                 seen = cursor;
                 beat.send_modify(|count| *count += 1);

@@ -98,50 +98,60 @@ pub(super) fn router(app: Arc<App>) -> Router {
 
 fn reading(routes: Routes) -> Routes {
     routes
-        .get("/livez", "Whether the daemon answers", |it| it.for_everybody().answers_text("text/plain"), health::livez)
+        .get(
+            "/livez",
+            "Whether the daemon answers",
+            |it| it.unauthenticated().responds_with_text("text/plain"),
+            health::livez,
+        )
         .get(
             "/readyz",
             "Whether the daemon runs jobs",
-            |it| it.for_everybody().answers_text("text/plain"),
+            |it| it.unauthenticated().responds_with_text("text/plain"),
             health::readyz,
         )
         .get(
             "/v1/status",
             "The number of jobs in each state, pauses and daemons",
-            |it| it.answers::<status::QueueStatus>(),
+            |it| it.responds_with::<status::QueueStatus>(),
             status::status,
         )
-        .get("/v1/types", "The job types", |it| it.answers::<types::Types>(), types::types)
+        .get("/v1/types", "The job types", |it| it.responds_with::<types::Types>(), types::types)
         .get(
             "/v1/plugins",
             "What serves each type, in each daemon",
-            |it| it.answers::<plugins::Plugins>(),
+            |it| it.responds_with::<plugins::Plugins>(),
             plugins::plugins,
         )
         .get(
             "/v1/daemons",
             "The daemons that run on the queue",
-            |it| it.answers::<daemons::Daemons>(),
+            |it| it.responds_with::<daemons::Daemons>(),
             daemons::daemons,
         )
         .get(
             "/v1/schedules",
             "The schedules with their next times",
-            |it| it.answers::<schedules::Schedules>(),
+            |it| it.responds_with::<schedules::Schedules>(),
             schedules::schedules,
         )
-        .get("/metrics", "The queue in numbers, for Prometheus", |it| it.answers_text("text/plain"), metrics::metrics)
+        .get(
+            "/metrics",
+            "The queue in numbers, for Prometheus",
+            |it| it.responds_with_text("text/plain"),
+            metrics::metrics,
+        )
         .get(
             "/v1/history",
             "What happened, with the jobs of all daemons and programs, as points of charts",
             |it| {
                 it.query("range", "how far back: `15m`, `1h` (the default), `24h` or `7d`")
                     .query("type", "only jobs of this type")
-                    .answers::<history::History>()
+                    .responds_with::<history::History>()
             },
             history::history,
         )
-        .get("/v1/dead", "Dead jobs in groups of the same error", |it| it.answers::<DeadGroups>(), dead::dead)
+        .get("/v1/dead", "Dead jobs in groups of the same error", |it| it.responds_with::<DeadGroups>(), dead::dead)
         .get(
             "/v1/jobs",
             "List jobs: finished ones by their end, others by their creation, the latest first",
@@ -150,33 +160,38 @@ fn reading(routes: Routes) -> Routes {
                     .query("sort", "`created`, `ended` (latest first) or `scheduled` (earliest first)")
                     .query("cursor", "`next` of the page before")
                     .query("limit", "the most jobs, 1 to 200; default 50")
-                    .answers::<jobs::Jobs>()
+                    .responds_with::<jobs::Jobs>()
             },
             jobs::list,
         )
-        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.filter().answers::<jobs::Count>(), jobs::count)
+        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.filter().responds_with::<jobs::Count>(), jobs::count)
         .get(
             "/v1/jobs/{id}",
             "A job with its attempts, steps, changes, parents and children",
             |it| {
                 it.query("wait", "answer when the job has ended, or after this time, at most `60s`")
-                    .answers::<JobDetails>()
+                    .responds_with::<JobDetails>()
             },
             jobs::one,
         )
         .get(
             "/v1/jobs/{id}/logs",
             "The log of a job; with `Accept: text/event-stream` as it is written",
-            |it| it.query("after", "`next` of the request before").answers::<jobs::Logs>(),
+            |it| it.query("after", "`next` of the request before").responds_with::<jobs::Logs>(),
             jobs::logs,
         )
-        .get("/v1/jobs/{id}/why", "Why a job doesn't run, and what to do about it", |it| it.answers::<Why>(), jobs::why)
+        .get(
+            "/v1/jobs/{id}/why",
+            "Why a job doesn't run, and what to do about it",
+            |it| it.responds_with::<Why>(),
+            jobs::why,
+        )
         .get(
             "/v1/events",
             "What changes in the queue, as server-sent events",
             |it| {
                 it.header("Last-Event-ID", "the id of the last event that was received")
-                    .answers_text("text/event-stream")
+                    .responds_with_text("text/event-stream")
             },
             events::events,
         )
@@ -195,7 +210,7 @@ fn changing(routes: Routes) -> Routes {
                     .query("force", FORCE)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
-                    .answers::<EnqueuedObject>()
+                    .responds_with::<EnqueuedObject>()
                     .with_status(201)
             },
             enqueue::add,
@@ -209,73 +224,78 @@ fn changing(routes: Routes) -> Routes {
                     .query("force", FORCE)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
-                    .answers::<enqueue::EnqueuedJobs>()
+                    .responds_with::<enqueue::EnqueuedJobs>()
             },
             enqueue::add_many,
         )
-        .add(edit.answers::<Job>(), changes::edit)
+        .add(edit.responds_with::<Job>(), changes::edit)
         .add(delete, changes::delete)
         .post(
             "/v1/jobs/{id}/retry",
             "Run a failed, dead or cancelled job again, now",
-            |it| it.takes::<RetryOptions>().answers::<ChangedJob>(),
+            |it| it.takes::<RetryOptions>().responds_with::<ChangedJob>(),
             changes::retry,
         )
-        .post("/v1/jobs/{id}/cancel", "Stop an unfinished job", |it| it.answers::<ChangedJob>(), changes::cancel)
+        .post("/v1/jobs/{id}/cancel", "Stop an unfinished job", |it| it.responds_with::<ChangedJob>(), changes::cancel)
         .post(
             "/v1/jobs/retry",
             "Run the jobs of a filter again; without states, the dead ones",
-            |it| it.takes::<Selection>().answers::<Changed>(),
+            |it| it.takes::<Selection>().responds_with::<Changed>(),
             changes::retry_many,
         )
         .post(
             "/v1/jobs/cancel",
             "Stop the jobs of a filter; without states, all unfinished ones",
-            |it| it.takes::<Selection>().answers::<Changed>(),
+            |it| it.takes::<Selection>().responds_with::<Changed>(),
             changes::cancel_many,
         )
         .post(
             "/v1/jobs/delete",
             "Delete the jobs of a filter; without states, the finished ones",
-            |it| it.takes::<Selection>().answers::<Changed>(),
+            |it| it.takes::<Selection>().responds_with::<Changed>(),
             changes::delete_many,
         )
         .post(
             "/v1/dead/{fingerprint}/retry",
             "Run the dead jobs of a group again",
-            |it| it.answers::<ChangedJobs>(),
+            |it| it.responds_with::<ChangedJobs>(),
             dead::retry,
         )
         .post(
             "/v1/types/{type}/pause",
             "Stop claiming the jobs of a type, or of all with `*`",
-            |it| it.takes::<types::PauseOptions>().answers::<PauseObject>(),
+            |it| it.takes::<types::PauseOptions>().responds_with::<PauseObject>(),
             types::pause,
         )
-        .post("/v1/types/{type}/resume", "End a pause", |it| it.answers::<PauseObject>(), types::resume)
+        .post("/v1/types/{type}/resume", "End a pause", |it| it.responds_with::<PauseObject>(), types::resume)
         .post(
             "/v1/daemons/{worker}/drain",
             "Let a daemon claim no more jobs, until it is resumed or restarted",
-            |it| it.answers::<DaemonObject>(),
-            daemons::drain,
+            |it| it.responds_with::<DaemonObject>(),
+            daemons::quiet,
         )
         .post(
             "/v1/daemons/{worker}/resume",
             "Let a drained daemon claim jobs again",
-            |it| it.answers::<DaemonObject>(),
+            |it| it.responds_with::<DaemonObject>(),
             daemons::resume,
         )
         .post(
             "/v1/schedules/{name}/run",
             "Enqueue a job of a schedule now",
-            |it| it.answers::<EnqueuedObject>(),
+            |it| it.responds_with::<EnqueuedObject>(),
             schedules::run,
         )
-        .post("/v1/schedules/{name}/pause", "Stop a schedule", |it| it.answers::<ScheduleObject>(), schedules::pause)
+        .post(
+            "/v1/schedules/{name}/pause",
+            "Stop a schedule",
+            |it| it.responds_with::<ScheduleObject>(),
+            schedules::pause,
+        )
         .post(
             "/v1/schedules/{name}/resume",
             "Let a schedule go on",
-            |it| it.answers::<ScheduleObject>(),
+            |it| it.responds_with::<ScheduleObject>(),
             schedules::resume,
         )
 }
@@ -290,14 +310,14 @@ fn working(routes: Routes) -> Routes {
                 it.for_role(Role::Work)
                     .takes::<work::ClaimBody>()
                     .query("wait", "answer when a job is due, or after this time, at most `60s`; default 0")
-                    .answers::<work::WorkJobs>()
+                    .responds_with::<work::WorkJobs>()
             },
             work::claim,
         )
         .post(
             "/v1/work/renew",
             "Keep jobs that take long, and hear which to stop",
-            |it| it.for_role(Role::Work).takes::<work::RenewBody>().answers::<work::Renewed>(),
+            |it| it.for_role(Role::Work).takes::<work::RenewBody>().responds_with::<work::Renewed>(),
             work::renew,
         )
         .post(
@@ -315,7 +335,7 @@ fn working(routes: Routes) -> Routes {
         .post(
             "/v1/work/step/begin",
             "Begin a step, or get the result that an earlier attempt has stored",
-            |it| it.for_role(Role::Work).takes::<work_steps::BeginBody>().answers::<work_steps::Begun>(),
+            |it| it.for_role(Role::Work).takes::<work_steps::BeginBody>().responds_with::<work_steps::Begun>(),
             work_steps::begin,
         )
         .post(

@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use jobq_daemon::config::{Look, check};
+use jobq_daemon::config::{RenderStyle, check};
 
 use super::environment;
 use super::rendering::render;
@@ -22,7 +22,7 @@ fn accepted_settings_have_the_expected_values() {
 fn refused_settings_have_the_expected_message() {
     for case in cases("refused") {
         let Err(error) = run(&case) else { panic!("{} is accepted", case.display()) };
-        let message = error.render(Look::Plain);
+        let message = error.render(RenderStyle::Plain);
         let clean: Vec<&str> = message.lines().map(str::trim_end).collect();
         compare(&case.with_extension("err"), &(clean.join("\n") + "\n"));
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jobq_daemon::config::{Look, check, keys};
+use jobq_daemon::config::{RenderStyle, check, keys};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::is_type;
 use proptest::prelude::*;
@@ -28,14 +28,14 @@ fn check_anything(text: &str, variables: &[(&str, &str)]) {
     if let Err(error) = check(text, "jobq.toml", Path::new(""), &environment(variables)) {
         assert!(!error.problems().is_empty());
         for problem in error.problems() {
-            let drawn = error.render(Look::Plain);
+            let drawn = error.render(RenderStyle::Plain);
             assert!(drawn.contains(problem.message()), "{drawn}");
             assert!(
                 problem.expected().is_none_or(|label| drawn.contains(label.lines().next().unwrap_or(""))),
                 "{drawn}"
             );
         }
-        assert!(!error.render(Look::Colour).is_empty());
+        assert!(!error.render(RenderStyle::Colour).is_empty());
     }
 }
 

@@ -82,7 +82,7 @@ fn a_file_that_everybody_can_read_is_noted() {
 fn a_missing_or_invalid_secret_is_reported_with_its_line() {
     let dir = tempfile::tempdir().unwrap();
     let variable = settings(&dir, "{ env = \"THE_KEY\" }");
-    for (value, said) in [
+    for (value, expected) in [
         (None, "is not set"),
         (Some(OsString::new()), "is empty"),
         (Some("a\0b".into()), "contains a NUL"),
@@ -91,16 +91,16 @@ fn a_missing_or_invalid_secret_is_reported_with_its_line() {
         (Some(OsString::from_vec(vec![0xff; 10])), "is not UTF-8"),
     ] {
         let error = variable.clone().with_secrets(|_| value.clone()).unwrap_err().to_string();
-        assert!(error.contains(&format!("the secret `KEY` of `a` {said}")), "{error}");
+        assert!(error.contains(&format!("the secret `KEY` of `a` {expected}")), "{error}");
         assert!(error.contains("jobq.toml:2:") && error.contains("^^"), "{error}");
     }
-    for (bytes, said) in
+    for (bytes, expected) in
         [(None, "cannot be read"), (Some(&b"\n"[..]), "is empty"), (Some(&b"hunt\0er2hunter2"[..]), "contains a NUL")]
     {
         _ = fs::remove_file(dir.path().join("key"));
         bytes.into_iter().for_each(|bytes| file(&dir, bytes, 0o600));
         let error = settings(&dir, "{ file = \"key\" }").with_secrets(|_| None).unwrap_err().to_string();
-        assert!(error.contains(&format!("the secret `KEY` of `a` {said}")) && !error.contains("hunt"), "{error}");
+        assert!(error.contains(&format!("the secret `KEY` of `a` {expected}")) && !error.contains("hunt"), "{error}");
     }
 }
 

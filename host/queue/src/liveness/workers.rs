@@ -23,7 +23,7 @@ use crate::model::value::table_name::TableName;
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 /// The longest file name.
-const LONGEST_NAME: usize = 255;
+const MAX_NAME_LEN: usize = 255;
 
 /// A file without a header that is older than this belonged to a worker that was killed while it created the file.
 const UNFINISHED: Duration = Duration::from_secs(60);
@@ -208,9 +208,9 @@ impl Workers {
         let plain = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' };
         let name: String = worker.chars().map(plain).collect();
         // The end of the name tells the workers of a host apart.
-        let room = LONGEST_NAME.saturating_sub(self.prefix.len());
+        let capacity = MAX_NAME_LEN.saturating_sub(self.prefix.len());
         let mut file = self.prefix.clone();
-        file.push(OsStr::new(&name[name.len().saturating_sub(room)..]));
+        file.push(OsStr::new(&name[name.len().saturating_sub(capacity)..]));
         self.directory.join(file)
     }
 
@@ -334,21 +334,21 @@ mod tests {
     }
 
     #[test]
-    fn foreign_files_stay_and_unfinished_ones_are_removed() {
+    fn unrelated_files_stay_and_unfinished_ones_are_removed() {
         let dir = tempfile::tempdir().unwrap();
         let workers = workers(&dir, "jobs", "b");
         let long_ago = FileTimes::new().set_modified(SystemTime::now() - 2 * UNFINISHED);
         let (old, new) = ("queue.db-jobq-jobs-old", "queue.db-jobq-jobs-starting");
-        let foreign = "queue.db-jobq-jobs-foreign";
-        for (name, text) in [(old, ""), (new, ""), (foreign, "notes of mine")] {
+        let unrelated = "queue.db-jobq-jobs-foreign";
+        for (name, text) in [(old, ""), (new, ""), (unrelated, "notes of mine")] {
             fs::write(dir.path().join(name), text).unwrap();
         }
-        for name in [old, foreign] {
+        for name in [old, unrelated] {
             File::open(dir.path().join(name)).unwrap().set_times(long_ago).unwrap();
         }
         fs::create_dir(dir.path().join("queue.db-jobq-jobs-directory")).unwrap();
         assert!(workers.stopped().is_empty());
-        let mut left = ["queue.db", foreign, new, "queue.db-jobq-jobs-directory"];
+        let mut left = ["queue.db", unrelated, new, "queue.db-jobq-jobs-directory"];
         left.sort_unstable();
         assert_eq!(names(&dir), left);
     }

@@ -39,7 +39,7 @@ impl Want {
     }
 
     /// The most jobs of this type that can be taken with `free` slots.
-    pub(crate) fn most(&self, free: usize) -> usize {
+    pub(crate) fn limit(&self, free: usize) -> usize {
         self.slots.min(free).saturating_add(self.ahead)
     }
 

@@ -20,7 +20,7 @@ pub struct Daemon {
     /// Attempts it was running.
     pub busy: u32,
     /// Since when it claims no more jobs, because an operator has drained it. The store sets it.
-    pub drained_at: Option<Timestamp>,
+    pub quiet_since: Option<Timestamp>,
     /// The plugins it knows.
     pub plugins: Vec<PluginReport>,
 }

@@ -58,7 +58,7 @@ impl IncidentKind {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HookState {
     /// The number of the last incident that it has told or left out.
-    pub told: i64,
+    pub watermark: i64,
     /// When its last message was enqueued.
     pub last_at: Option<Timestamp>,
     /// Whether it has told that jobs wait too long, and they still did at the last look.
@@ -72,7 +72,7 @@ impl HookState {
 
 /// What there is to tell.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HookNews {
+pub struct PendingHookEvents {
     /// The time by the clock of the store.
     pub now: Timestamp,
     /// What the hook has told; `None` if it is new.
@@ -85,7 +85,7 @@ pub struct HookNews {
 
 /// A hook tells something, or notes that there is nothing to tell.
 #[derive(Clone, Debug)]
-pub struct Telling {
+pub struct HookAdvance {
     /// The name of the hook.
     pub hook: String,
     /// Its state as it was read.

@@ -55,7 +55,7 @@ impl Edit {
             self.payload.as_ref().map(|payload| format!("payload of {} bytes", payload.as_str().len())),
             self.priority.map(|priority| format!("priority {priority}")),
             self.due.map(|due| format!("due {}", due.instant(now))),
-            self.max_attempts.map(|most| format!("max_attempts {most}")),
+            self.max_attempts.map(|max| format!("max_attempts {max}")),
             self.timeout.map(|timeout| format!("timeout {timeout:?}")),
             self.group.as_ref().map(|group| format!("group `{}`", group.as_str())),
         ];
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_says_what_is_new() {
+    fn a_change_reports_what_is_new() {
         let now = Timestamp::from_millis(1_700_000_000_007);
         let edit = Edit {
             priority: Some(-5),

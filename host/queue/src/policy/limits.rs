@@ -15,7 +15,7 @@ pub struct TypeLimits {
     /// For all its jobs together.
     pub total: Quota,
     /// For each group of its jobs. Jobs without a group are not limited by it.
-    pub per_key: Quota,
+    pub per_group: Quota,
 }
 
 /// How many jobs may run at once and start in a time. The default is without limits.
@@ -78,19 +78,19 @@ impl TypeLimits {
 impl Quota {
     /// Whether another job may start at `now`.
     pub fn gate(&self, usage: Usage, now: Timestamp) -> Gate {
-        if self.max_running.is_some_and(|most| usage.running >= most.get() as usize) {
+        if self.max_running.is_some_and(|max| usage.running >= max.get() as usize) {
             return Gate::Closed(None);
         }
         match self.rate {
-            Some(rate) if rate.room(usage.arrival, now) == 0 => Gate::Closed(Some(rate.opens(usage.arrival, now))),
+            Some(rate) if rate.capacity(usage.arrival, now) == 0 => Gate::Closed(Some(rate.opens(usage.arrival, now))),
             _ => Gate::Open,
         }
     }
 
     /// How many more jobs may start at `now`.
-    pub fn room(&self, usage: Usage, now: Timestamp) -> usize {
-        let free = self.max_running.map_or(usize::MAX, |most| (most.get() as usize).saturating_sub(usage.running));
-        self.rate.map_or(free, |rate| free.min(rate.room(usage.arrival, now)))
+    pub fn capacity(&self, usage: Usage, now: Timestamp) -> usize {
+        let free = self.max_running.map_or(usize::MAX, |max| (max.get() as usize).saturating_sub(usage.running));
+        self.rate.map_or(free, |rate| free.min(rate.capacity(usage.arrival, now)))
     }
 
     /// Counts a job that starts at `now`.
@@ -123,7 +123,7 @@ impl Rate {
         stored.unwrap_or(now).clamp(now, latest)
     }
 
-    fn room(self, stored: Option<i64>, now: Timestamp) -> usize {
+    fn capacity(self, stored: Option<i64>, now: Timestamp) -> usize {
         let ahead = self.arrival(stored, now) - micros(now);
         let left = self.tolerance() - ahead;
         if left < 0 { 0 } else { usize::try_from(left / self.interval() + 1).unwrap_or(usize::MAX) }
@@ -156,7 +156,7 @@ impl fmt::Display for Rate {
 
 impl fmt::Display for Quota {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let running = self.max_running.map(|most| format!("max_running {most}"));
+        let running = self.max_running.map(|max| format!("max_running {max}"));
         let rate = self.rate.map(|rate| match rate.burst == rate.starts {
             true => format!("rate {rate}"),
             false => format!("rate {rate}, burst {}", rate.burst),
@@ -168,12 +168,12 @@ impl fmt::Display for Quota {
 impl fmt::Display for TypeLimits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let total = self.total.to_string();
-        let per_key = self.per_key.to_string();
-        match (total.is_empty(), per_key.is_empty()) {
+        let per_group = self.per_group.to_string();
+        match (total.is_empty(), per_group.is_empty()) {
             (true, true) => f.write_str("no limits"),
             (false, true) => f.write_str(&total),
-            (true, false) => write!(f, "per key {per_key}"),
-            (false, false) => write!(f, "{total}, per key {per_key}"),
+            (true, false) => write!(f, "per key {per_group}"),
+            (false, false) => write!(f, "{total}, per key {per_group}"),
         }
     }
 }
@@ -202,11 +202,14 @@ mod tests {
     fn a_burst_starts_at_once_and_the_rest_at_the_pace_of_the_rate() {
         let quota = only(rate(10, Duration::from_secs(1), 3));
         let mut usage = Usage::default();
-        assert_eq!(quota.room(usage, at(0)), 3);
+        assert_eq!(quota.capacity(usage, at(0)), 3);
         (0..3).for_each(|_| quota.start(&mut usage, at(0)));
-        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(Some(at(100)))));
-        assert_eq!((quota.room(usage, at(99)), quota.room(usage, at(100)), quota.room(usage, at(250))), (0, 1, 2));
-        assert_eq!(quota.room(usage, at(60_000)), 3, "a pause saves up no more than the burst");
+        assert_eq!((quota.capacity(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(Some(at(100)))));
+        assert_eq!(
+            (quota.capacity(usage, at(99)), quota.capacity(usage, at(100)), quota.capacity(usage, at(250))),
+            (0, 1, 2)
+        );
+        assert_eq!(quota.capacity(usage, at(60_000)), 3, "a pause saves up no more than the burst");
     }
 
     #[test]
@@ -218,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_in_the_table_neither_blocks_for_long_nor_overflows() {
+    fn invalid_values_in_the_table_neither_blocks_for_long_nor_overflows() {
         for stored in [i64::MIN, -1, 0, i64::MAX] {
             for rate in [rate(1, Duration::from_millis(1), 1), rate(1, Duration::from_secs(86_400 * 366), u32::MAX)] {
                 let usage = Usage { running: usize::MAX - 1, arrival: Some(stored), ..Usage::default() };
@@ -235,16 +238,16 @@ mod tests {
     fn running_jobs_count_until_they_end() {
         let quota = Quota { max_running: NonZeroU32::new(2), rate: None };
         let mut usage = Usage { running: 1, ..Usage::default() };
-        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (1, Gate::Open));
+        assert_eq!((quota.capacity(usage, at(0)), quota.gate(usage, at(0))), (1, Gate::Open));
         quota.start(&mut usage, at(0));
-        assert_eq!((quota.room(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(None)));
-        assert_eq!(quota.room(Usage { running: 7, ..Usage::default() }, at(0)), 0, "the limit was lowered");
+        assert_eq!((quota.capacity(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(None)));
+        assert_eq!(quota.capacity(Usage { running: 7, ..Usage::default() }, at(0)), 0, "the limit was lowered");
     }
 
     #[test]
     fn limits_read_like_the_settings() {
         let quota = Quota { max_running: NonZeroU32::new(2), rate: Some(rate(100, Duration::from_secs(60), 100)) };
-        let limits = TypeLimits { total: quota, per_key: only(rate(5, Duration::from_secs(90), 1)) };
+        let limits = TypeLimits { total: quota, per_group: only(rate(5, Duration::from_secs(90), 1)) };
         assert_eq!(limits.to_string(), "max_running 2, rate 100/1m, per key rate 5/90s, burst 1");
         assert_eq!(TypeLimits::default().to_string(), "no limits");
     }
@@ -260,9 +263,9 @@ mod tests {
             let (mut usage, mut now, mut log) = (Usage::default(), 0, Vec::new());
             for (pause, wanted) in steps {
                 now += pause;
-                let room = quota.room(usage, at(now)).min(wanted);
-                prop_assert_eq!(room == 0, quota.gate(usage, at(now)) != Gate::Open);
-                for _ in 0..room {
+                let capacity = quota.capacity(usage, at(now)).min(wanted);
+                prop_assert_eq!(capacity == 0, quota.gate(usage, at(now)) != Gate::Open);
+                for _ in 0..capacity {
                     quota.start(&mut usage, at(now));
                     log.push(now);
                 }

@@ -34,14 +34,14 @@ impl Backoff {
 }
 
 /// The longest delay before another attempt, whoever sets it.
-pub const LONGEST_DELAY: Duration = Duration::from_secs(366 * 86_400);
+pub const MAX_DELAY: Duration = Duration::from_secs(366 * 86_400);
 
 /// A handler that snoozed for less would keep the queue busy.
-const SHORTEST_SNOOZE: Duration = Duration::from_millis(100);
+const MIN_SNOOZE: Duration = Duration::from_millis(100);
 
 /// The delay after a handler snoozed for `asked`: between 100 ms and 366 days.
 pub fn snooze_delay(asked: Duration) -> Duration {
-    asked.clamp(SHORTEST_SNOOZE, LONGEST_DELAY)
+    asked.clamp(MIN_SNOOZE, MAX_DELAY)
 }
 
 /// How a job type retries.
@@ -74,7 +74,7 @@ pub struct OutcomePolicy {
 
 impl OutcomePolicy {
     /// The highest `max_attempts`: the store keeps no more attempts of a job.
-    pub const MOST_ATTEMPTS: u32 = AttemptRecord::KEPT as u32;
+    pub const MAX_ATTEMPTS: u32 = AttemptRecord::KEPT as u32;
 }
 
 /// What a retry policy needs to know about an attempt.
@@ -90,7 +90,7 @@ pub struct Tries<'a> {
 
 impl Tries<'_> {
     /// Attempts with this outcome, including the last.
-    fn alike(&self, outcome: Outcome) -> u32 {
+    fn count_with_outcome(&self, outcome: Outcome) -> u32 {
         let earlier = self.earlier.iter().filter(|earlier| **earlier == outcome).count();
         u32::try_from(earlier).unwrap_or(u32::MAX).saturating_add(1)
     }
@@ -117,7 +117,7 @@ impl Next {
     /// When it is due again; `None` if that does not change.
     pub fn due(self, now: Timestamp) -> Option<Timestamp> {
         match self {
-            Self::Retry(delay) => Some(now.after(delay.min(LONGEST_DELAY))),
+            Self::Retry(delay) => Some(now.after(delay.min(MAX_DELAY))),
             Self::Dead => None,
         }
     }
@@ -127,14 +127,14 @@ impl RetryPolicy {
     /// What follows when an attempt failed with `outcome`. `asked` is a delay set by the handler, which replaces the backoff.
     pub fn after_failure(&self, outcome: Outcome, tries: Tries<'_>, asked: Option<Duration>, chance: f64) -> Next {
         let own = self.by_outcome.get(&outcome).copied().unwrap_or_default();
-        let alike = tries.alike(outcome);
+        let count_with_outcome = tries.count_with_outcome(outcome);
         let are_used_up = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts)
-            || own.max_attempts.is_some_and(|most| alike >= most);
+            || own.max_attempts.is_some_and(|max| count_with_outcome >= max);
         if are_used_up || self.dead_on.contains(&outcome) {
             return Next::Dead;
         }
         let backoff = || match own.backoff {
-            Some(backoff) => backoff.delay(alike, chance),
+            Some(backoff) => backoff.delay(count_with_outcome, chance),
             None => self.backoff.delay(tries.attempt, chance),
         };
         Next::Retry(asked.unwrap_or_else(backoff))
@@ -242,14 +242,14 @@ mod tests {
 
         #[test]
         fn the_limit_of_an_outcome_counts_only_its_own_attempts(
-            lost in 0..20_usize, failed in 0..20_usize, most in 1..20_u32, is_named in any::<bool>(),
+            lost in 0..20_usize, failed in 0..20_usize, max in 1..20_u32, is_named in any::<bool>(),
         ) {
-            let rule = OutcomePolicy { max_attempts: Some(most), ..OutcomePolicy::default() };
+            let rule = OutcomePolicy { max_attempts: Some(max), ..OutcomePolicy::default() };
             let by_outcome = BTreeMap::from([(if is_named { Outcome::Lost } else { Outcome::TimedOut }, rule)]);
             let policy = RetryPolicy { by_outcome, ..RetryPolicy::default() };
             let earlier = [vec![Outcome::Lost; lost], vec![Outcome::Failed; failed]].concat();
             let next = policy.after_failure(Outcome::Lost, tries(1, 99, &earlier), None, 0.5);
-            prop_assert_eq!(next == Next::Dead, is_named && lost + 1 >= most as usize);
+            prop_assert_eq!(next == Next::Dead, is_named && lost + 1 >= max as usize);
         }
     }
 

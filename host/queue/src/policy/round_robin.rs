@@ -10,7 +10,7 @@ use super::limits::{Gate, Usage};
 use crate::{JobRef, Quota, Timestamp};
 
 /// The most groups that a claim looks at in vain: a fraction of a millisecond.
-const MAX_LOOKED_AT: usize = 64;
+const MAX_VISITED: usize = 64;
 
 /// The pause after a claim that looked at so many groups in vain, before the next one looks at others.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -38,13 +38,13 @@ pub trait Groups {
     /// its limits that group uses.
     fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Self::Error>;
 
-    /// The first jobs with this priority of the group of `job`, at most `most`.
-    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>, Self::Error>;
+    /// The first jobs with this priority of the group of `job`, at most `limit`.
+    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Self::Error>;
 }
 
 /// The turns of one type in one claim.
 #[derive(Clone, Debug)]
-pub struct Turns {
+pub struct RoundRobin {
     quota: Quota,
     now: Timestamp,
     /// A job of the group that had its turn last; `None`: the first group is next.
@@ -55,7 +55,7 @@ pub struct Turns {
     at: Option<JobRef>,
     /// The groups of this priority that may have another turn, in order. Complete once the round is [`Round::Known`].
     members: VecDeque<Member>,
-    looked_at: usize,
+    visited: usize,
     has_taken: bool,
     first: Option<Member>,
     /// Jobs that were met although they are not due.
@@ -87,10 +87,10 @@ struct Member {
     usage: Usage,
 }
 
-impl Turns {
-    /// Begins behind the group of the job `last`. `most`: how many jobs will be taken.
-    pub fn begin<G: Groups>(groups: &G, last: Option<JobRef>, most: usize, now: Timestamp) -> Result<Self, G::Error> {
-        let mut turns = Self {
+impl RoundRobin {
+    /// Begins behind the group of the job `last`. `limit`: how many jobs will be taken.
+    pub fn begin<G: Groups>(groups: &G, last: Option<JobRef>, limit: usize, now: Timestamp) -> Result<Self, G::Error> {
+        let mut round_robin = Self {
             quota: groups.quota(),
             now,
             last,
@@ -98,7 +98,7 @@ impl Turns {
             round: Round::Known,
             at: None,
             members: VecDeque::new(),
-            looked_at: 0,
+            visited: 0,
             has_taken: false,
             first: None,
             not_due: Vec::new(),
@@ -106,8 +106,8 @@ impl Turns {
             is_paced: false,
             is_exhausted: false,
         };
-        turns.advance(groups, most)?;
-        Ok(turns)
+        round_robin.advance(groups, limit)?;
+        Ok(round_robin)
     }
 
     /// The job whose turn it is.
@@ -127,12 +127,12 @@ impl Turns {
         Some(taken)
     }
 
-    /// Finds the next job that may start. The one before must have left the waiting jobs. `most`: how many more will be taken.
-    pub fn advance<G: Groups>(&mut self, groups: &G, most: usize) -> Result<(), G::Error> {
-        while self.first.is_none() && !self.is_exhausted && self.looked_at < MAX_LOOKED_AT {
+    /// Finds the next job that may start. The one before must have left the waiting jobs. `limit`: how many more will be taken.
+    pub fn advance<G: Groups>(&mut self, groups: &G, limit: usize) -> Result<(), G::Error> {
+        while self.first.is_none() && !self.is_exhausted && self.visited < MAX_VISITED {
             if self.round == Round::Known {
                 match self.members.pop_front() {
-                    Some(member) => self.next_turn(groups, member, most)?,
+                    Some(member) => self.next_in_rotation(groups, member, limit)?,
                     None => self.descend(groups)?,
                 }
                 continue;
@@ -140,8 +140,8 @@ impl Turns {
             match groups.next_group(self.priority, self.at)? {
                 Some((head, usage)) => {
                     self.at = Some(head.job);
-                    self.look_at(Member { head, next: VecDeque::new(), usage });
-                    self.looked_at += usize::from(self.first.is_none());
+                    self.visit(Member { head, next: VecDeque::new(), usage });
+                    self.visited += usize::from(self.first.is_none());
                 }
                 None if self.round == Round::Rest => (self.round, self.at) = (Round::Whole, None),
                 None => self.round = Round::Known,
@@ -174,7 +174,7 @@ impl Turns {
 
     /// Whether enough groups were looked at in vain.
     const fn has_given_up(&self) -> bool {
-        self.first.is_none() && !self.is_exhausted && self.looked_at >= MAX_LOOKED_AT
+        self.first.is_none() && !self.is_exhausted && self.visited >= MAX_VISITED
     }
 
     /// Goes on with the next lower priority, behind the group that had its turn last.
@@ -190,18 +190,18 @@ impl Turns {
     }
 
     /// Gives a known group another turn, if it has another job. Reads as many jobs as are left for it to take.
-    fn next_turn<G: Groups>(&mut self, groups: &G, mut member: Member, most: usize) -> Result<(), G::Error> {
+    fn next_in_rotation<G: Groups>(&mut self, groups: &G, mut member: Member, limit: usize) -> Result<(), G::Error> {
         if member.next.is_empty() {
-            let share = most.div_ceil(self.members.len() + 1).max(1);
+            let share = limit.div_ceil(self.members.len() + 1).max(1);
             member.next = groups.first_of_group(self.priority, member.head.job, share)?.into();
         }
         if let Some(head) = member.next.pop_front() {
-            self.look_at(Member { head, ..member });
+            self.visit(Member { head, ..member });
         }
         Ok(())
     }
 
-    fn look_at(&mut self, member: Member) {
+    fn visit(&mut self, member: Member) {
         if member.head.scheduled_at > self.now {
             self.not_due.push(member.head);
             return;

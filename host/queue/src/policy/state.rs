@@ -52,9 +52,9 @@ impl Status {
         match (self, event) {
             (Self::Pending | Self::Failed, Event::Claim) => Some(Self::Running),
             (Self::Running, Event::Complete) => Some(Self::Completed),
-            (Self::Running, Event::FailForNow) => Some(Self::Failed),
-            (Self::Running, Event::FailForGood) => Some(Self::Dead),
-            (Self::Running, Event::Snooze | Event::GiveBack) => Some(Self::Pending),
+            (Self::Running, Event::FailRetryably) => Some(Self::Failed),
+            (Self::Running, Event::FailPermanently) => Some(Self::Dead),
+            (Self::Running, Event::Snooze | Event::Requeue) => Some(Self::Pending),
             (Self::Pending | Self::Failed | Self::Running, Event::Cancel) => Some(Self::Cancelled),
             (Self::Failed | Self::Dead | Self::Cancelled, Event::Retry) => Some(Self::Pending),
             _ => None,
@@ -76,13 +76,13 @@ pub enum Event {
     /// Its handler returned a result.
     Complete,
     /// An attempt failed or was lost, and there will be another.
-    FailForNow,
+    FailRetryably,
     /// An attempt failed, and it was the last.
-    FailForGood,
+    FailPermanently,
     /// Its handler asked to be called again later.
     Snooze,
     /// A worker that shuts down returns it.
-    GiveBack,
+    Requeue,
     /// It is cancelled on request.
     Cancel,
     /// It is retried by hand.
@@ -94,10 +94,10 @@ impl Event {
     pub const ALL: [Self; 8] = [
         Self::Claim,
         Self::Complete,
-        Self::FailForNow,
-        Self::FailForGood,
+        Self::FailRetryably,
+        Self::FailPermanently,
         Self::Snooze,
-        Self::GiveBack,
+        Self::Requeue,
         Self::Cancel,
         Self::Retry,
     ];
@@ -125,7 +125,7 @@ pub enum Outcome {
     /// The handler asked to be called again later.
     Snoozed,
     /// The daemon shut down and returned the job.
-    GivenBack,
+    Requeued,
 }
 
 impl Outcome {
@@ -140,7 +140,7 @@ impl Outcome {
         Self::Cancelled,
         Self::Lost,
         Self::Snoozed,
-        Self::GivenBack,
+        Self::Requeued,
     ];
 
     /// The word in the attempts table.
@@ -155,7 +155,7 @@ impl Outcome {
             Self::Cancelled => "cancelled",
             Self::Lost => "lost",
             Self::Snoozed => "snoozed",
-            Self::GivenBack => "given_back",
+            Self::Requeued => "given_back",
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
     fn every_transition_by_a_worker_starts_from_running() {
         use Event::*;
         for status in Status::ALL {
-            for event in [Complete, FailForNow, FailForGood, Snooze, GiveBack] {
+            for event in [Complete, FailRetryably, FailPermanently, Snooze, Requeue] {
                 assert_eq!(status.after(event).is_some(), status == Status::Running, "{status} {event:?}");
             }
         }

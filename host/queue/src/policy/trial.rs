@@ -98,7 +98,7 @@ pub struct TrialAttempt {
 
 impl TrialAttempt {
     /// Whether an attempt that ended with `outcome` is given back if the version is quarantined.
-    pub fn can_be_given_back(&self, outcome: Outcome) -> bool {
+    pub fn is_refundable(&self, outcome: Outcome) -> bool {
         self.rules.then != AfterTrip::Report && self.rules.on.contains(&outcome) && !self.dead_on.contains(&outcome)
     }
 }
@@ -119,7 +119,7 @@ pub struct VersionRecord {
     /// The counts of its trial.
     pub trial: Trial,
     /// Whether it is quarantined and has spent attempts that were not given back yet.
-    pub owes: bool,
+    pub has_pending_refund: bool,
 }
 
 impl VersionRecord {
@@ -234,7 +234,7 @@ impl Trial {
 
 /// The bad attempts of one job on one version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Spent {
+pub struct SpentAttempts {
     pub job: JobRef,
     /// The fencing token of the latest of them.
     pub token: i64,
@@ -256,7 +256,7 @@ pub enum Restore {
     Nothing,
 }
 
-impl Spent {
+impl SpentAttempts {
     /// For a job in this state, with the fencing token of its latest attempt.
     pub const fn restore(&self, status: Status, token: i64) -> Restore {
         match status {
@@ -270,7 +270,7 @@ impl Spent {
 
 /// What a quarantined version has given back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct GivenBack {
+pub struct Refund {
     /// Attempts that no longer count.
     pub attempts: u64,
     /// Dead jobs that run again.
@@ -322,7 +322,7 @@ mod tests {
             (Outcome::Snoozed, VersionState::Trial),
             (Outcome::Lost, VersionState::Quarantined),
             (Outcome::TimedOut, VersionState::Quarantined),
-            (Outcome::GivenBack, VersionState::Quarantined),
+            (Outcome::Requeued, VersionState::Quarantined),
         ] {
             let attempts = [trapped(&[1, 2, 3, 4]), vec![(5, between)], trapped(&[6])].concat();
             let (state, trial) = state_after(&TrialRules::default(), &attempts);

@@ -55,7 +55,7 @@ const IS_USED: &str = r#"
 SELECT pg_sequence_last_value(pg_get_serial_sequence('"jobs"', 'seq')::regclass) IS NOT NULL OR EXISTS (SELECT 1 FROM "jobs")"#;
 
 /// The next job, change or incident gets a number that none has.
-const NUMBER_ON: &str = r#"
+const ADVANCE_SEQUENCES: &str = r#"
 SELECT setval(pg_get_serial_sequence('"jobs"', 'seq'), greatest((SELECT max(seq) FROM "jobs"), 1));
 SELECT setval(pg_get_serial_sequence('"jobs__changes"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes"));
 SELECT setval(pg_get_serial_sequence('"jobs__incidents"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__incidents"))"#;
@@ -137,7 +137,7 @@ pub fn import(
                 return Err(ImportError::Differs { table, found, expected });
             }
         }
-        target.batch(NUMBER_ON).await?;
+        target.batch(ADVANCE_SEQUENCES).await?;
         target.batch(COMMIT).await?;
         Ok(source.count("jobs")?)
     };

@@ -26,7 +26,7 @@ pub enum OpenError {
     },
     /// A relation of that name exists and is not a queue.
     #[error("`{table}` exists in the schema and is not a queue\nhint: set `queue.table` to an unused name")]
-    ForeignTable {
+    UnrelatedTable {
         /// The queue's table.
         table: TableName,
     },

@@ -48,8 +48,8 @@ impl PostgresOptions {
     pub(super) fn worker_prefix(&self) -> OsString {
         let mut server = DefaultHasher::new();
         if let Ok(Server { config, .. }) = self.url.server() {
-            let place = (config.get_hosts(), config.get_hostaddrs(), config.get_ports(), config.get_dbname());
-            format!("{place:?}").hash(&mut server);
+            let location = (config.get_hosts(), config.get_hostaddrs(), config.get_ports(), config.get_dbname());
+            format!("{location:?}").hash(&mut server);
         }
         format!("{}-{}-{:08x}-", self.schema, self.table, server.finish() as u32).into()
     }
@@ -86,8 +86,8 @@ impl PostgresUrl {
         if !self.0.starts_with("postgres://") && !self.0.starts_with("postgresql://") {
             return Err(PostgresUrlError("it has another scheme".to_owned()));
         }
-        let (place, options) = self.0.split_once('?').unwrap_or((&self.0, ""));
-        if place.matches('@').count() > 1 {
+        let (location, options) = self.0.split_once('?').unwrap_or((&self.0, ""));
+        if location.matches('@').count() > 1 {
             return Err(PostgresUrlError("it has several `@`; one in a password is written as %40".to_owned()));
         }
         let (mut mode, mut roots, mut is_pooled, mut others) = (None, None, false, Vec::new());
@@ -102,7 +102,7 @@ impl PostgresUrl {
         let tls = Tls::of(mode, roots).ok_or_else(|| {
             PostgresUrlError("sslmode must be disable, prefer, require, verify-ca or verify-full".to_owned())
         })?;
-        let url = format!("{place}?{}", others.join("&"));
+        let url = format!("{location}?{}", others.join("&"));
         let mut config: Config = url.parse().map_err(|error| PostgresUrlError(reason(&error)))?;
         config.ssl_mode(tls.mode).keepalives_idle(Duration::from_secs(10));
         if config.get_connect_timeout().is_none() {
@@ -143,7 +143,7 @@ impl fmt::Display for PostgresUrl {
         // Options may have a password too.
         let rest = rest.split('?').next().unwrap_or_default();
         match rest.rsplit_once('@') {
-            Some((user, place)) => write!(f, "{scheme}://{}@{place}", user.split(':').next().unwrap_or_default()),
+            Some((user, location)) => write!(f, "{scheme}://{}@{location}", user.split(':').next().unwrap_or_default()),
             None => write!(f, "{scheme}://{rest}"),
         }
     }

@@ -28,13 +28,13 @@ use crate::liveness::started::StartNotes;
 use crate::liveness::workers::{StoppedWorker, Workers};
 use crate::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, GivenBack,
-    HookNews, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange,
-    Monitor, NewJob, Obstacle, OpenMode, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, Producer, Progress,
-    Pruned, PushedPlugin, Receipt, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
-    ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite,
-    Storage, Store, StoreError, StoredStep, Telling, Tick, Ticked, TypeLimits, TypeOverview, TypeStates, VersionRecord,
-    WorkerName,
+    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
+    Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor,
+    NewJob, Obstacle, OpenMode, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer,
+    Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies,
+    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish,
+    StepRecord, StepWrite, Storage, Store, StoreError, StoredStep, Tick, Ticked, TypeLimits, TypeOverview, TypeStates,
+    VersionRecord, WorkerName,
 };
 
 /// A queue in PostgreSQL. Used from any number of tasks.
@@ -168,12 +168,12 @@ impl Executor for PostgresStore {
         self.writer.write(order, (receipt, delay), snooze).await
     }
 
-    async fn give_back(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
-        self.writer.write(order_of(&receipt), receipt, end_attempt::give_back).await
+    async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.writer.write(order_of(&receipt), receipt, end_attempt::requeue).await
     }
 
-    async fn release(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
-        self.writer.write(BatchOrder::First, leases, async |db, leases| end_attempt::release(db, leases).await).await
+    async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
+        self.writer.write(BatchOrder::First, leases, async |db, leases| end_attempt::unclaim(db, leases).await).await
     }
 
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {
@@ -205,9 +205,9 @@ impl Inspector for PostgresStore {
         self.readers.read(async move |db| list::summaries(db, &StartNotes::of(&workers), &filter).await).await
     }
 
-    async fn matching(&self, filter: Filter, most: usize) -> Result<usize, StoreError> {
+    async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError> {
         let workers = Arc::clone(&self.workers);
-        self.readers.read(async move |db| list::matching(db, &StartNotes::of(&workers), &filter, most).await).await
+        self.readers.read(async move |db| list::matching(db, &StartNotes::of(&workers), &filter, limit).await).await
     }
 
     async fn select(&self, filter: Filter) -> Result<Selected, StoreError> {
@@ -253,13 +253,13 @@ impl Inspector for PostgresStore {
         self.readers.read(async move |db| gates::obstacle(db, &id).await).await
     }
 
-    async fn change(
+    async fn wait_for_change(
         &self,
         since: ChangeCursor,
         _poll: Duration,
         max_poll: Duration,
     ) -> Result<ChangeCursor, StoreError> {
-        self.watch.change(since, max_poll).await
+        self.watch.wait_for_change(since, max_poll).await
     }
 }
 
@@ -406,8 +406,9 @@ impl Scheduler for PostgresStore {
         self.writer.write(order, tick, schedules::tick).await
     }
 
-    async fn note_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
-        let note = async |db: &Session, (name, error): &(String, String)| schedules::note_error(db, name, error).await;
+    async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
+        let note =
+            async |db: &Session, (name, error): &(String, String)| schedules::record_error(db, name, error).await;
         self.writer.write(BatchOrder::First, (name.to_owned(), error.to_owned()), note).await
     }
 
@@ -477,21 +478,21 @@ impl Maintenance for PostgresStore {
         self.writer.write(BatchOrder::First, limits, async |db, limits| types::set_limits(db, limits).await).await
     }
 
-    async fn note_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
+    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
         let note = async |db: &Session, ages: &Vec<(String, Duration)>| {
-            activity::note_oldest_due(db, ages);
+            activity::record_oldest_due(db, ages);
             Ok(())
         };
         self.writer.write(BatchOrder::Last, ages, note).await
     }
 
-    async fn hook_news(&self, hook: &str) -> Result<HookNews, StoreError> {
+    async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {
         let hook = hook.to_owned();
-        self.readers.read(async move |db| incidents::news(db, &hook).await).await
+        self.readers.read(async move |db| incidents::pending_events(db, &hook).await).await
     }
 
-    async fn tell(&self, telling: Telling) -> Result<bool, StoreError> {
-        self.writer.write(BatchOrder::Enqueue, telling, incidents::tell).await
+    async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError> {
+        self.writer.write(BatchOrder::Enqueue, advance, incidents::advance_hook).await
     }
 }
 
@@ -528,16 +529,16 @@ impl Fleet for PostgresStore {
         self.readers.read(daemons::daemons).await
     }
 
-    async fn set_drained(&self, worker: &WorkerName, drained: bool) -> Result<bool, StoreError> {
-        let set = async |db: &Session, (worker, drained): &(WorkerName, bool)| {
-            daemons::set_drained(db, worker.as_str(), *drained).await
+    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
+        let set = async |db: &Session, (worker, quiet): &(WorkerName, bool)| {
+            daemons::set_quiet(db, worker.as_str(), *quiet).await
         };
-        self.writer.write(BatchOrder::First, (worker.clone(), drained), set).await
+        self.writer.write(BatchOrder::First, (worker.clone(), quiet), set).await
     }
 
-    async fn is_drained(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
         let worker = worker.clone();
-        self.readers.read(async move |db| daemons::is_drained(db, worker.as_str()).await).await
+        self.readers.read(async move |db| daemons::is_quiet(db, worker.as_str()).await).await
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
@@ -550,11 +551,11 @@ impl Fleet for PostgresStore {
         self.writer.write(BatchOrder::First, (job_type, digest), activate).await
     }
 
-    async fn give_back_spent(&self, job_type: JobType, digest: Digest) -> Result<GivenBack, StoreError> {
-        let give_back = async |db: &Session, (job_type, digest): &(JobType, Digest)| {
-            versions::give_back(db, job_type, digest).await
+    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
+        let requeue = async |db: &Session, (job_type, digest): &(JobType, Digest)| {
+            versions::refund_attempts(db, job_type, digest).await
         };
-        self.writer.write(BatchOrder::First, (job_type, digest), give_back).await
+        self.writer.write(BatchOrder::First, (job_type, digest), requeue).await
     }
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use thiserror::Error;
 
 use super::db::lock_wait::LockWaitError;
-use crate::ForeignFile;
+use crate::UnownedFile;
 use crate::model::value::table_name::TableName;
 
 /// Why a queue cannot be opened.
@@ -91,10 +91,10 @@ pub enum OpenError {
         database: PathBuf,
     },
     /// It belongs to another user, and this one may not write it.
-    #[error("{file}\nhint: {}", .file.cure())]
-    Foreign {
+    #[error("{file}\nhint: {}", .file.hint())]
+    WrongOwner {
         /// The file.
-        file: ForeignFile,
+        file: UnownedFile,
     },
     /// The disk has no room for the files beside it.
     #[error(
@@ -107,7 +107,7 @@ pub enum OpenError {
     },
     /// A table, view or index of that name exists and is not a queue.
     #[error("`{table}` exists in the database and is not a queue\nhint: set `queue.table` to an unused name")]
-    ForeignTable {
+    UnrelatedTable {
         /// The name.
         table: TableName,
     },

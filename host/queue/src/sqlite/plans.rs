@@ -25,18 +25,18 @@ use crate::liveness::workers::Workers;
 use crate::model::value::table_name::TableName;
 use crate::{
     AfterTrip, AttemptFailure, AttemptWrite, Claim, Claimed, Daemon, Digest, DropSteps, Due, Edit, Event, Filter,
-    Group, HookState, Id, JobType, Key, LogLine, LogSource, NewJob, Next, OnHeldKey, Outcome, PauseScope, Payload,
-    Progress, Quota, Rate, Receipt, Retention, RetryPolicies, ScheduleSpec, Status, StepBegin, StepFinish, Telling,
+    Group, HookAdvance, HookState, Id, JobType, Key, LogLine, LogSource, NewJob, Next, OnHeldKey, Outcome, PauseScope,
+    Payload, Progress, Quota, Rate, Receipt, Retention, RetryPolicies, ScheduleSpec, Status, StepBegin, StepFinish,
     Tick, Timestamp, TrialAttempt, TrialRules, TypeLimits, Want, WorkerName,
 };
 
 #[test]
-fn no_verb_scans_the_jobs_or_sorts_them() {
+fn no_operation_scans_the_jobs_or_sorts_them() {
     let directory = tempfile::tempdir().unwrap();
     let connection = open::writer(&QueueOptions::new(directory.path().join("queue.db")), OpenMode::Create).unwrap();
     let table = TableName::default();
     let session = Session::new(&connection, &table);
-    run_every_verb(&session, &Workers::of(&directory.path().join("queue.db"), &table).unwrap());
+    run_every_operation(&session, &Workers::of(&directory.path().join("queue.db"), &table).unwrap());
     let plans: BTreeMap<String, Vec<String>> =
         session.texts().into_iter().map(|sql| (sql.clone(), plan(&session, &sql))).collect();
     assert!(plans.len() > 30, "only {} statements were seen", plans.len());
@@ -93,7 +93,7 @@ fn every_set_of_states_in_the_sql_matches_the_state_machine() {
     let connection = open::writer(&QueueOptions::new(directory.path().join("queue.db")), OpenMode::Create).unwrap();
     let table = TableName::default();
     let session = Session::new(&connection, &table);
-    run_every_verb(&session, &Workers::of(&directory.path().join("queue.db"), &table).unwrap());
+    run_every_operation(&session, &Workers::of(&directory.path().join("queue.db"), &table).unwrap());
     counts::counts(&session).unwrap();
     let schema = "SELECT group_concat(sql, char(10)) FROM sqlite_schema";
     let schema: String = connection.query_row(schema, [], |row| row.get(0)).unwrap();
@@ -149,19 +149,19 @@ fn plan(session: &Session<'_>, sql: &str) -> Vec<String> {
     steps
 }
 
-fn run_every_verb(db: &Session<'_>, workers: &Workers) {
+fn run_every_operation(db: &Session<'_>, workers: &Workers) {
     let ends: [fn(&Session<'_>, &Receipt) -> Result<AttemptWrite>; 5] = [
         |db, end| end_attempt::complete(db, end, "", &[]),
         |db, end| end_attempt::fail(db, end, &failure()),
         |db, end| end_attempt::snooze(db, end, Duration::ZERO),
-        end_attempt::give_back,
-        |db, end| end_attempt::release(db, std::slice::from_ref(&end.lease)).map(|()| AttemptWrite::Done),
+        end_attempt::requeue,
+        |db, end| end_attempt::unclaim(db, std::slice::from_ref(&end.lease)).map(|()| AttemptWrite::Done),
     ];
     for end in ends {
         let claimed = claimed(db);
         heartbeat::renew(db, std::slice::from_ref(&claimed.lease), Duration::ZERO).unwrap();
         let expiry = Some(Expiry { horizon: db.now(), max_lease: Duration::ZERO });
-        rescue::look(db, workers, expiry, 9).unwrap();
+        rescue::precheck(db, workers, expiry, 9).unwrap();
         let progress = Some((1, String::new()));
         heartbeat::save_progress(db, &[Progress { lease: claimed.lease.clone(), lines: vec![line()], progress }])
             .unwrap();
@@ -191,7 +191,7 @@ fn run_every_verb(db: &Session<'_>, workers: &Workers) {
     versions_of(db);
     claimed(db);
     let expiry = Some(Expiry { horizon: db.now(), max_lease: Duration::ZERO });
-    let (evidence, _) = rescue::look(db, workers, expiry, 9).unwrap().unwrap();
+    let (evidence, _) = rescue::precheck(db, workers, expiry, 9).unwrap().unwrap();
     rescue::rescue(db, &RetryPolicies::default(), &evidence, expiry, 9).unwrap();
     rescue::holds_jobs(db, "tester").unwrap();
     counts::has_running(db).unwrap();
@@ -205,31 +205,31 @@ fn run_every_verb(db: &Session<'_>, workers: &Workers) {
     schedules::set(db, &[schedule()]).unwrap();
     let schedule = schedules::schedules(db).unwrap().all.remove(0);
     schedules::tick(db, &Tick { schedule, next_at: None, last_at: None, jobs: vec![] }).unwrap();
-    schedules::note_error(db, "s", "").unwrap();
+    schedules::record_error(db, "s", "").unwrap();
     schedules::pause(db, "s").unwrap();
     schedules::resume(db, "s").unwrap();
     schedules::set(db, &[]).unwrap();
     daemons::announce(db, &daemon()).unwrap();
-    daemons::set_drained(db, "tester", true).unwrap();
-    daemons::is_drained(db, "tester").unwrap();
-    daemons::set_drained(db, "tester", false).unwrap();
+    daemons::set_quiet(db, "tester", true).unwrap();
+    daemons::is_quiet(db, "tester").unwrap();
+    daemons::set_quiet(db, "tester", false).unwrap();
     limits_and_groups(db);
     daemons::retire(db, "tester").unwrap();
     activity::write(db).unwrap();
-    upkeep::look(db).unwrap();
+    upkeep::precheck(db).unwrap();
     upkeep::run(db).unwrap();
     completed::recount(db).unwrap();
     activity::read(db, Duration::ZERO).unwrap();
 }
 
 fn hooks(db: &Session<'_>) {
-    let mut telling = Telling { hook: "h".into(), before: None, after: HookState::default(), job: Some(new_job()) };
-    incidents::tell(db, &telling).unwrap();
+    let mut advance = HookAdvance { hook: "h".into(), before: None, after: HookState::default(), job: Some(new_job()) };
+    incidents::advance_hook(db, &advance).unwrap();
     incidents::version_quarantined(db, "work", Digest([7; 32]), "").unwrap();
-    incidents::news(db, "h").unwrap();
-    telling.before = Some(HookState::default());
-    telling.job = None;
-    incidents::tell(db, &telling).unwrap();
+    incidents::pending_events(db, "h").unwrap();
+    advance.before = Some(HookState::default());
+    advance.job = None;
+    incidents::advance_hook(db, &advance).unwrap();
 }
 
 fn versions_of(db: &Session<'_>) {
@@ -239,8 +239,8 @@ fn versions_of(db: &Session<'_>) {
     end_attempt::fail(db, &receipt(&claimed), &failure()).unwrap();
     versions::versions(db).unwrap();
     versions::release(db, &claimed.job_type).unwrap();
-    versions::look(db, &version).unwrap();
-    versions::give_back(db, &version).unwrap();
+    versions::precheck(db, &version).unwrap();
+    versions::refund_attempts(db, &version).unwrap();
     cancel::cancel(db, &claimed.id).unwrap();
 }
 
@@ -259,7 +259,7 @@ fn steps_of(db: &Session<'_>, claimed: &Claimed) {
 fn limits_and_groups(db: &Session<'_>) {
     let rate = Rate { starts: NonZeroU32::MAX, period: Duration::from_secs(1), burst: NonZeroU32::MAX };
     let quota = Quota { max_running: Some(NonZeroU32::MAX), rate: Some(rate) };
-    let limits = TypeLimits { total: quota, per_key: quota };
+    let limits = TypeLimits { total: quota, per_group: quota };
     types::set_limits(db, &[(job_type(), limits)]).unwrap();
     let of_group = |group| NewJob { group: Some(Group::parse(group).unwrap()), ..new_job() };
     let jobs = ["a", "a", "b"].map(of_group);
@@ -291,7 +291,7 @@ fn claimed(db: &Session<'_>) -> Claimed {
     let on_held_key = OnHeldKey::Replace { max_wait: None };
     let replaces = NewJob { id: Id::generate(), on_held_key, ..keyed.clone() };
     enqueue::enqueue(db, &[keyed, held, replaces]).unwrap();
-    claim::look(db, &request()).unwrap();
+    claim::precheck(db, &request()).unwrap();
     claim::claim(db, &request()).unwrap().jobs.remove(0)
 }
 
@@ -349,7 +349,7 @@ fn daemon() -> Daemon {
         seen_at: now,
         slots: 1,
         busy: 0,
-        drained_at: None,
+        quiet_since: None,
         plugins: vec![],
     }
 }

@@ -31,13 +31,13 @@ pub(super) struct Readers {
 }
 
 impl Readers {
-    pub(super) fn start(place: Arc<DbFiles>, table: TableName) -> io::Result<Self> {
+    pub(super) fn start(files: Arc<DbFiles>, table: TableName) -> io::Result<Self> {
         let (calls, waiting) = mpsc::channel();
         let (alive, ended) = tokio::sync::mpsc::channel(1);
         let waiting = Arc::new(Mutex::new(waiting));
         for _ in 0..THREADS {
             let (waiting, alive) = (Arc::clone(&waiting), alive.clone());
-            let reader = ReaderThread { place: place.clone(), table: table.clone(), connection: None };
+            let reader = ReaderThread { files: files.clone(), table: table.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
                 // Dropped after the connection. SQLite removes the log when the last connection is closed, and this one may not.
                 let _alive = alive;
@@ -56,7 +56,7 @@ impl Readers {
         F: FnOnce(&Session<'_>) -> Result<T> + Send + 'static,
         T: Send + 'static,
     {
-        let (reply, answer) = oneshot::channel();
+        let (reply, reply_rx) = oneshot::channel();
         let call: Call = Box::new(move |reader| {
             if !reply.is_closed() {
                 // Receiver dropped.
@@ -67,7 +67,7 @@ impl Readers {
             Some(Ok(())) => {}
             _ => return Err(StoreError::Closed),
         }
-        answer.await.unwrap_or(Err(StoreError::Closed))
+        reply_rx.await.unwrap_or(Err(StoreError::Closed))
     }
 
     /// Finishes the reads that are queued. Later ones fail.
@@ -83,7 +83,7 @@ fn next(waiting: &Mutex<Receiver<Call>>) -> Option<Call> {
 
 /// A thread and its connection, which is opened on first use and again after an error.
 struct ReaderThread {
-    place: Arc<DbFiles>,
+    files: Arc<DbFiles>,
     table: TableName,
     connection: Option<Connection>,
 }
@@ -92,18 +92,18 @@ impl ReaderThread {
     fn read<T>(&mut self, read: impl FnOnce(&Session<'_>) -> Result<T>) -> Result<T, StoreError> {
         let connection = match self.connection.take() {
             Some(connection) => connection,
-            None => open::read_only(self.place.database()).map_err(|error| self.place.note_error(error.into()))?,
+            None => open::read_only(self.files.database()).map_err(|error| self.files.record_error(error.into()))?,
         };
-        let answer = snapshot(&Session::new(&connection, &self.table), read);
-        let answer = answer.map_err(|error| self.place.note_error(error.into()))?;
+        let reply_rx = snapshot(&Session::new(&connection, &self.table), read);
+        let reply_rx = reply_rx.map_err(|error| self.files.record_error(error.into()))?;
         self.connection = Some(connection);
-        Ok(answer)
+        Ok(reply_rx)
     }
 }
 
 fn snapshot<T>(session: &Session<'_>, read: impl FnOnce(&Session<'_>) -> Result<T>) -> Result<T> {
     session.execute("BEGIN", [])?;
-    let answer = read(session);
+    let reply_rx = read(session);
     session.execute("ROLLBACK", [])?;
-    answer
+    reply_rx
 }

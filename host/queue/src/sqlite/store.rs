@@ -32,13 +32,13 @@ use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, GivenBack,
-    HookNews, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange,
-    Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, Producer, Progress, Pruned,
-    PushedPlugin, Receipt, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
-    ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite,
-    Storage, Store, StoreError, StoredStep, Telling, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates,
-    VersionRecord, WorkerName,
+    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
+    Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor,
+    NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress,
+    Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies,
+    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish,
+    StepRecord, StepWrite, Storage, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview,
+    TypeStates, VersionRecord, WorkerName,
 };
 
 /// A queue in a SQLite file. Used inside a tokio runtime, from any number of tasks.
@@ -85,11 +85,11 @@ impl SqliteStore {
 
     /// Returns a slice of free pages to the file system. Returns whether there are more.
     async fn return_free_pages(&self) -> Result<bool, StoreError> {
-        let is_worth_it = self.readers.read(vacuum::is_worth_it).await?;
-        if is_worth_it {
+        let is_needed = self.readers.read(vacuum::is_needed).await?;
+        if is_needed {
             self.writer.write(BatchOrder::Last, (), |db, ()| vacuum::vacuum(db)).await?;
         }
-        Ok(is_worth_it)
+        Ok(is_needed)
     }
 
     /// Brings the counts up to date, a part at a time: the writer does so only while it has other things to write. Returns
@@ -100,7 +100,9 @@ impl SqliteStore {
         {
             self.writer.write(BatchOrder::Last, correction, completed::correct).await?;
         }
-        self.writer.look_then_write(BatchOrder::Last, (), |db, ()| upkeep::look(db), |db, ()| upkeep::run(db)).await
+        self.writer
+            .precheck_then_write(BatchOrder::Last, (), |db, ()| upkeep::precheck(db), |db, ()| upkeep::run(db))
+            .await
     }
 
     /// Finishes pending calls, checkpoints and closes the file. Later calls fail.
@@ -119,7 +121,7 @@ impl SqliteStore {
         for worker in self.workers.registered() {
             let holds_jobs = self
                 .writer
-                .look_then_write(
+                .precheck_then_write(
                     BatchOrder::Last,
                     worker.clone(),
                     |db, worker| rescue::holds_jobs(db, worker).map(Some),
@@ -148,7 +150,7 @@ impl Producer for SqliteStore {
 #[async_trait]
 impl Executor for SqliteStore {
     async fn claim(&self, claim: Claim) -> Result<Claims, StoreError> {
-        self.writer.look_then_write(BatchOrder::Last, claim, claim::look, claim::claim).await
+        self.writer.precheck_then_write(BatchOrder::Last, claim, claim::precheck, claim::claim).await
     }
 
     fn park_claim(&self, claim: ParkedClaim) {
@@ -225,12 +227,12 @@ impl Executor for SqliteStore {
             .await
     }
 
-    async fn give_back(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
-        self.writer.write(BatchOrder::Row(receipt.lease.job.seq()), receipt, end_attempt::give_back).await
+    async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.writer.write(BatchOrder::Row(receipt.lease.job.seq()), receipt, end_attempt::requeue).await
     }
 
-    async fn release(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
-        self.writer.write(BatchOrder::First, leases, |db, leases| end_attempt::release(db, leases)).await
+    async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
+        self.writer.write(BatchOrder::First, leases, |db, leases| end_attempt::unclaim(db, leases)).await
     }
 
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {
@@ -261,9 +263,9 @@ impl Inspector for SqliteStore {
         self.readers.read(move |db| list::summaries(db, &workers, &filter)).await
     }
 
-    async fn matching(&self, filter: Filter, most: usize) -> Result<usize, StoreError> {
+    async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError> {
         let workers = Arc::clone(&self.workers);
-        self.readers.read(move |db| list::matching(db, &workers, &filter, most)).await
+        self.readers.read(move |db| list::matching(db, &workers, &filter, limit)).await
     }
 
     async fn select(&self, filter: Filter) -> Result<Selected, StoreError> {
@@ -306,13 +308,13 @@ impl Inspector for SqliteStore {
         self.readers.read(move |db| gates::obstacle(db, &id)).await
     }
 
-    async fn change(
+    async fn wait_for_change(
         &self,
         since: ChangeCursor,
         poll: Duration,
         max_poll: Duration,
     ) -> Result<ChangeCursor, StoreError> {
-        self.watch.change(since, PollIntervals { polled: poll, watched: max_poll }).await
+        self.watch.wait_for_change(since, PollIntervals { polled: poll, watched: max_poll }).await
     }
 }
 
@@ -449,9 +451,9 @@ impl Scheduler for SqliteStore {
     }
 
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError> {
-        let look = |db: &Session<'_>, specs: &Vec<ScheduleSpec>| schedules::look(db, specs);
+        let precheck = |db: &Session<'_>, specs: &Vec<ScheduleSpec>| schedules::precheck(db, specs);
         let set = |db: &Session<'_>, specs: &Vec<ScheduleSpec>| schedules::set(db, specs);
-        self.writer.look_then_write(BatchOrder::First, specs, look, set).await
+        self.writer.precheck_then_write(BatchOrder::First, specs, precheck, set).await
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {
@@ -459,8 +461,8 @@ impl Scheduler for SqliteStore {
         self.writer.write(order, tick, schedules::tick).await
     }
 
-    async fn note_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
-        let note = |db: &Session<'_>, (name, error): &(String, String)| schedules::note_error(db, name, error);
+    async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
+        let note = |db: &Session<'_>, (name, error): &(String, String)| schedules::record_error(db, name, error);
         self.writer.write(BatchOrder::First, (name.to_owned(), error.to_owned()), note).await
     }
 
@@ -485,7 +487,7 @@ impl Maintenance for SqliteStore {
         // lock to renew them.
         let expiry = max_lease.map(|max_lease| Expiry { horizon: Timestamp::now(), max_lease });
         let workers = Arc::clone(&self.workers);
-        let found = self.readers.read(move |db| rescue::look(db, &workers, expiry, limit)).await?;
+        let found = self.readers.read(move |db| rescue::precheck(db, &workers, expiry, limit)).await?;
         let Some((evidence, stopped)) = found else { return Ok(Vec::new()) };
         let request = (policies, evidence, expiry, limit);
         let rescue = self
@@ -503,13 +505,13 @@ impl Maintenance for SqliteStore {
         limit: usize,
     ) -> Result<Vec<Expired>, StoreError> {
         let overdue = Overdue { start_within, limit };
-        self.writer.look_then_write(BatchOrder::First, overdue, expire::look, expire::expire).await
+        self.writer.precheck_then_write(BatchOrder::First, overdue, expire::precheck, expire::expire).await
     }
 
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
         let request = Prune { retention, limit, from: self.cleaner.prune() };
         let (mut pruned, cursor) =
-            self.writer.look_then_write(BatchOrder::First, request, prune::look, prune::prune).await?;
+            self.writer.precheck_then_write(BatchOrder::First, request, prune::precheck, prune::prune).await?;
         self.cleaner.set_prune(cursor);
         if pruned.deleted > 0 {
             self.cleaner.deleted();
@@ -537,26 +539,26 @@ impl Maintenance for SqliteStore {
 
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {
         self.writer
-            .look_then_write(
+            .precheck_then_write(
                 BatchOrder::First,
                 tags,
-                |db, tags| tag_indexes::look(db, tags),
+                |db, tags| tag_indexes::precheck(db, tags),
                 |db, tags| tag_indexes::set(db, tags),
             )
             .await
     }
 
-    async fn note_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        self.writer.write(BatchOrder::Last, ages, |db, ages| activity::note_oldest_due(db, ages)).await
+    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
+        self.writer.write(BatchOrder::Last, ages, |db, ages| activity::record_oldest_due(db, ages)).await
     }
 
-    async fn hook_news(&self, hook: &str) -> Result<HookNews, StoreError> {
+    async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {
         let hook = hook.to_owned();
-        self.readers.read(move |db| incidents::news(db, &hook)).await
+        self.readers.read(move |db| incidents::pending_events(db, &hook)).await
     }
 
-    async fn tell(&self, telling: Telling) -> Result<bool, StoreError> {
-        self.writer.write(BatchOrder::Enqueue, telling, incidents::tell).await
+    async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError> {
+        self.writer.write(BatchOrder::Enqueue, advance, incidents::advance_hook).await
     }
 }
 
@@ -601,16 +603,15 @@ impl Fleet for SqliteStore {
         self.readers.read(move |db| daemons::daemons(db, &workers)).await
     }
 
-    async fn set_drained(&self, worker: &WorkerName, drained: bool) -> Result<bool, StoreError> {
-        let set = |db: &Session<'_>, (worker, drained): &(WorkerName, bool)| {
-            daemons::set_drained(db, worker.as_str(), *drained)
-        };
-        self.writer.write(BatchOrder::First, (worker.clone(), drained), set).await
+    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
+        let set =
+            |db: &Session<'_>, (worker, quiet): &(WorkerName, bool)| daemons::set_quiet(db, worker.as_str(), *quiet);
+        self.writer.write(BatchOrder::First, (worker.clone(), quiet), set).await
     }
 
-    async fn is_drained(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
         let worker = worker.clone();
-        self.readers.read(move |db| daemons::is_drained(db, worker.as_str())).await
+        self.readers.read(move |db| daemons::is_quiet(db, worker.as_str())).await
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
@@ -621,8 +622,10 @@ impl Fleet for SqliteStore {
         self.writer.write(BatchOrder::First, (job_type, digest), versions::activate).await
     }
 
-    async fn give_back_spent(&self, job_type: JobType, digest: Digest) -> Result<GivenBack, StoreError> {
-        self.writer.look_then_write(BatchOrder::First, (job_type, digest), versions::look, versions::give_back).await
+    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
+        self.writer
+            .precheck_then_write(BatchOrder::First, (job_type, digest), versions::precheck, versions::refund_attempts)
+            .await
     }
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {

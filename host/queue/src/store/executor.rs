@@ -77,10 +77,10 @@ pub trait Executor: Send + Sync + 'static {
 
     /// running → pending at the same position in the queue, with the outcome `given_back`. For an attempt that a shutdown
     /// interrupted.
-    async fn give_back(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError>;
+    async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError>;
 
     /// running → pending at the same position in the queue, without an attempt. For jobs whose guest never started.
-    async fn release(&self, leases: Vec<Lease>) -> Result<(), StoreError>;
+    async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError>;
 
     /// running → cancelled with the error `expired`, for a claimed job that must not start any more and has not.
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError>;

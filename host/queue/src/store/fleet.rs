@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Daemon, Digest, GivenBack, JobType, PushedPlugin, StoreError, VersionRecord, WorkerName};
+use crate::{Daemon, Digest, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
 
 /// Tracks the daemons on a queue and the plugin versions that they serve.
 #[async_trait]
@@ -23,10 +23,10 @@ pub trait Fleet: Send + Sync + 'static {
     async fn daemons(&self) -> Result<Vec<Daemon>, StoreError>;
 
     /// Asks a daemon to claim no more jobs, or to claim again. Returns whether it has announced itself.
-    async fn set_drained(&self, worker: &WorkerName, drained: bool) -> Result<bool, StoreError>;
+    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError>;
 
     /// Whether a daemon was asked to claim no more jobs. Cheap.
-    async fn is_drained(&self, worker: &WorkerName) -> Result<bool, StoreError>;
+    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError>;
 
     /// The plugin versions of all types, the latest 20 of each. Cheap.
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError>;
@@ -36,7 +36,7 @@ pub trait Fleet: Send + Sync + 'static {
 
     /// Gives back the attempts that a quarantined version has spent: failed and dead jobs that it left are pending again, at
     /// their old position. The attempts of jobs that are running are left for a later call.
-    async fn give_back_spent(&self, job_type: JobType, digest: Digest) -> Result<GivenBack, StoreError>;
+    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError>;
 
     /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError>;

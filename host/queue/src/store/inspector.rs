@@ -28,8 +28,8 @@ pub trait Inspector: Send + Sync + 'static {
     /// Like [`list`](Self::list), without payloads and results.
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError>;
 
-    /// The number of jobs that match `filter`, whatever its limit, at most `most`.
-    async fn matching(&self, filter: Filter, most: usize) -> Result<usize, StoreError>;
+    /// The number of jobs that match `filter`, whatever its limit, at most `limit`.
+    async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError>;
 
     /// The jobs that match `filter` now, for a bulk verb. Takes those first that ended or are due first, and compares every job
     /// with the filter, in one snapshot.
@@ -62,6 +62,10 @@ pub trait Inspector: Send + Sync + 'static {
     ///
     /// # Errors
     /// Only those that [are fatal](StoreError::is_fatal), and [`StoreError::Closed`].
-    async fn change(&self, since: ChangeCursor, poll: Duration, max_poll: Duration)
-    -> Result<ChangeCursor, StoreError>;
+    async fn wait_for_change(
+        &self,
+        since: ChangeCursor,
+        poll: Duration,
+        max_poll: Duration,
+    ) -> Result<ChangeCursor, StoreError>;
 }

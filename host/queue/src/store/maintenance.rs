@@ -7,7 +7,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    Expired, HookNews, JobType, Pruned, Rescued, Retention, RetryPolicies, Selected, StoreError, Telling, TypeLimits,
+    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected, StoreError,
+    TypeLimits,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -46,12 +47,12 @@ pub trait Maintenance: Send + Sync + 'static {
     }
 
     /// Adds to the [`activity`](crate::Monitor::activity) how long the oldest due job of each type has been due.
-    async fn note_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
+    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
 
     /// What a hook has to tell.
-    async fn hook_news(&self, hook: &str) -> Result<HookNews, StoreError>;
+    async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError>;
 
     /// Moves a hook on and adds the job that carries its message, in one transaction. Returns `false`, and does nothing, if the
     /// hook has moved since it was read, so that any number of daemons may try.
-    async fn tell(&self, telling: Telling) -> Result<bool, StoreError>;
+    async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError>;
 }

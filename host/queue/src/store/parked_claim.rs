@@ -13,14 +13,14 @@ use tokio::sync::oneshot;
 use crate::{Claim, Claims, StoreError};
 
 /// Where the reply to a parked claim goes.
-pub type ParkedAnswer = oneshot::Sender<Result<Claims, StoreError>>;
+pub type ParkedReply = oneshot::Sender<Result<Claims, StoreError>>;
 
 /// A claim shared by worker and store. The first that takes it gets it.
 #[derive(Clone)]
 pub struct ParkedClaim(Arc<Mutex<State>>);
 
 enum State {
-    Open(Claim, ParkedAnswer),
+    Open(Claim, ParkedReply),
     Withdrawn,
     Taken(Instant),
 }
@@ -28,8 +28,8 @@ enum State {
 impl ParkedClaim {
     /// Creates one, and the receiver of its reply.
     pub fn new(claim: Claim) -> (Self, oneshot::Receiver<Result<Claims, StoreError>>) {
-        let (answer, answered) = oneshot::channel();
-        (Self(Arc::new(Mutex::new(State::Open(claim, answer)))), answered)
+        let (reply, reply_rx) = oneshot::channel();
+        (Self(Arc::new(Mutex::new(State::Open(claim, reply)))), reply_rx)
     }
 
     /// Takes the claim back. `false` if the store has taken it and will reply.
@@ -52,10 +52,10 @@ impl ParkedClaim {
     }
 
     /// For the store: the claim and where to reply; `None` if it was withdrawn.
-    pub fn take(&self) -> Option<(Claim, ParkedAnswer)> {
+    pub fn take(&self) -> Option<(Claim, ParkedReply)> {
         let mut state = self.lock();
         match mem::replace(&mut *state, State::Taken(Instant::now())) {
-            State::Open(claim, answer) => Some((claim, answer)),
+            State::Open(claim, reply) => Some((claim, reply)),
             other => {
                 *state = other;
                 None

@@ -19,7 +19,7 @@ pub trait Scheduler: Send + Sync + 'static {
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError>;
 
     /// Notes why a schedule enqueues nothing; the next [`tick`](Self::tick) clears it. Returns whether this error is new.
-    async fn note_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError>;
+    async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError>;
 
     /// Pauses a schedule until it is resumed. Returns whether there is one of this name.
     async fn pause_schedule(&self, name: &str) -> Result<bool, StoreError>;

@@ -225,11 +225,11 @@ impl EndedAttempt<'_> {
 
     fn timed_out(&self) -> GuestOutcome {
         let limit = jobq_duration::format(self.limits.timeout);
-        let place = match self.frames {
+        let location = match self.frames {
             "" => " while it waited in a call to the host".into(),
             frames => format!(":{frames}"),
         };
-        GuestOutcome::TimedOut(format!("it reached its time limit of {limit}{place}"))
+        GuestOutcome::TimedOut(format!("it reached its time limit of {limit}{location}"))
     }
 
     fn out_of_fuel(&self) -> GuestOutcome {

@@ -26,7 +26,7 @@ use crate::services::{Services, follow_ups};
 const GRACE: Duration = Duration::from_millis(50);
 
 /// A longer time limit is treated as this one.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
+const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// Bytes that one call of a guest may copy into the host besides a value that has a limit of its own.
 const EXTRA_COPY: usize = 64 << 10;
@@ -49,7 +49,7 @@ impl Sandbox {
         };
         let _ticking = self.ticker.wake();
         let start = Instant::now();
-        let deadline = start + limits.timeout.min(LONGEST_TIMEOUT);
+        let deadline = start + limits.timeout.min(MAX_TIMEOUT);
         let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
         let gate = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
         let steps = StepGate::new(services.steps, grants.secrets.clone());

@@ -165,8 +165,8 @@ mod tests {
         assert_eq!(in_time(std::future::ready(7), &handle).await, 7);
         assert_eq!(in_time(std::future::pending::<u32>(), &handle).await, 0);
         handle.stop();
-        let unasked = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
-        assert_eq!(in_time::<u32>(unasked, &handle).await, 0);
+        let no_worker_warning = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
+        assert_eq!(in_time::<u32>(no_worker_warning, &handle).await, 0);
     }
 
     #[test]

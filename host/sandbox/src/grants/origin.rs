@@ -7,7 +7,7 @@ use http::Uri;
 use thiserror::Error;
 
 /// The longest DNS name.
-const LONGEST_NAME: usize = 253;
+const MAX_NAME_LEN: usize = 253;
 
 /// Why a text isn't an origin; displays as what to do about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -79,7 +79,7 @@ impl Host {
         if let Ok(v4) = name.parse::<Ipv4Addr>() {
             return Ok(Self::Address(v4.into()));
         }
-        if name.len() > LONGEST_NAME || !name.split('.').all(is_label) {
+        if name.len() > MAX_NAME_LEN || !name.split('.').all(is_label) {
             return Err(OriginError::Host);
         }
         if name.rsplit('.').next().is_some_and(is_number) {

@@ -7,10 +7,10 @@ use std::fmt;
 use std::sync::Arc;
 
 /// Bytes of the shortest secret. Shorter ones would be found and replaced in unrelated text.
-pub const SHORTEST_SECRET: usize = 8;
+pub const MIN_SECRET_LEN: usize = 8;
 
 /// Bytes of the longest secret.
-pub const LONGEST_SECRET: usize = 8 << 10;
+pub const MAX_SECRET_LEN: usize = 8 << 10;
 
 /// The most verbose levels at which a program may log these libraries, as directives for tracing's `Targets`. At lower
 /// levels they log the arguments of a guest's calls, including secrets.
@@ -138,7 +138,7 @@ fn longest_prefix_at_end(form: &[u8], text: &[u8]) -> usize {
 
 /// The value itself, each of its lines (stderr is kept by line), and each of these in all its JSON spellings.
 fn forms_of(name: &str, value: &str) -> Vec<Form> {
-    let lines = value.lines().map(str::trim).filter(|line| line.len() >= SHORTEST_SECRET);
+    let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
     for plain in std::iter::once(value).chain(lines) {
         let json = in_json(plain);

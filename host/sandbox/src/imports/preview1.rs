@@ -67,7 +67,7 @@ macro_rules! watch {
                     }
                     let error = wasi::$function(host.preview1(), &mut memory, $($name),+).await?;
                     if error == PERM && $changes {
-                        note_changes(&mut host.denials, &memory, &paths);
+                        record_changes(&mut host.denials, &memory, &paths);
                     }
                     wasmtime::Result::Ok(error)
                 })
@@ -156,7 +156,7 @@ fn is_denied(denials: &mut Denials, memory: &GuestMemory<'_>, paths: &[Path]) ->
 }
 
 /// Records changes that weren't permitted.
-fn note_changes(denials: &mut Denials, memory: &GuestMemory<'_>, paths: &[Path]) {
+fn record_changes(denials: &mut Denials, memory: &GuestMemory<'_>, paths: &[Path]) {
     for path in paths {
         denials.deny_change(path.dir.cast_unsigned(), &path.text(memory));
     }

@@ -60,7 +60,7 @@ impl Memory {
         self.refused_by_host.as_deref()
     }
 
-    fn note_failure(&mut self, error: &wasmtime::Error) {
+    fn record_failure(&mut self, error: &wasmtime::Error) {
         if is_shortage(error.as_ref()) {
             self.refused_by_host.get_or_insert_with(|| format!("{error:#}"));
         }
@@ -94,12 +94,12 @@ impl ResourceLimiter for Memory {
     }
 
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
-        self.note_failure(&error);
+        self.record_failure(&error);
         Ok(())
     }
 
     fn table_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
-        self.note_failure(&error);
+        self.record_failure(&error);
         Ok(())
     }
 

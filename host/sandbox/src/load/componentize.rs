@@ -26,12 +26,12 @@ pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
     if !wasm.starts_with(b"\0asm") {
         return Err(not_wasm(wasm));
     }
-    let Outline { form, foreign } = outline(wasm)?;
-    let component = match (form, foreign) {
+    let Outline { form, other_host } = outline(wasm)?;
+    let component = match (form, other_host) {
         (Form::Component, _) => return Ok(Cow::Borrowed(wasm)),
         // The host it was built for is a better explanation than the encoder's error.
-        (Form::World(adapter), foreign) => adapt(wasm, adapter).map_err(|error| foreign.unwrap_or(error)),
-        (Form::Program | Form::Neither, Some(foreign)) => Err(foreign),
+        (Form::World(adapter), other_host) => adapt(wasm, adapter).map_err(|error| other_host.unwrap_or(error)),
+        (Form::Program | Form::Neither, Some(other_host)) => Err(other_host),
         (Form::Program, None) => Ok(core_program::carry(wasm)),
         (Form::Neither, None) => Err(LoadError::CoreModule),
     };
@@ -42,7 +42,7 @@ pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
 struct Outline {
     form: Form,
     /// The error for a module built for another known host.
-    foreign: Option<LoadError>,
+    other_host: Option<LoadError>,
 }
 
 /// The kinds of WebAssembly files.
@@ -58,7 +58,7 @@ enum Form {
 
 /// Parses the whole file once, so that a truncated file is detected before anything is compiled.
 fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
-    let mut foreign = None;
+    let mut other_host = None;
     let (mut is_component, mut has_world, mut has_start) = (false, false, false);
     for (position, payload) in Parser::new(0).parse_all(wasm).enumerate() {
         match payload.map_err(unreadable)? {
@@ -66,7 +66,7 @@ fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
             Payload::CustomSection(section) => has_world |= section.name().starts_with("component-type"),
             Payload::ImportSection(imports) if !is_component => {
                 for import in imports.into_imports() {
-                    foreign = foreign.or(foreign_host(import.map_err(unreadable)?.module));
+                    other_host = other_host.or(other_host_error(import.map_err(unreadable)?.module));
                 }
             }
             Payload::ExportSection(exports) if !is_component => {
@@ -84,11 +84,11 @@ fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
         (false, false, true) => Form::Program,
         (false, false, false) => Form::Neither,
     };
-    Ok(Outline { form, foreign })
+    Ok(Outline { form, other_host })
 }
 
 /// The error for a core module that another host would run, by the name of a module it imports.
-fn foreign_host(module: &str) -> Option<LoadError> {
+fn other_host_error(module: &str) -> Option<LoadError> {
     let (world, advice) = match module {
         "env" => (
             "where Emscripten and freestanding C expect functions from JavaScript",
@@ -103,7 +103,7 @@ fn foreign_host(module: &str) -> Option<LoadError> {
         "wasix_32v1" | "wasix_64v1" => ("WASIX, which only Wasmer runs", "build it for WASI"),
         _ => return None,
     };
-    Some(LoadError::Foreign { module: module.to_owned(), world, advice })
+    Some(LoadError::OtherHost { module: module.to_owned(), world, advice })
 }
 
 /// Makes a component of a module that says which world it is for.

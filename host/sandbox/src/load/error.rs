@@ -40,7 +40,7 @@ pub enum LoadError {
     CoreModule,
     /// A core module for another host: a browser, Node.js, an older WASI.
     #[error("this core module imports `{module}`, which is {world}; {advice}")]
-    Foreign {
+    OtherHost {
         /// The module it imports.
         module: String,
         /// What that module is.

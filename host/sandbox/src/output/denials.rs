@@ -5,7 +5,7 @@ use crate::grants::DirGrant;
 use crate::grants::secrets::Secrets;
 
 /// Denials of one kind that are logged. The first ones matter: after an error, runtimes look for the sources of the traceback.
-const MOST: usize = 3;
+const MAX_DENIALS: usize = 3;
 
 /// Bytes of a path that are logged.
 const MAX_PATH: usize = 200;
@@ -114,7 +114,7 @@ impl Denials {
 }
 
 fn remember<T: PartialEq>(list: &mut Vec<T>, entry: T) {
-    if list.len() < MOST && !list.contains(&entry) {
+    if list.len() < MAX_DENIALS && !list.contains(&entry) {
         list.push(entry);
     }
 }

@@ -80,7 +80,7 @@ pub enum LoadFileError {
     Unsettled(PathBuf),
     /// It isn't a handler that this host can run.
     #[error(transparent)]
-    Unfit(#[from] LoadError),
+    Invalid(#[from] LoadError),
     /// It can't be compiled.
     #[error(transparent)]
     NotCompiled(#[from] CompileError),
@@ -346,7 +346,7 @@ mod tests {
     use super::*;
 
     /// Generous: a slow machine must pass.
-    const PATIENCE: Duration = Duration::from_secs(120);
+    const TIMEOUT: Duration = Duration::from_secs(120);
 
     #[test]
     fn small_files_come_first_and_do_not_wait_for_big_ones() {
@@ -383,15 +383,15 @@ mod tests {
         for number in 0..2 * THREADS.len() {
             let file = format!("{number}.wasm");
             shared.add(request(dir.path(), &file));
-            let Loaded { request, result } = outcome.recv_timeout(PATIENCE).expect("a working thread");
+            let Loaded { request, result } = outcome.recv_timeout(TIMEOUT).expect("a working thread");
             let Err(LoadFileError::Panicked(message)) = result else { panic!("it did not panic") };
             assert_eq!((name(&request), message), (file.as_str(), format!("{file} panics")));
         }
         shared.add(request(dir.path(), "sound.wasm"));
-        let result = outcome.recv_timeout(PATIENCE).expect("a working thread").result;
+        let result = outcome.recv_timeout(TIMEOUT).expect("a working thread").result;
         assert!(matches!(result, Err(LoadFileError::Unsettled(_))));
         shared.close();
-        assert!(outcome.recv_timeout(PATIENCE).is_err_and(|error| error == mpsc::RecvTimeoutError::Disconnected));
+        assert!(outcome.recv_timeout(TIMEOUT).is_err_and(|error| error == mpsc::RecvTimeoutError::Disconnected));
     }
 
     #[test]

@@ -30,7 +30,7 @@ use crate::{Metering, Sandbox};
 const SCAN_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long a file must be unchanged before it is loaded; also the pause between two scans while a file is changing.
-const QUIET: Duration = Duration::from_millis(100);
+const DEBOUNCE: Duration = Duration::from_millis(100);
 
 /// How often unused entries are deleted from the cache. The first time is after all files have been loaded, so that
 /// entries needed after a long pause aren't deleted right before.
@@ -239,7 +239,7 @@ impl RegistryThread {
                 Ok(Message::Stop) | Err(RecvTimeoutError::Disconnected) => return,
                 Ok(Message::Loaded(loaded)) => {
                     if !self.loaded(*loaded) {
-                        next_scan = next_scan.min(Instant::now() + QUIET);
+                        next_scan = next_scan.min(Instant::now() + DEBOUNCE);
                     }
                     self.publish();
                     continue;
@@ -255,7 +255,7 @@ impl RegistryThread {
                 Ok(Message::Reconfigure(options)) => self.options = PluginOptions { dir: self.options.dir, ..*options },
                 Err(RecvTimeoutError::Timeout) => {}
             }
-            let pause = if self.scan() { SCAN_INTERVAL } else { QUIET };
+            let pause = if self.scan() { SCAN_INTERVAL } else { DEBOUNCE };
             next_scan = Instant::now() + pause;
         }
     }
@@ -365,7 +365,7 @@ impl RegistryThread {
             }
             Some(Ok(fingerprint)) if state.fingerprint.as_ref() != Some(fingerprint) => {
                 let unchanged = matches!(known.get(&name), Some(Ok(earlier)) if earlier == fingerprint);
-                if !unchanged && !fingerprint.is_quiet(QUIET) {
+                if !unchanged && !fingerprint.is_quiet(DEBOUNCE) {
                     return false;
                 }
                 state.fingerprint = Some(fingerprint.clone());

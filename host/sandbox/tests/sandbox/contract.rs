@@ -79,9 +79,9 @@ async fn the_times_and_limits_of_0_1_1_still_arrive() {
     for form in FORMS {
         let mut run = guest("0.1.1", form, "\"context\"").timeout(Duration::from_secs(77)).memory(64 << 20);
         run.limits.fuel = Some(5_000_000_000);
-        let told = "enqueued=1700000000123 scheduled=1700000000456 started=true \
+        let reported = "enqueued=1700000000123 scheduled=1700000000456 started=true \
                     timeout=77000 memory=67108864 fuel=Some(5000000000)";
-        assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(told.into()), "{form}");
+        assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(reported.into()), "{form}");
     }
 }
 
@@ -93,8 +93,8 @@ async fn a_request_of_0_1_1_is_still_sent() {
         let server = std::thread::spawn(move || serve_one(&listener));
         let mut run = guest("0.1.1", form, &format!("\"{url}/a?b=c\""));
         run.grants.http = vec![HttpGrant::parse(&url).expect("a grant")];
-        let told = format!(r#"200 ["a=1", "b=2"] hello {url}/a?b=c"#);
-        assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(told), "{form}");
+        let reported = format!(r#"200 ["a=1", "b=2"] hello {url}/a?b=c"#);
+        assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(reported), "{form}");
         let request = server.join().expect("the server got a request");
         assert!(request.starts_with("POST /a?b=c HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("x-first: 1\r\n") && request.contains("x-first: 2\r\n"), "{request}");
@@ -113,8 +113,8 @@ fn serve_one(listener: &TcpListener) -> String {
     let mut body = [0; 8];
     reader.read_exact(&mut body).expect("the body");
     request.push_str(&String::from_utf8_lossy(&body));
-    let answer = "HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nContent-Length: 5\r\n\r\nhello";
-    stream.write_all(answer.as_bytes()).expect("it reads the answer");
+    let response = "HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nContent-Length: 5\r\n\r\nhello";
+    stream.write_all(response.as_bytes()).expect("it reads the answer");
     request
 }
 
@@ -129,7 +129,7 @@ async fn a_request_of_0_1_1_that_is_not_granted_is_still_denied() {
 #[test]
 async fn the_steps_of_0_1_1_still_work() {
     let attempt = |kept: &str, interrupted| {
-        let told = [
+        let reported = [
             kept,
             "begin kept: duplicate",
             &format!("begin open: None interrupted {interrupted}"),
@@ -142,7 +142,7 @@ async fn the_steps_of_0_1_1_still_work() {
             "begin : invalid",
             "finish open: too large 262144",
         ];
-        GuestOutcome::Completed(told.join("\n"))
+        GuestOutcome::Completed(reported.join("\n"))
     };
     for form in FORMS {
         let run = guest("0.1.1", form, "\"steps\"");
@@ -155,12 +155,12 @@ async fn the_steps_of_0_1_1_still_work() {
 
 async fn uses_every_import(mut run: Run) {
     run.grants.enqueue.insert("next".into());
-    let told =
+    let reported =
         "0193a5b0-7d6e-7c3f-8a51-000000000001 tested \"imports\" 1/3 remaining=true cancelled=false enqueued denied";
-    assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(told.into()));
+    assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(reported.into()));
     let lines: Vec<_> = run.handle.take_lines().into_iter().map(|line| (line.level, line.message)).collect();
-    let said = ["debug", "info", "warn", "error"].map(|level| (Some(level), level.to_owned()));
-    assert!(lines.starts_with(&said), "{lines:?}");
+    let expected = ["debug", "info", "warn", "error"].map(|level| (Some(level), level.to_owned()));
+    assert!(lines.starts_with(&expected), "{lines:?}");
     assert_eq!(run.handle.take_progress(), Some((42, "under way".into())));
     let next = FollowUp {
         job_type: "next".into(),

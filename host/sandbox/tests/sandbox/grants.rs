@@ -42,7 +42,7 @@ async fn a_handler_has_the_environment_it_is_granted() {
 
 #[test]
 async fn without_a_grant_there_are_no_files() {
-    let said = operate(
+    let output = operate(
         vec![],
         json!([
             {"op": "read", "path": "/etc/passwd"},
@@ -52,14 +52,14 @@ async fn without_a_grant_there_are_no_files() {
         ]),
     )
     .await;
-    assert!(said.iter().all(|said| said.starts_with("error: ")), "{said:?}");
+    assert!(output.iter().all(|output| output.starts_with("error: ")), "{output:?}");
     assert!(!Path::new("/tmp/jobq-was-here").exists());
 }
 
 #[test]
 async fn a_writable_directory_allows_all_operations() {
     let dir = tempfile::tempdir().expect("a directory");
-    let said = operate(
+    let output = operate(
         vec![grant(dir.path(), true)],
         json!([
             {"op": "mkdir", "path": "/granted/sub"},
@@ -71,7 +71,7 @@ async fn a_writable_directory_allows_all_operations() {
         ]),
     )
     .await;
-    assert_eq!(said, ["ok", "ok", "ok", "ok", "one two", "b.txt\nsub"]);
+    assert_eq!(output, ["ok", "ok", "ok", "ok", "one two", "b.txt\nsub"]);
     assert_eq!(fs::read_to_string(dir.path().join("b.txt")).expect("written"), "one two");
 }
 
@@ -79,7 +79,7 @@ async fn a_writable_directory_allows_all_operations() {
 async fn a_read_only_directory_cannot_be_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("a.txt"), "as it was").expect("written");
-    let said = operate(
+    let output = operate(
         vec![grant(dir.path(), false)],
         json!([
             {"op": "read", "path": "/granted/a.txt"},
@@ -94,8 +94,8 @@ async fn a_read_only_directory_cannot_be_changed() {
         ]),
     )
     .await;
-    assert_eq!(said[0], "as it was");
-    assert!(said[1..].iter().all(|said| said.starts_with("error: ")), "{said:?}");
+    assert_eq!(output[0], "as it was");
+    assert!(output[1..].iter().all(|output| output.starts_with("error: ")), "{output:?}");
     let names: Vec<_> =
         fs::read_dir(dir.path()).expect("a directory").map(|entry| entry.expect("an entry").file_name()).collect();
     assert_eq!(names, ["a.txt"]);
@@ -114,7 +114,7 @@ async fn no_path_leads_out_of_a_directory() {
     symlink("/", inner.join("root")).expect("a link");
     let secret = outer.path().join("secret");
 
-    let said = operate(
+    let output = operate(
         vec![grant(&inner, true)],
         json!([
             {"op": "read", "path": "/granted/../secret"},
@@ -137,8 +137,8 @@ async fn no_path_leads_out_of_a_directory() {
         ]),
     )
     .await;
-    for (at, said) in said.iter().enumerate() {
-        assert!(said.starts_with("error: "), "operation {at} said {said:?}");
+    for (at, output) in output.iter().enumerate() {
+        assert!(output.starts_with("error: "), "operation {at} said {output:?}");
     }
     assert_eq!(fs::read_to_string(&secret).expect("still there"), "the secret");
     assert!(!outer.path().join("new").exists());
@@ -150,7 +150,7 @@ async fn a_symlink_created_by_a_guest_does_not_lead_out_either() {
     let inner = outer.path().join("inner");
     fs::create_dir(&inner).expect("a directory");
     fs::write(outer.path().join("secret"), "the secret").expect("written");
-    let said = operate(
+    let output = operate(
         vec![grant(&inner, true)],
         json!([
             {"op": "symlink", "path": "/granted/out", "to": "../secret"},
@@ -160,7 +160,7 @@ async fn a_symlink_created_by_a_guest_does_not_lead_out_either() {
         ]),
     )
     .await;
-    assert!(said[1].starts_with("error: ") && said[3].starts_with("error: "), "{said:?}");
+    assert!(output[1].starts_with("error: ") && output[3].starts_with("error: "), "{output:?}");
 }
 
 #[test]
@@ -189,8 +189,8 @@ async fn a_failed_attempt_logs_the_directories_it_missed() {
         {"op": "read", "path": "/data/in.csv"},
     ]);
     let run = Run::guest("files", &operations.to_string());
-    let said: Vec<String> = serde_json::from_value(completed(&run).await).expect("strings");
-    assert!(said.iter().all(|said| said == "error: No such file or directory (os error 44)"), "{said:?}");
+    let output: Vec<String> = serde_json::from_value(completed(&run).await).expect("strings");
+    assert!(output.iter().all(|output| output == "error: No such file or directory (os error 44)"), "{output:?}");
     assert_eq!(denials(&run), Vec::<String>::new(), "a guest that completed had a way around");
 
     let operations =
@@ -220,7 +220,7 @@ async fn a_late_import_of_python_is_explained_without_a_grant() {
 async fn the_root_is_an_empty_directory_that_cannot_be_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("a"), "x").expect("written");
-    let said = operate(
+    let output = operate(
         vec![grant(dir.path(), true)],
         json!([
             {"op": "list", "path": "/"},
@@ -237,8 +237,8 @@ async fn the_root_is_an_empty_directory_that_cannot_be_changed() {
         ]),
     )
     .await;
-    assert!(said[..10].iter().all(|said| said.starts_with("error: ")), "{said:?}");
-    assert_eq!(said[10], "x");
+    assert!(output[..10].iter().all(|output| output.starts_with("error: ")), "{output:?}");
+    assert_eq!(output[10], "x");
 }
 
 #[test]
@@ -264,8 +264,8 @@ async fn a_denied_change_logs_the_missing_setting() {
     ] {
         let mut run = Run::guest("files", &json!([operation]).to_string());
         run.grants.dirs = vec![grant(dir.path(), false)];
-        let said = completed(&run).await;
-        assert!(said[0].as_str().is_some_and(|said| said.starts_with("error: ")), "{operation} {said}");
+        let output = completed(&run).await;
+        assert!(output[0].as_str().is_some_and(|output| output.starts_with("error: ")), "{operation} {output}");
         let lines = denials(&run);
         assert!(
             lines.iter().any(|line| line.starts_with("denied a change of /granted/a: /granted is read-only")),
@@ -285,7 +285,7 @@ async fn a_read_only_directory_stays_read_only_however_it_is_opened() {
         fs::write(dir.join("a"), "as it was").expect("written");
     }
     let of = |host: &Path, guest: &str, write| DirGrant { host: host.to_path_buf(), guest: guest.into(), write };
-    let said = operate(
+    let output = operate(
         vec![of(&read, "/read", false), of(&write, "/write", true)],
         json!([
             {"op": "open", "path": "/read"},
@@ -302,8 +302,8 @@ async fn a_read_only_directory_stays_read_only_however_it_is_opened() {
         ]),
     )
     .await;
-    for (at, said) in said.iter().enumerate().filter(|(at, _)| *at != 7) {
-        assert!(said.starts_with("error: "), "operation {at} said {said:?}");
+    for (at, output) in output.iter().enumerate().filter(|(at, _)| *at != 7) {
+        assert!(output.starts_with("error: "), "operation {at} said {output:?}");
     }
     assert_eq!(fs::read_to_string(read.join("a")).expect("there"), "as it was");
     assert_eq!(fs::read_to_string(write.join("a")).expect("there"), "as it was");

@@ -14,7 +14,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 
-use super::server::{Conduct, Server, head_of, ok, until_closed};
+use super::server::{ConnectionHandler, Server, head_of, ok, until_closed};
 use super::support::Run;
 
 /// A guest with this payload and these granted origins.
@@ -33,8 +33,8 @@ async fn completed(run: &Run) -> Value {
 /// The error that a guest got, and the log of its attempt.
 async fn refused(payload: Value, grants: &[&str]) -> (String, String) {
     let run = requesting(payload, grants);
-    let answer = completed(&run).await;
-    let error = answer["error"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned();
+    let response = completed(&run).await;
+    let error = response["error"].as_str().unwrap_or_else(|| panic!("{response}")).to_owned();
     let lines = run.handle.take_lines();
     assert!(lines.iter().all(|line| (line.source, line.level) == (Source::Log, Some("warn"))), "{lines:?}");
     (error, lines.iter().map(|line| line.message.as_str()).collect::<Vec<_>>().join("\n"))
@@ -53,8 +53,8 @@ async fn a_granted_request_gets_its_response() {
     .await;
     let url = format!("{}/a/path?and=query", server.http());
     let run = requesting(json!({"url": url, "method": "PUT", "headers": {"x-own": "1"}}), &[&server.http()]);
-    let answer = completed(&run).await;
-    assert_eq!((&answer["response"]["status"], &answer["response"]["body"]), (&json!(200), &json!("hello")));
+    let response = completed(&run).await;
+    assert_eq!((&response["response"]["status"], &response["response"]["body"]), (&json!(200), &json!("hello")));
     let head = seen.recv().await.expect("a request");
     assert!(head.starts_with("PUT /a/path?and=query HTTP/1.1\r\n"), "{head}");
     assert!(head.contains(&format!("\r\nhost: {}\r\n", server.address)) && head.contains("\r\nx-own: 1\r\n"), "{head}");
@@ -80,7 +80,7 @@ async fn a_request_body_is_sent() {
 
 #[test]
 async fn a_denied_request_never_connects() {
-    let (server, other) = (Server::answering(ok("")).await, Server::answering(ok("")).await);
+    let (server, other) = (Server::responding(ok("")).await, Server::responding(ok("")).await);
     let port = server.address.port();
     for (grants, url) in [
         (vec![], server.http()),
@@ -102,10 +102,10 @@ async fn a_denied_request_never_connects() {
 
 #[test]
 async fn a_url_that_looks_like_a_granted_one_is_refused() {
-    let server = Server::answering(ok("")).await;
+    let server = Server::responding(ok("")).await;
     let port = server.address.port();
     let grant = server.http();
-    for (url, said) in [
+    for (url, expected) in [
         (format!("http://127.0.0.1:{port}@localhost:{port}"), "contains a user"),
         (format!("http://user:word@127.0.0.1:{port}"), "contains a user"),
         (format!("http://2130706433:{port}"), "four decimal numbers"),
@@ -116,7 +116,7 @@ async fn a_url_that_looks_like_a_granted_one_is_refused() {
     ] {
         let (error, log) = refused(json!({"url": url}), &[&grant]).await;
         assert!(error.contains("HttpRequestUriInvalid"), "{url}: {error}");
-        assert!(log.contains(said) && !log.contains("word"), "{url}: {log}");
+        assert!(log.contains(expected) && !log.contains("word"), "{url}: {log}");
     }
     let (error, _) = refused(json!({"url": "http:///path"}), &[&grant]).await;
     assert!(error.contains("Invalid") || error.contains("ProtocolError"), "{error}");
@@ -125,7 +125,7 @@ async fn a_url_that_looks_like_a_granted_one_is_refused() {
 
 #[test]
 async fn localhost_can_be_granted() {
-    let server = Server::answering(ok("here")).await;
+    let server = Server::responding(ok("here")).await;
     let url = format!("http://LocalHost.:{}", server.address.port());
     let grant = format!("http://localhost:{}", server.address.port());
     assert_eq!(completed(&requesting(json!({"url": url}), &[&grant])).await["response"]["body"], "here");
@@ -133,7 +133,7 @@ async fn localhost_can_be_granted() {
 
 #[test]
 async fn an_ipv6_address_can_be_granted() {
-    let conduct: Conduct = Arc::new(|mut stream, _| {
+    let conduct: ConnectionHandler = Arc::new(|mut stream, _| {
         tokio::spawn(async move {
             head_of(&mut stream).await;
             _ = stream.write_all(ok("six").as_bytes()).await;
@@ -165,7 +165,7 @@ fn loopback_names() -> Vec<String> {
 
 #[test]
 async fn a_name_that_resolves_to_loopback_is_refused_until_the_address_is_granted() {
-    let server = Server::answering(ok("reached")).await;
+    let server = Server::responding(ok("reached")).await;
     let port = server.address.port();
     for name in loopback_names() {
         let grant = format!("http://{name}:{port}");
@@ -180,11 +180,11 @@ async fn a_name_that_resolves_to_loopback_is_refused_until_the_address_is_grante
 
 #[test]
 async fn a_redirect_is_followed_by_the_guest_and_checked_again() {
-    let secret = Server::answering(ok("the secret")).await;
+    let secret = Server::responding(ok("the secret")).await;
     let redirect = format!("HTTP/1.1 302 Found\r\nlocation: {}\r\ncontent-length: 0\r\n\r\n", secret.http());
-    let server = Server::answering(redirect).await;
-    let answer = completed(&requesting(json!({"url": server.http()}), &[&server.http()])).await;
-    assert_eq!(answer["response"]["status"], 302, "the host follows none");
+    let server = Server::responding(redirect).await;
+    let response = completed(&requesting(json!({"url": server.http()}), &[&server.http()])).await;
+    assert_eq!(response["response"]["status"], 302, "the host follows none");
     let run = requesting(json!({"url": server.http(), "follow": 1}), &[&server.http()]);
     assert_eq!(completed(&run).await["error"], "ErrorCode::HttpRequestDenied");
     assert_eq!(secret.connections(), 0);
@@ -195,22 +195,22 @@ async fn a_redirect_is_followed_by_the_guest_and_checked_again() {
 #[test]
 async fn a_response_over_its_limit_is_an_error() {
     let long = "x".repeat(100_000);
-    let announced = Server::answering(ok(&long)).await;
+    let announced = Server::responding(ok(&long)).await;
     let chunked =
         format!("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n{:x}\r\n{long}\r\n0\r\n\r\n", long.len());
-    let unannounced = Server::answering(chunked).await;
-    let until_the_end = Server::answering(format!("HTTP/1.0 200 OK\r\n\r\n{long}")).await;
+    let unannounced = Server::responding(chunked).await;
+    let until_the_end = Server::responding(format!("HTTP/1.0 200 OK\r\n\r\n{long}")).await;
     for (server, is_announced) in [(&announced, true), (&unannounced, false), (&until_the_end, false)] {
         let mut run = requesting(json!({"url": server.http()}), &[&server.http()]);
         run.limits.max_response = 100_000;
-        let answer = completed(&run).await;
-        assert_eq!((&answer["response"]["bytes"], &answer["response"]["error"]), (&json!(100_000), &Value::Null));
+        let response = completed(&run).await;
+        assert_eq!((&response["response"]["bytes"], &response["response"]["error"]), (&json!(100_000), &Value::Null));
         assert_eq!(run.handle.take_lines(), []);
 
         run.limits.max_response = 99_999;
-        let answer = completed(&run).await;
-        let error = if is_announced { &answer["error"] } else { &answer["response"]["error"] };
-        assert!(error.as_str().is_some_and(|error| error.contains("HttpResponseBodySize(Some(99999))")), "{answer}");
+        let response = completed(&run).await;
+        let error = if is_announced { &response["error"] } else { &response["response"]["error"] };
+        assert!(error.as_str().is_some_and(|error| error.contains("HttpResponseBodySize(Some(99999))")), "{response}");
         let lines = run.handle.take_lines();
         assert!(lines.len() == 1 && lines[0].message.contains("`max_response`"), "{lines:?}");
     }
@@ -218,17 +218,17 @@ async fn a_response_over_its_limit_is_an_error() {
 
 #[test]
 async fn an_endless_body_does_not_fill_the_memory_of_the_host() {
-    let mut server = Server::doing(|mut stream, tell| async move {
+    let mut server = Server::doing(|mut stream, closed_tx| async move {
         head_of(&mut stream).await;
         _ = stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await;
         while stream.write_all(&[b'x'; 16 << 10]).await.is_ok() {}
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await;
     let run = requesting(json!({"url": server.http()}), &[&server.http()]);
-    let answer = completed(&run).await;
-    assert_eq!(answer["response"]["error"], "ErrorCode::HttpResponseBodySize(Some(16777216))");
-    assert!(answer["response"]["bytes"].as_u64().is_some_and(|bytes| bytes <= 16 << 20), "{answer}");
+    let response = completed(&run).await;
+    assert_eq!(response["response"]["error"], "ErrorCode::HttpResponseBodySize(Some(16777216))");
+    assert!(response["response"]["bytes"].as_u64().is_some_and(|bytes| bytes <= 16 << 20), "{response}");
     server.connection_is_closed().await;
 }
 
@@ -237,7 +237,7 @@ async fn a_flood_of_headers_is_an_error() {
     let many = (0..1000).map(|n| format!("x-{n}: 1\r\n")).collect::<String>();
     let long = format!("x: {}\r\n", "y".repeat(1 << 20));
     for headers in [many, long] {
-        let server = Server::answering(format!("HTTP/1.1 200 OK\r\n{headers}\r\n")).await;
+        let server = Server::responding(format!("HTTP/1.1 200 OK\r\n{headers}\r\n")).await;
         let (error, _) = refused(json!({"url": server.http()}), &[&server.http()]).await;
         assert!(error.contains("HttpResponseHeaderSectionSize"), "{error}");
     }
@@ -245,24 +245,24 @@ async fn a_flood_of_headers_is_an_error() {
 
 #[test]
 async fn a_response_that_is_not_http_is_an_error() {
-    for (answer, wanted) in [
+    for (response, wanted) in [
         ("SSH-2.0-OpenSSH_9.6\r\n\r\n", "HttpProtocolError"),
         ("", "HttpResponseIncomplete"),
         ("HTTP/1.1 200 OK\r\ncontent-len", "HttpResponseIncomplete"),
     ] {
-        let server = Server::answering(answer).await;
+        let server = Server::responding(response).await;
         let (error, _) = refused(json!({"url": server.http()}), &[&server.http()]).await;
-        assert!(error.contains(wanted), "{answer:?}: {error}");
+        assert!(error.contains(wanted), "{response:?}: {error}");
     }
-    let server = Server::answering("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhalf").await;
-    let answer = completed(&requesting(json!({"url": server.http()}), &[&server.http()])).await;
-    assert_eq!(answer["response"]["bytes"], 4, "{answer}");
-    assert_eq!(answer["response"]["error"], "ErrorCode::HttpResponseIncomplete", "{answer}");
+    let server = Server::responding("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhalf").await;
+    let response = completed(&requesting(json!({"url": server.http()}), &[&server.http()])).await;
+    assert_eq!(response["response"]["bytes"], 4, "{response}");
+    assert_eq!(response["response"]["error"], "ErrorCode::HttpResponseIncomplete", "{response}");
 }
 
 #[test]
-async fn a_refused_connection_is_an_error_that_says_so() {
-    let server = Server::answering("").await;
+async fn a_refused_connection_is_a_descriptive_error() {
+    let server = Server::responding("").await;
     let address = server.http();
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
     let closed = format!("http://{}", listener.local_addr().expect("an address"));
@@ -280,9 +280,9 @@ async fn a_guest_may_set_shorter_timeouts() {
     let (error, _) = refused(json!({"url": silent.http(), "first_byte_ms": 50}), &[&silent.http()]).await;
     assert!(error.contains("ConnectionReadTimeout"), "{error}");
     let half = Server::stalling(b"HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhalf").await;
-    let answer = completed(&requesting(json!({"url": half.http(), "between_bytes_ms": 50}), &[&half.http()])).await;
-    assert_eq!(answer["response"]["bytes"], 4, "{answer}");
-    assert_eq!(answer["response"]["error"], "ErrorCode::ConnectionReadTimeout", "{answer}");
+    let response = completed(&requesting(json!({"url": half.http(), "between_bytes_ms": 50}), &[&half.http()])).await;
+    assert_eq!(response["response"]["bytes"], 4, "{response}");
+    assert_eq!(response["response"]["error"], "ErrorCode::ConnectionReadTimeout", "{response}");
 }
 
 #[test]
@@ -300,13 +300,13 @@ async fn a_request_without_a_response_ends_with_the_attempt() {
 
 #[test]
 async fn a_slow_body_ends_with_the_attempt() {
-    let mut server = Server::doing(|mut stream, tell| async move {
+    let mut server = Server::doing(|mut stream, closed_tx| async move {
         head_of(&mut stream).await;
         _ = stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await;
         while stream.write_all(b"x").await.is_ok() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await;
     let run = requesting(json!({"url": server.http()}), &[&server.http()]).timeout(Duration::from_millis(300));
@@ -342,9 +342,9 @@ async fn the_connections_of_one_attempt_are_limited() {
     let mut server = Server::stalling(b"HTTP/1.1 200 OK\r\n\r\nhalf").await;
     let payload = json!({"url": server.http(), "together": 70, "between_bytes_ms": 200});
     let run = requesting(payload, &[&server.http()]);
-    let answers = completed(&run).await;
-    let answers = answers.as_array().expect("a list");
-    let refused = answers.iter().filter(|answer| answer["error"] == "ErrorCode::ConnectionLimitReached").count();
+    let responses = completed(&run).await;
+    let responses = responses.as_array().expect("a list");
+    let refused = responses.iter().filter(|response| response["error"] == "ErrorCode::ConnectionLimitReached").count();
     assert_eq!((refused, server.connections()), (6, 64));
     let lines = run.handle.take_lines();
     assert!(lines.len() == 1 && lines[0].message.contains("64 connections open at once"), "{lines:?}");
@@ -353,12 +353,12 @@ async fn the_connections_of_one_attempt_are_limited() {
 
 #[test]
 async fn the_requests_of_one_attempt_are_limited() {
-    let server = Server::answering(ok("")).await;
+    let server = Server::responding(ok("")).await;
     let run = requesting(json!({"url": server.http(), "times": 1002, "connect_ms": 100_000}), &[&server.http()]);
-    let answers = completed(&run).await;
-    let answers = answers.as_array().expect("a list");
-    assert_eq!(answers.iter().filter(|answer| answer["response"]["status"] == 200).count(), 1000);
-    assert_eq!(answers[1001]["error"], "ErrorCode::HttpRequestDenied");
+    let responses = completed(&run).await;
+    let responses = responses.as_array().expect("a list");
+    assert_eq!(responses.iter().filter(|response| response["response"]["status"] == 200).count(), 1000);
+    assert_eq!(responses[1001]["error"], "ErrorCode::HttpRequestDenied");
     let lines = run.handle.take_lines();
     assert!(lines.len() == 1 && lines[0].message.contains("at most 1000"), "{lines:?}");
 }
@@ -366,14 +366,14 @@ async fn the_requests_of_one_attempt_are_limited() {
 #[test]
 async fn repeated_denials_do_not_flood_the_log() {
     let run = requesting(json!({"url": "http://127.0.0.1:1", "times": 1000}), &[]);
-    let answers = completed(&run).await;
-    assert_eq!(answers.as_array().map(Vec::len), Some(1000));
+    let responses = completed(&run).await;
+    assert_eq!(responses.as_array().map(Vec::len), Some(1000));
     assert_eq!(run.handle.take_lines().len(), 1);
 }
 
 #[test]
 async fn connection_headers_are_set_by_the_host() {
-    let server = Server::answering(ok("")).await;
+    let server = Server::responding(ok("")).await;
     for name in ["Host", "Connection", "Transfer-Encoding", "Upgrade", "Proxy-Authorization"] {
         let payload = json!({"url": server.http(), "headers": {name: "evil"}});
         let (error, _) = refused(payload, &[&server.http()]).await;
@@ -386,9 +386,9 @@ async fn connection_headers_are_set_by_the_host() {
 
 #[test]
 async fn a_handshake_that_hangs_times_out() {
-    let mut server = Server::doing(|mut stream, tell| async move {
+    let mut server = Server::doing(|mut stream, closed_tx| async move {
         until_closed(&mut stream).await;
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await;
     let origin = server.url("https");
@@ -446,8 +446,11 @@ async fn a_denial_of_a_request_with_a_body_is_returned_at_once() {
 #[test]
 async fn a_connection_is_used_again() {
     let server = Server::serving(|_, body| ok(&body.len().to_string()).into_bytes()).await;
-    let answers = completed(&requesting(json!({"url": server.http(), "times": 5}), &[&server.http()])).await;
-    assert!(answers.as_array().expect("a list").iter().all(|answer| answer["response"]["body"] == "0"), "{answers}");
+    let responses = completed(&requesting(json!({"url": server.http(), "times": 5}), &[&server.http()])).await;
+    assert!(
+        responses.as_array().expect("a list").iter().all(|response| response["response"]["body"] == "0"),
+        "{responses}"
+    );
     assert_eq!(server.connections(), 1);
 }
 

@@ -6,17 +6,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use serde_json::json;
 use tokio::io::AsyncWriteExt;
 
-use super::http_send::{answers, sending};
+use super::http_send::{responses, sending};
 use super::server::{Server, header, ok, request_of};
 
 #[test]
 async fn requests_share_a_connection() {
     let server = Server::serving(|_, body| ok(&body.len().to_string()).into_bytes()).await;
     let post = json!({"url": server.http(), "method": "POST", "body_bytes": 300_000, "times": 3});
-    let all = answers(&sending(json!([{"url": server.http(), "times": 3}, post]), &[&server.http()])).await;
-    assert!(all.iter().all(|answer| answer["status"] == 200), "{all:?}");
+    let all = responses(&sending(json!([{"url": server.http(), "times": 3}, post]), &[&server.http()])).await;
+    assert!(all.iter().all(|response| response["status"] == 200), "{all:?}");
     assert_eq!(server.connections(), 1);
-    answers(&sending(json!([{"url": server.http()}]), &[&server.http()])).await;
+    responses(&sending(json!([{"url": server.http()}]), &[&server.http()])).await;
     assert_eq!(server.connections(), 1, "the next attempt of the type uses it too");
 }
 
@@ -26,7 +26,7 @@ async fn job_types_never_share_a_connection() {
     for (job_type, connections) in [("one", 1), ("other", 2), ("one", 2), ("other", 2)] {
         let mut run = sending(json!([{"url": server.http(), "times": 2}]), &[&server.http()]);
         run.call.job_type = job_type.to_owned();
-        answers(&run).await;
+        responses(&run).await;
         assert_eq!(server.connections(), connections, "{job_type}");
     }
 }
@@ -35,8 +35,9 @@ async fn job_types_never_share_a_connection() {
 async fn a_connection_that_the_server_ends_is_not_used_again() {
     let server =
         Server::serving(|_, _| b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n".to_vec()).await;
-    let all = answers(&sending(json!([{"url": server.http(), "method": "POST", "times": 3}]), &[&server.http()])).await;
-    assert!(all.iter().all(|answer| answer["status"] == 200), "{all:?}");
+    let all =
+        responses(&sending(json!([{"url": server.http(), "method": "POST", "times": 3}]), &[&server.http()])).await;
+    assert!(all.iter().all(|response| response["status"] == 200), "{all:?}");
     assert_eq!(server.connections(), 3);
 }
 
@@ -47,12 +48,12 @@ async fn closing_at_the_second(then: &'static [u8]) -> (Server, Arc<AtomicUsize>
     let server = Server::doing(move |mut stream, _| {
         let seen = Arc::clone(&seen);
         async move {
-            for answer in [ok("first").as_bytes(), then] {
+            for response in [ok("first").as_bytes(), then] {
                 if request_of(&mut stream).await.is_none() {
                     return;
                 }
                 seen.fetch_add(1, Ordering::SeqCst);
-                _ = stream.write_all(answer).await;
+                _ = stream.write_all(response).await;
             }
         }
     })
@@ -72,7 +73,7 @@ async fn a_request_that_meets_a_closing_connection_is_repeated_if_that_is_harmle
     ] {
         let (server, requests) = closing_at_the_second(then).await;
         let request = json!({"url": server.http(), "method": method, "body": "x", "times": 2});
-        let all = answers(&sending(json!([request]), &[&server.http()])).await;
+        let all = responses(&sending(json!([request]), &[&server.http()])).await;
         let wanted = if is_repeated { ("first", 3, 2) } else { ("", 2, 1) };
         let body = all[1]["body"].as_str().unwrap_or_default();
         let seen = (body, requests.load(Ordering::SeqCst), server.connections());
@@ -92,7 +93,7 @@ async fn a_request_is_repeated_only_once() {
     })
     .await;
     let first = json!({"url": server.http(), "headers": [["x-first", "1"]]});
-    let all = answers(&sending(json!([first, {"url": server.http()}]), &[&server.http()])).await;
+    let all = responses(&sending(json!([first, {"url": server.http()}]), &[&server.http()])).await;
     assert_eq!(all[1]["error"], "broken", "{all:?}");
     assert_eq!(server.connections(), 2);
 }
@@ -103,15 +104,15 @@ async fn an_address_that_is_no_longer_granted_is_not_used_again() {
     let server = Server::serving(|_, _| ok("").into_bytes()).await;
     let name = format!("http://pooled.test:{}", server.address.port());
     let request = json!([{"url": name}]);
-    assert_eq!(answers(&sending(request.clone(), &[&name, &server.http()])).await[0]["status"], 200);
-    assert_eq!(answers(&sending(request, &[&name])).await[0]["error"], "denied");
+    assert_eq!(responses(&sending(request.clone(), &[&name, &server.http()])).await[0]["status"], 200);
+    assert_eq!(responses(&sending(request, &[&name])).await[0]["error"], "denied");
     assert_eq!(server.connections(), 1);
 }
 
 #[test]
 async fn at_most_eight_idle_connections_are_kept_for_one_origin() {
     let barrier = Arc::new(tokio::sync::Barrier::new(12));
-    let mut server = Server::doing(move |mut stream, tell| {
+    let mut server = Server::doing(move |mut stream, closed_tx| {
         let barrier = Arc::clone(&barrier);
         async move {
             if request_of(&mut stream).await.is_some() {
@@ -119,13 +120,13 @@ async fn at_most_eight_idle_connections_are_kept_for_one_origin() {
                 _ = stream.write_all(ok("").as_bytes()).await;
             }
             super::server::until_closed(&mut stream).await;
-            _ = tell.send(());
+            _ = closed_tx.send(());
         }
     })
     .await;
     let runs = (0..12).map(|_| {
         let run = sending(json!([{"url": server.http()}]), &[&server.http()]);
-        tokio::spawn(async move { answers(&run).await })
+        tokio::spawn(async move { responses(&run).await })
     });
     for run in runs.collect::<Vec<_>>() {
         run.await.expect("the host does not panic");

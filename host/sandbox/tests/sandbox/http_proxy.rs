@@ -46,7 +46,7 @@ async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<S
 }
 
 /// The answers to requests that go through this proxy.
-async fn answers_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
+async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
     let proxy = Some(HttpProxy::parse(proxy).expect("a proxy"));
     let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB }).expect("a sandbox");
     let sandbox = sandbox.with_network(NetworkOptions { proxy, ..network() });
@@ -66,7 +66,7 @@ async fn a_proxy_gets_whole_urls_of_granted_origins() {
     let (server, lines) = proxy(None).await;
     let at = |url: &str| json!({"url": url});
     let requests = json!([at("http://api.test/a?b"), at("http://api.test:81/"), at("http://10.0.0.1/")]);
-    let all = answers_through(&server.http(), requests, &["http://api.test"]).await;
+    let all = responses_through(&server.http(), requests, &["http://api.test"]).await;
     assert_eq!(all[0]["body"], "through the proxy", "{all:?}");
     assert_eq!((&all[1]["error"], &all[2]["error"]), (&json!("denied"), &json!("denied")), "{all:?}");
     assert_eq!(*lines.lock().expect("not poisoned"), ["GET http://api.test/a?b HTTP/1.1"]);
@@ -77,7 +77,7 @@ async fn tls_goes_through_a_tunnel_and_is_checked_at_its_end() {
     let target = secure_server("api.test", "secure").await;
     let (server, lines) = proxy(Some(target.address)).await;
     let requests = json!([{"url": "https://api.test/a", "times": 2}, {"url": "https://other.test/"}]);
-    let all = answers_through(&server.http(), requests, &["https://api.test", "https://other.test"]).await;
+    let all = responses_through(&server.http(), requests, &["https://api.test", "https://other.test"]).await;
     assert_eq!((&all[0]["body"], &all[1]["body"]), (&json!("secure"), &json!("secure")), "{all:?}");
     assert_eq!(all[2]["error"], "tls", "the certificate is for another name: {all:?}");
     let seen = lines.lock().expect("not poisoned");
@@ -88,11 +88,11 @@ async fn tls_goes_through_a_tunnel_and_is_checked_at_its_end() {
 async fn a_proxy_that_does_not_help_is_named() {
     let (server, _) = proxy(None).await;
     let request = json!([{"url": "https://api.test"}]);
-    let refused = answers_through(&server.http(), request.clone(), &["https://api.test"]).await;
+    let refused = responses_through(&server.http(), request.clone(), &["https://api.test"]).await;
     let text = format!("the proxy {} opens no tunnel to https://api.test: it answered 403 Forbidden", server.http());
     assert_eq!(refused[0], json!({"error": "connect", "text": text}));
     let free = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port").local_addr().expect("an address");
-    let absent = answers_through(&format!("http://{free}"), request, &["https://api.test"]).await;
+    let absent = responses_through(&format!("http://{free}"), request, &["https://api.test"]).await;
     let text = format!("cannot connect to the proxy http://{free}: connection refused");
     assert_eq!(absent[0], json!({"error": "connect", "text": text}));
 }
@@ -100,7 +100,7 @@ async fn a_proxy_that_does_not_help_is_named() {
 #[test]
 async fn this_machine_is_reached_without_the_proxy() {
     let (server, lines) = proxy(None).await;
-    let target = Server::answering(ok("direct")).await;
-    let all = answers_through(&server.http(), json!([{"url": target.http()}]), &[&target.http()]).await;
+    let target = Server::responding(ok("direct")).await;
+    let all = responses_through(&server.http(), json!([{"url": target.http()}]), &[&target.http()]).await;
     assert_eq!((&all[0]["body"], lines.lock().expect("not poisoned").len()), (&json!("direct"), 0), "{all:?}");
 }

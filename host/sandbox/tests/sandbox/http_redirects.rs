@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use jobq_sandbox::Secret;
 use serde_json::{Value, json};
 
-use super::http_send::{answer, answers, sending};
+use super::http_send::{response, responses, sending};
 use super::server::{Server, header};
 
 /// Redirects everything below `/from` to `to` with this status, and records the other requests: head and body.
@@ -14,8 +14,8 @@ async fn redirecting(status: u16, to: &str) -> (Server, Arc<Mutex<Vec<(String, S
     let (to, seen) = (to.to_owned(), Arc::clone(&arrived));
     let server = Server::serving(move |head, body| {
         if head.split(' ').nth(1).is_some_and(|path| path.starts_with("/from")) {
-            let answer = moved(status, &to);
-            return if head.starts_with("HEAD") { answer[..answer.len() - 5].to_vec() } else { answer };
+            let response = moved(status, &to);
+            return if head.starts_with("HEAD") { response[..response.len() - 5].to_vec() } else { response };
         }
         seen.lock().expect("not poisoned").push((head.to_owned(), String::from_utf8_lossy(body).into_owned()));
         b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n".to_vec()
@@ -44,10 +44,11 @@ async fn method_and_body_change_as_the_standards_say() {
         let (server, arrived) = redirecting(status, "../to?q=1").await;
         let headers = json!([["content-type", "text/plain"], ["x-own", "1"]]);
         let url = format!("{}/from/here", server.http());
-        let answer =
-            answer(json!({"url": url, "method": method, "headers": headers, "body": "text"}), &[&server.http()]).await;
-        let name = format!("{status} {method}: {answer}");
-        assert_eq!(answer["url"], format!("{}/to?q=1", server.http()), "{name}");
+        let response =
+            response(json!({"url": url, "method": method, "headers": headers, "body": "text"}), &[&server.http()])
+                .await;
+        let name = format!("{status} {method}: {response}");
+        assert_eq!(response["url"], format!("{}/to?q=1", server.http()), "{name}");
         let arrived = arrived.lock().expect("not poisoned");
         let Some((head, body)) = arrived.first() else { panic!("{name}") };
         assert!(head.starts_with(&format!("{next} ")), "{name}: {head}");
@@ -72,7 +73,7 @@ async fn credentials_stay_at_their_origin() {
         let request = json!({"url": format!("{}/from", server.http()), "headers": headers});
         let mut run = sending(json!([request]), &[&server.http(), &other.http()]);
         run.grants.secrets = [("KEY".to_owned(), Secret::new(secret))].into_iter().collect();
-        assert_eq!(answers(&run).await[0]["status"], 200);
+        assert_eq!(responses(&run).await[0]["status"], 200);
         let arrived = if is_same { &at_server } else { &at_other };
         let (head, _) = arrived.lock().expect("not poisoned").pop().expect("a request");
         for name in ["authorization", "cookie", "x-key"] {
@@ -102,7 +103,7 @@ async fn at_most_five_redirects_are_followed() {
         at(2, json!(1)),
         at(1, json!(0))
     ]);
-    let all = answers(&sending(requests, &[&server.http()])).await;
+    let all = responses(&sending(requests, &[&server.http()])).await;
     let redirected = |limit: u32| format!("{} redirects once more, after {limit} redirects", server.http());
     assert_eq!((&all[0]["status"], &all[0]["url"]), (&json!(200), &json!(format!("{}/0", server.http()))));
     assert_eq!(all[1], json!({"error": "broken", "text": redirected(5)}));
@@ -116,8 +117,8 @@ async fn at_most_five_redirects_are_followed() {
 #[test]
 async fn a_redirect_loop_ends() {
     let (server, _) = redirecting(302, "/from").await;
-    let answer = answer(json!({"url": format!("{}/from", server.http())}), &[&server.http()]).await;
-    assert_eq!(answer["error"], "broken", "{answer}");
+    let response = response(json!({"url": format!("{}/from", server.http())}), &[&server.http()]).await;
+    assert_eq!(response["error"], "broken", "{response}");
 }
 
 #[test]
@@ -133,9 +134,9 @@ async fn every_hop_is_checked() {
         format!("https://127.0.0.1:{port}/"),
     ] {
         let (server, _) = redirecting(307, &to).await;
-        let answer = answer(json!({"url": format!("{}/from", server.http())}), &[&server.http()]).await;
-        assert_eq!(answer["error"], "denied", "{to}: {answer}");
-        assert!(answer["text"].as_str().is_some_and(|text| text.contains("`http = [")), "{answer}");
+        let response = response(json!({"url": format!("{}/from", server.http())}), &[&server.http()]).await;
+        assert_eq!(response["error"], "denied", "{to}: {response}");
+        assert!(response["text"].as_str().is_some_and(|text| text.contains("`http = [")), "{response}");
     }
     for to in [
         "http://user:hunter2@127.0.0.1/",
@@ -145,22 +146,22 @@ async fn every_hop_is_checked() {
         "file:///etc/passwd",
     ] {
         let (server, _) = redirecting(302, to).await;
-        let answer =
-            answer(json!({"url": format!("{}/from", server.http())}), &[&server.http(), "http://127.0.0.1"]).await;
-        assert!(answer["error"] == "broken" || answer["error"] == "invalid", "{to}: {answer}");
-        assert!(!answer.to_string().contains("hunter2"), "{answer}");
+        let response =
+            response(json!({"url": format!("{}/from", server.http())}), &[&server.http(), "http://127.0.0.1"]).await;
+        assert!(response["error"] == "broken" || response["error"] == "invalid", "{to}: {response}");
+        assert!(!response.to_string().contains("hunter2"), "{response}");
     }
     assert_eq!((other.connections(), at_other.lock().expect("not poisoned").len()), (0, 0));
 }
 
 #[test]
 async fn a_redirect_without_a_location_is_a_response() {
-    for answered in
+    for raw_response in
         ["HTTP/1.1 302 Found\r\ncontent-length: 0\r\n\r\n", "HTTP/1.1 304 Not Modified\r\nlocation: /to\r\n\r\n"]
     {
-        let server = Server::serving(move |_, _| answered.as_bytes().to_vec()).await;
-        let answer = answer(json!({"url": server.http()}), &[&server.http()]).await;
-        assert!(answer["status"] == 302 || answer["status"] == 304, "{answer}");
+        let server = Server::serving(move |_, _| raw_response.as_bytes().to_vec()).await;
+        let response = response(json!({"url": server.http()}), &[&server.http()]).await;
+        assert!(response["status"] == 302 || response["status"] == 304, "{response}");
     }
 }
 
@@ -168,7 +169,7 @@ async fn a_redirect_without_a_location_is_a_response() {
 async fn redirects_count_as_requests() {
     let (server, _) = redirecting(302, "/to").await;
     let request = json!({"url": format!("{}/from", server.http()), "times": 501});
-    let all = answers(&sending(json!([request]), &[&server.http()])).await;
-    assert_eq!(all.iter().filter(|answer| answer["status"] == 200).count(), 500);
+    let all = responses(&sending(json!([request]), &[&server.http()])).await;
+    assert_eq!(all.iter().filter(|response| response["status"] == 200).count(), 500);
     assert_eq!(all[500]["error"], "denied", "{}", all[500]);
 }

@@ -25,7 +25,9 @@ impl Resolver for TestResolver {
     async fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
         let known = {
             let mut names = NAMES.lock().expect("not poisoned");
-            names.get_mut(name).map(|answers| if answers.len() > 1 { answers.remove(0) } else { answers[0].clone() })
+            names
+                .get_mut(name)
+                .map(|responses| if responses.len() > 1 { responses.remove(0) } else { responses[0].clone() })
         };
         match known {
             Some(addresses) => Ok(addresses),
@@ -39,9 +41,9 @@ pub(super) fn network() -> NetworkOptions {
     NetworkOptions { resolver: Arc::new(TestResolver), proxy: None, authorities: vec![super::http_tls::authority()] }
 }
 
-pub(super) fn resolves(name: &str, answers: &[&[IpAddr]]) {
-    let answers = answers.iter().map(|addresses| addresses.to_vec()).collect();
-    NAMES.lock().expect("not poisoned").insert(name.to_owned(), answers);
+pub(super) fn resolves(name: &str, responses: &[&[IpAddr]]) {
+    let responses = responses.iter().map(|addresses| addresses.to_vec()).collect();
+    NAMES.lock().expect("not poisoned").insert(name.to_owned(), responses);
 }
 
 /// A guest that sends these requests one after the other.
@@ -51,20 +53,20 @@ pub(super) fn sending(requests: Value, grants: &[&str]) -> Run {
     run
 }
 
-pub(super) async fn answers(run: &Run) -> Vec<Value> {
+pub(super) async fn responses(run: &Run) -> Vec<Value> {
     let report = run.alone().await;
     let GuestOutcome::Completed(result) = &report.outcome else { panic!("{report:?}") };
     serde_json::from_str(result).expect("a list")
 }
 
 /// The answer to one request.
-pub(super) async fn answer(request: Value, grants: &[&str]) -> Value {
-    answers(&sending(json!([request]), grants)).await.remove(0)
+pub(super) async fn response(request: Value, grants: &[&str]) -> Value {
+    responses(&sending(json!([request]), grants)).await.remove(0)
 }
 
-fn assert_failed(answer: &Value, error: &str, text: &str) {
-    assert_eq!(answer["error"], error, "{answer}");
-    assert!(answer["text"].as_str().is_some_and(|own| own.contains(text)), "{text}: {answer}");
+fn assert_failed(response: &Value, error: &str, text: &str) {
+    assert_eq!(response["error"], error, "{response}");
+    assert!(response["text"].as_str().is_some_and(|own| own.contains(text)), "{text}: {response}");
 }
 
 #[test]
@@ -77,10 +79,10 @@ async fn a_whole_request_gets_its_response() {
     .await;
     let url = format!("{}/a b?q=ü#fragment", server.http());
     let request = json!({"url": url, "method": "PATCH", "headers": [["X-Own", " 1 "], ["x-own", "2"]], "body": "text"});
-    let answer = answer(request, &[&server.http()]).await;
-    assert_eq!(answer["status"], 418);
-    assert_eq!(answer["url"], format!("{}/a%20b?q=%C3%BC", server.http()));
-    let head = answer["body"].as_str().expect("text");
+    let response = response(request, &[&server.http()]).await;
+    assert_eq!(response["status"], 418);
+    assert_eq!(response["url"], format!("{}/a%20b?q=%C3%BC", server.http()));
+    let head = response["body"].as_str().expect("text");
     assert!(head.starts_with("PATCH /a%20b?q=%C3%BC HTTP/1.1\r\n") && head.ends_with("\r\n\r\ntext"), "{head}");
     assert!(head.contains("x-own: 1\r\n") && head.contains("x-own: 2\r\n"), "{head}");
     for (name, value) in
@@ -88,7 +90,7 @@ async fn a_whole_request_gets_its_response() {
     {
         assert_eq!(header(head, name), Some(value), "{head}");
     }
-    let headers = answer["headers"].as_array().expect("a list");
+    let headers = response["headers"].as_array().expect("a list");
     for pair in [["x-twice", "one"], ["x-twice", "two"], ["set-cookie", "a"], ["set-cookie", "b"]] {
         assert!(headers.contains(&json!(pair)), "{headers:?}");
     }
@@ -99,13 +101,13 @@ async fn a_length_is_sent_where_servers_want_one() {
     let server = Server::serving(|head, _| ok(header(head, "content-length").unwrap_or("none")).into_bytes()).await;
     let request = |method: &str| json!({"url": server.http(), "method": method});
     let run = sending(json!([request("GET"), request("POST"), request("PUT"), request("DELETE")]), &[&server.http()]);
-    let lengths: Vec<_> = answers(&run).await.iter().map(|answer| answer["body"].clone()).collect();
+    let lengths: Vec<_> = responses(&run).await.iter().map(|response| response["body"].clone()).collect();
     assert_eq!(lengths, ["none", "0", "0", "none"]);
 }
 
 #[test]
 async fn a_malformed_request_is_never_sent() {
-    let server = Server::answering(ok("")).await;
+    let server = Server::responding(ok("")).await;
     let url = server.http();
     let address = server.address.to_string();
     let with = |name: &str, value: &str| json!({"url": url, "headers": [[name, value]]});
@@ -138,27 +140,27 @@ async fn a_malformed_request_is_never_sent() {
         (with("Proxy-Authorization", "hunter2"), "`proxy-authorization` can't be set"),
         (with("x", &"y".repeat(70_000)), "70001 bytes; at most 65536"),
     ] {
-        let answer = answer(request.clone(), &[&url]).await;
+        let response = response(request.clone(), &[&url]).await;
         let name = request.to_string();
-        assert_failed(&answer, "invalid", text);
-        assert!(!answer.to_string().contains("hunter2"), "{}: {answer}", &name[..name.len().min(200)]);
+        assert_failed(&response, "invalid", text);
+        assert!(!response.to_string().contains("hunter2"), "{}: {response}", &name[..name.len().min(200)]);
     }
     assert_eq!(server.connections(), 0);
     let request =
         json!({"url": url, "headers": [["host", address.to_uppercase()], ["Content-Length", "2"]], "body": "ab"});
-    assert_eq!(answer(request, &[&url]).await["status"], 200, "correct ones are accepted");
+    assert_eq!(response(request, &[&url]).await["status"], 200, "correct ones are accepted");
 }
 
 #[test]
 async fn a_denial_names_the_line_to_add() {
-    let server = Server::answering(ok("")).await;
+    let server = Server::responding(ok("")).await;
     let url = format!("{}/path?key=hunter2", server.http());
     let run = sending(json!([{"url": url}]), &["https://api.example.com"]);
-    let answer = answers(&run).await.remove(0);
+    let response = responses(&run).await.remove(0);
     let line =
         format!("`http = [\"https://api.example.com\", \"{}\"]` under `[jobs.tested]` in jobq.toml", server.http());
-    assert_failed(&answer, "denied", &line);
-    assert!(!answer.to_string().contains("hunter2"), "{answer}");
+    assert_failed(&response, "denied", &line);
+    assert!(!response.to_string().contains("hunter2"), "{response}");
     let lines = run.handle.take_lines();
     assert!(lines.len() == 1 && lines[0].message.contains(&line), "{lines:?}");
     assert_eq!(server.connections(), 0);
@@ -168,12 +170,12 @@ async fn a_denial_names_the_line_to_add() {
 async fn a_request_body_has_a_limit() {
     let server = Server::serving(|_, body| ok(&body.len().to_string()).into_bytes()).await;
     let sized = |bytes: usize| json!({"url": server.http(), "method": "PUT", "body_bytes": bytes});
-    let all = answers(&sending(json!([sized(16 << 20), sized((16 << 20) + 1)]), &[&server.http()])).await;
+    let all = responses(&sending(json!([sized(16 << 20), sized((16 << 20) + 1)]), &[&server.http()])).await;
     assert_eq!(all[0]["body"], "16777216", "{all:?}");
     assert_eq!(all[1], json!({"error": "too-large", "text": "16777216"}));
     let mut run = sending(json!([sized(20 << 20)]), &[&server.http()]);
     run.limits.max_response = 20 << 20;
-    assert_eq!(answers(&run).await[0]["body"], "20971520", "`max_response` raises it too");
+    assert_eq!(responses(&run).await[0]["body"], "20971520", "`max_response` raises it too");
 }
 
 #[test]
@@ -181,13 +183,13 @@ async fn a_response_body_has_a_limit() {
     let long = "x".repeat(100_000);
     let chunked =
         format!("HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n{:x}\r\n{long}\r\n0\r\n\r\n", long.len());
-    for answered in [ok(&long), chunked, format!("HTTP/1.0 200 OK\r\n\r\n{long}")] {
-        let server = Server::answering(answered).await;
+    for raw_response in [ok(&long), chunked, format!("HTTP/1.0 200 OK\r\n\r\n{long}")] {
+        let server = Server::responding(raw_response).await;
         let mut run = sending(json!([{"url": server.http()}]), &[&server.http()]);
         run.limits.max_response = 100_000;
-        assert_eq!(answers(&run).await[0]["bytes"], 100_000);
+        assert_eq!(responses(&run).await[0]["bytes"], 100_000);
         run.limits.max_response = 99_999;
-        assert_eq!(answers(&run).await[0], json!({"error": "too-large", "text": "99999"}));
+        assert_eq!(responses(&run).await[0], json!({"error": "too-large", "text": "99999"}));
         let lines = run.handle.take_lines();
         assert!(lines.len() == 1 && lines[0].message.contains("`max_response`"), "{lines:?}");
     }
@@ -197,21 +199,21 @@ async fn a_response_body_has_a_limit() {
 async fn a_timeout_ends_the_whole_exchange() {
     let drip: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\n";
     let mut silent = Server::stalling(b"").await;
-    let mut slow = Server::doing(move |mut stream, tell| async move {
+    let mut slow = Server::doing(move |mut stream, closed_tx| async move {
         head_of(&mut stream).await;
         _ = stream.write_all(drip).await;
         while stream.write_all(b"x").await.is_ok() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await;
     for server in [&mut silent, &mut slow] {
         let request = json!({"url": server.http(), "timeout_ms": 300});
-        assert_eq!(answer(request, &[&server.http()]).await["error"], "timed-out");
+        assert_eq!(response(request, &[&server.http()]).await["error"], "timed-out");
         server.connection_is_closed().await;
     }
-    let mut loops = Server::doing(|mut stream, tell| async move {
+    let mut loops = Server::doing(|mut stream, closed_tx| async move {
         loop {
             let head = head_of(&mut stream).await;
             tokio::time::sleep(Duration::from_millis(150)).await;
@@ -220,11 +222,11 @@ async fn a_timeout_ends_the_whole_exchange() {
                 break;
             }
         }
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await;
     let request = json!({"url": loops.http(), "timeout_ms": 400});
-    assert_eq!(answer(request, &[&loops.http()]).await["error"], "timed-out", "redirects count");
+    assert_eq!(response(request, &[&loops.http()]).await["error"], "timed-out", "redirects count");
     loops.connection_is_closed().await;
 }
 
@@ -242,7 +244,7 @@ async fn an_attempt_that_times_out_stops_reading() {
 #[test]
 async fn a_broken_response_is_an_error_that_names_the_origin() {
     let headers = (0..10_000).map(|n| format!("x-{n}: 1\r\n")).collect::<String>();
-    for (answered, text) in [
+    for (raw_response, text) in [
         ("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhalf".to_owned(), "closed the connection before"),
         (
             "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n4\r\nhalf\r\n".to_owned(),
@@ -260,39 +262,39 @@ async fn a_broken_response_is_an_error_that_names_the_origin() {
         (format!("HTTP/1.1 200 OK\r\n{headers}\r\n"), "are too large"),
         (format!("HTTP/1.1 200 OK\r\nx: {}\r\n\r\n", "y".repeat(1 << 20)), "are too large"),
     ] {
-        let server = Server::answering(answered.clone()).await;
-        let answer = answer(json!({"url": format!("{}/hunter2", server.http())}), &[&server.http()]).await;
-        assert_failed(&answer, "broken", text);
-        assert_failed(&answer, "broken", &server.http());
-        assert!(!answer.to_string().contains("hunter2"), "{answer}");
+        let server = Server::responding(raw_response.clone()).await;
+        let response = response(json!({"url": format!("{}/hunter2", server.http())}), &[&server.http()]).await;
+        assert_failed(&response, "broken", text);
+        assert_failed(&response, "broken", &server.http());
+        assert!(!response.to_string().contains("hunter2"), "{response}");
     }
 }
 
 #[test]
-async fn without_a_connection_the_error_says_why() {
+async fn without_a_connection_the_error_reports_why() {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
     let closed = format!("http://{}", listener.local_addr().expect("an address"));
     drop(listener);
     let text = format!("cannot connect to {closed}: connection refused");
-    assert_failed(&answer(json!({"url": closed}), &[&closed]).await, "connect", &text);
-    let unknown = answer(json!({"url": "http://nowhere.invalid"}), &["http://*.invalid"]).await;
+    assert_failed(&response(json!({"url": closed}), &[&closed]).await, "connect", &text);
+    let unknown = response(json!({"url": "http://nowhere.invalid"}), &["http://*.invalid"]).await;
     assert_failed(&unknown, "connect", "cannot resolve nowhere.invalid");
     resolves("empty.test", &[&[]]);
-    let empty = answer(json!({"url": "http://empty.test"}), &["http://empty.test"]).await;
+    let empty = response(json!({"url": "http://empty.test"}), &["http://empty.test"]).await;
     assert_failed(&empty, "connect", "cannot resolve empty.test: it has no address");
 }
 
 #[test]
 async fn of_a_thousand_addresses_only_the_permitted_ones_are_tried() {
-    let server = Server::answering(ok("reached")).await;
+    let server = Server::responding(ok("reached")).await;
     let port = server.address.port();
     let thousand: Vec<IpAddr> =
         (0..=999_u16).rev().map(|n| Ipv4Addr::new(127, 0, (n >> 8) as u8, n as u8 | 1).into()).collect();
     resolves("thousand.test", &[&thousand]);
     let (name, address) = (format!("http://thousand.test:{port}"), server.http());
-    let denied = answer(json!({"url": name}), &[&name]).await;
+    let denied = response(json!({"url": name}), &[&name]).await;
     assert_failed(&denied, "denied", "a loopback address, which needs a grant of its own");
-    assert_eq!(answer(json!({"url": name}), &[&name, &address]).await["body"], "reached");
+    assert_eq!(response(json!({"url": name}), &[&name, &address]).await["body"], "reached");
 }
 
 #[test]
@@ -307,7 +309,7 @@ async fn a_name_is_resolved_once_for_a_connection() {
     let name = format!("http://rebinding.test:{}", server.address.port());
     let at = |path: &str| json!({"url": format!("{name}{path}")});
     let run = sending(json!([at("/"), at("/close"), at("/")]), &[&name, &server.http()]);
-    let all = answers(&run).await;
+    let all = responses(&run).await;
     assert_eq!((&all[0]["status"], &all[1]["status"]), (&json!(200), &json!(200)), "the connection stays");
     assert_failed(&all[2], "denied", "127.0.0.9, a loopback address");
 }
@@ -324,9 +326,9 @@ async fn gzip_and_brotli_are_decoded_unless_the_guest_says_otherwise() {
         let sent = body.clone();
         let server = Server::serving(move |_, _| encoded(encoding, &sent)).await;
         let own = json!({"url": server.http(), "headers": [["Accept-Encoding", "gzip"]]});
-        let all = answers(&sending(json!([{"url": server.http()}, own]), &[&server.http()])).await;
+        let all = responses(&sending(json!([{"url": server.http()}, own]), &[&server.http()])).await;
         assert_eq!(all[0]["body"], text);
-        let names = |answer: &Value| answer["headers"].to_string();
+        let names = |response: &Value| response["headers"].to_string();
         if encoding != "identity" {
             assert!(
                 !names(&all[0]).contains("content-encoding") && !names(&all[0]).contains("content-length"),
@@ -345,7 +347,7 @@ async fn a_bomb_ends_at_the_limit_of_responses() {
     for (encoding, body) in [("gzip", gzip(&vec![0; 64 << 20])), ("br", unhex(brotli))] {
         let server = Server::serving(move |_, _| encoded(encoding, &body)).await;
         let run = sending(json!([{"url": server.http()}]), &[&server.http()]);
-        assert_eq!(answers(&run).await[0], json!({"error": "too-large", "text": "16777216"}));
+        assert_eq!(responses(&run).await[0], json!({"error": "too-large", "text": "16777216"}));
         let lines = run.handle.take_lines();
         assert!(lines.len() == 1 && lines[0].message.contains("`max_response`"), "{lines:?}");
     }
@@ -358,11 +360,11 @@ async fn an_encoding_that_does_not_fit_is_broken() {
         [("gzip", whole[..whole.len() / 2].to_vec()), ("gzip", b"no gzip".to_vec()), ("br", b"no brotli".to_vec())]
     {
         let server = Server::serving(move |_, _| encoded(encoding, &body)).await;
-        let answer = answer(json!({"url": server.http()}), &[&server.http()]).await;
-        assert_failed(&answer, "broken", "as its content-encoding says");
+        let response = response(json!({"url": server.http()}), &[&server.http()]).await;
+        assert_failed(&response, "broken", "as its content-encoding says");
     }
     let server = Server::serving(|_, _| encoded("gzip", b"")).await;
-    let head = answer(json!({"url": server.http(), "method": "HEAD"}), &[&server.http()]).await;
+    let head = response(json!({"url": server.http(), "method": "HEAD"}), &[&server.http()]).await;
     assert_eq!((&head["status"], &head["bytes"]), (&json!(200), &json!(0)), "an empty body is fine");
 }
 
@@ -372,7 +374,7 @@ async fn a_secret_is_sent_and_not_recorded() {
     let request = json!({"url": server.http(), "headers": [["authorization", "hunter2-0123456789"]]});
     let mut run = sending(json!([request]), &[&server.http()]);
     run.grants.secrets = [("API_KEY".to_owned(), Secret::new("hunter2-0123456789"))].into_iter().collect();
-    assert_eq!(answers(&run).await[0]["body"], "[secret API_KEY]");
+    assert_eq!(responses(&run).await[0]["body"], "[secret API_KEY]");
 }
 
 #[test]
@@ -385,8 +387,8 @@ async fn an_early_response_does_not_wait_for_the_body() {
     })
     .await;
     let request = json!({"url": server.http(), "method": "POST", "body_bytes": 8 << 20});
-    let all = answers(&sending(json!([request, request]), &[&server.http()])).await;
-    assert!(all.iter().all(|answer| answer["status"] == 413), "{all:?}");
+    let all = responses(&sending(json!([request, request]), &[&server.http()])).await;
+    assert!(all.iter().all(|response| response["status"] == 413), "{all:?}");
     assert_eq!(server.connections(), 2, "its connection is not used again");
 }
 

@@ -15,7 +15,7 @@ use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use wasmtime_wasi_http::io::TokioIo;
 
-use super::http_send::{answer, answers, sending};
+use super::http_send::{response, responses, sending};
 use super::server::{Server, ok, request_of, until_closed};
 
 pub(super) type Issuer = CertifiedIssuer<'static, KeyPair>;
@@ -54,29 +54,29 @@ pub(super) fn acceptor(issuer: &Issuer, name: &str, is_expired: bool, protocols:
     TlsAcceptor::from(Arc::new(config))
 }
 
-/// HTTP/1.1 over TLS: answers each request with `answer`.
-async fn secure(acceptor: TlsAcceptor, answer: String) -> Server {
+/// HTTP/1.1 over TLS: answers each request with `response`.
+async fn secure(acceptor: TlsAcceptor, response: String) -> Server {
     Server::doing(move |stream, _| {
-        let (acceptor, answer) = (acceptor.clone(), answer.clone());
+        let (acceptor, response) = (acceptor.clone(), response.clone());
         async move {
             let Ok(mut stream) = acceptor.accept(stream).await else { return };
-            while request_of(&mut stream).await.is_some() && stream.write_all(answer.as_bytes()).await.is_ok() {}
+            while request_of(&mut stream).await.is_some() && stream.write_all(response.as_bytes()).await.is_ok() {}
         }
     })
     .await
 }
 
 /// A server that is trusted as `name`.
-pub(super) async fn secure_server(name: &str, answer: &str) -> Server {
-    secure(acceptor(&AUTHORITY, name, false, &[]), ok(answer)).await
+pub(super) async fn secure_server(name: &str, response: &str) -> Server {
+    secure(acceptor(&AUTHORITY, name, false, &[]), ok(response)).await
 }
 
 #[test]
 async fn a_certificate_of_a_trusted_authority_is_accepted() {
     let server = secure(acceptor(&AUTHORITY, "127.0.0.1", false, &[]), ok("secure")).await;
     let origin = server.url("https");
-    let all = answers(&sending(json!([{"url": origin, "times": 3}]), &[&origin])).await;
-    assert!(all.iter().all(|answer| answer["body"] == "secure"), "{all:?}");
+    let all = responses(&sending(json!([{"url": origin, "times": 3}]), &[&origin])).await;
+    assert!(all.iter().all(|response| response["body"] == "secure"), "{all:?}");
     assert_eq!(server.connections(), 1);
 }
 
@@ -90,27 +90,30 @@ async fn a_certificate_that_is_not_trusted_is_refused_with_an_explanation() {
         let server = secure(acceptor, ok("")).await;
         let origin = server.url("https");
         let run = sending(json!([{"url": origin}]), &[&origin]);
-        let answer = answers(&run).await.remove(0);
-        let own = answer["text"].as_str().unwrap_or_default();
-        assert_eq!(answer["error"], "tls", "{answer}");
-        assert!(own.contains(&format!("the certificate of {origin} isn't trusted")) && own.contains(text), "{answer}");
+        let response = responses(&run).await.remove(0);
+        let own = response["text"].as_str().unwrap_or_default();
+        assert_eq!(response["error"], "tls", "{response}");
+        assert!(
+            own.contains(&format!("the certificate of {origin} isn't trusted")) && own.contains(text),
+            "{response}"
+        );
         let lines = run.handle.take_lines();
         assert!(lines.len() == 1 && lines[0].message == own, "{lines:?}");
     }
 }
 
 #[test]
-async fn a_handshake_that_fails_is_an_error_that_says_so() {
+async fn a_handshake_that_fails_is_a_descriptive_error() {
     let plain = Server::doing(|mut stream, _| async move {
         _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await;
         until_closed(&mut stream).await;
     })
     .await;
     let origin = plain.url("https");
-    let answer = answer(json!({"url": origin}), &[&origin]).await;
-    assert_eq!(answer["error"], "tls", "{answer}");
+    let response = response(json!({"url": origin}), &[&origin]).await;
+    assert_eq!(response["error"], "tls", "{response}");
     let text = format!("the TLS handshake with {origin} failed");
-    assert!(answer["text"].as_str().is_some_and(|own| own.contains(&text)), "{answer}");
+    assert!(response["text"].as_str().is_some_and(|own| own.contains(&text)), "{response}");
 }
 
 #[test]
@@ -120,9 +123,9 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
     let server = secure(acceptor(&AUTHORITY, "127.0.0.1", false, &[]), redirect).await;
     let origin = server.url("https");
     let request = json!({"url": origin, "headers": [["authorization", "Basic eDp5"], ["x-own", "1"]]});
-    let denied = answer(request.clone(), &[&origin]).await;
+    let denied = response(request.clone(), &[&origin]).await;
     assert_eq!((&denied["error"], plain.connections()), (&json!("denied"), 0), "{denied}");
-    let followed = answer(request, &[&origin, &plain.http()]).await;
+    let followed = response(request, &[&origin, &plain.http()]).await;
     let head = followed["body"].as_str().unwrap_or_default();
     assert!(head.contains("x-own: 1") && !head.contains("authorization"), "{followed}");
 }
@@ -131,7 +134,7 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
 async fn http2() -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
     let (acceptor, seen) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]), Arc::clone(&requests));
-    let server = Server::doing(move |stream, tell| {
+    let server = Server::doing(move |stream, closed_tx| {
         let (acceptor, seen) = (acceptor.clone(), Arc::clone(&seen));
         async move {
             let Ok(stream) = acceptor.accept(stream).await else { return };
@@ -160,7 +163,7 @@ async fn http2() -> (Server, Arc<AtomicUsize>) {
                 }
             });
             _ = hyper::server::conn::http2::Builder::new(Tokio).serve_connection(TokioIo::new(stream), service).await;
-            _ = tell.send(());
+            _ = closed_tx.send(());
         }
     })
     .await;
@@ -182,12 +185,12 @@ async fn http2_is_used_where_the_server_has_it() {
     let origin = server.url("https");
     let post = json!({"url": format!("{origin}/post"), "method": "POST", "body_bytes": 2_000_000});
     let long = json!({"url": format!("{origin}/long")});
-    let all = answers(&sending(json!([{"url": format!("{origin}/a?b"), "times": 3}, post, long]), &[&origin])).await;
+    let all = responses(&sending(json!([{"url": format!("{origin}/a?b"), "times": 3}, post, long]), &[&origin])).await;
     assert_eq!(all[0]["body"], format!("HTTP/2.0 {origin}/a?b 0 false"));
     assert_eq!(all[3]["body"], format!("HTTP/2.0 {origin}/post 2000000 false"));
     assert_eq!(all[4]["bytes"], 3_000_000);
     assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 5));
-    let headers = answer(json!({"url": format!("{origin}/headers")}), &[&origin]).await;
+    let headers = response(json!({"url": format!("{origin}/headers")}), &[&origin]).await;
     assert_eq!(headers["error"], "broken", "{headers}");
 }
 
@@ -196,12 +199,12 @@ async fn a_stream_that_times_out_leaves_its_connection_alone() {
     let (server, requests) = http2().await;
     let origin = server.url("https");
     let never = json!({"url": format!("{origin}/never"), "timeout_ms": 100});
-    let all = answers(&sending(json!([{"url": origin}, never, {"url": origin}]), &[&origin])).await;
+    let all = responses(&sending(json!([{"url": origin}, never, {"url": origin}]), &[&origin])).await;
     assert_eq!(all[1]["error"], "timed-out");
     assert!(all[0]["status"] == 200 && all[2]["status"] == 200, "{all:?}");
     assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 3));
     let mut run = sending(json!([{"url": origin}]), &[&origin]);
     run.call.job_type = "other".to_owned();
-    answers(&run).await;
+    responses(&run).await;
     assert_eq!(server.connections(), 2, "job types never share one");
 }

@@ -53,11 +53,11 @@ fn text_is_refused() {
 
 #[test]
 fn native_code_is_refused() {
-    let said = "this is native code, not WebAssembly; programs and `.cwasm` files are never loaded, only the `.wasm` they were built from";
+    let expected = "this is native code, not WebAssembly; programs and `.cwasm` files are never loaded, only the `.wasm` they were built from";
     let this_test = std::fs::read(std::env::current_exe().expect("a path")).expect("this test");
-    assert_eq!(refusal(&this_test), said);
+    assert_eq!(refusal(&this_test), expected);
     let engine = super::support::SANDBOX.engine(Metering::Time).expect("an engine");
-    assert_eq!(refusal(&engine.precompile_component(&component("(component)")).expect("it compiles")), said);
+    assert_eq!(refusal(&engine.precompile_component(&component("(component)")).expect("it compiles")), expected);
 }
 
 #[test]
@@ -70,31 +70,40 @@ fn invalid_code_is_refused() {
     let wasm = component(
         r#"(module (memory (export "memory") 1) (func (export "_start") (drop (i32.add (i32.const 1) (i64.const 1)))))"#,
     );
-    let said = refusal(&wasm);
-    assert!(said.starts_with("this is not valid WebAssembly, or uses a feature this host does not have: "), "{said}");
+    let expected = refusal(&wasm);
+    assert!(
+        expected.starts_with("this is not valid WebAssembly, or uses a feature this host does not have: "),
+        "{expected}"
+    );
 }
 
 #[test]
 fn a_module_without_an_entry_point_is_refused() {
-    let said = refusal(&component(r#"(module (func (export "run")))"#));
-    assert!(said.starts_with("this is a core module with neither `_start` (a program) nor"), "{said}");
+    let expected = refusal(&component(r#"(module (func (export "run")))"#));
+    assert!(expected.starts_with("this is a core module with neither `_start` (a program) nor"), "{expected}");
 }
 
 #[test]
 fn a_program_that_is_a_core_module_gets_nothing_but_preview_1() {
     let start = r#"(func (export "_start"))"#;
     let of = |fields: &str| refusal(&component(&format!("(module {fields})")));
-    let said = of(&format!(r#"(import "engine" "render" (func)) {start}"#));
-    assert!(said.starts_with("it imports `render` of `engine`, which this host does not provide: a program"), "{said}");
-    let said = of(&format!(r#"(import "wasi_snapshot_preview1" "fd_teleport" (func)) {start}"#));
-    assert!(said.starts_with("it imports `fd_teleport` of `wasi_snapshot_preview1`, which this host"), "{said}");
-    let said =
+    let expected = of(&format!(r#"(import "engine" "render" (func)) {start}"#));
+    assert!(
+        expected.starts_with("it imports `render` of `engine`, which this host does not provide: a program"),
+        "{expected}"
+    );
+    let expected = of(&format!(r#"(import "wasi_snapshot_preview1" "fd_teleport" (func)) {start}"#));
+    assert!(
+        expected.starts_with("it imports `fd_teleport` of `wasi_snapshot_preview1`, which this host"),
+        "{expected}"
+    );
+    let expected =
         of(&format!(r#"(import "wasi_snapshot_preview1" "fd_write" (func)) (memory (export "memory") 1) {start}"#));
-    assert!(said.starts_with("it imports `fd_write` with another type than in WASI preview 1: "), "{said}");
+    assert!(expected.starts_with("it imports `fd_write` with another type than in WASI preview 1: "), "{expected}");
     let yields = r#"(import "wasi_snapshot_preview1" "sched_yield" (func (result i32)))"#;
     for memory in ["", "(memory 1)", r#"(func (export "memory"))"#] {
-        let said = of(&format!("{yields} {memory} {start}"));
-        assert!(said.starts_with("it calls WASI, but does not export its memory"), "{said}");
+        let expected = of(&format!("{yields} {memory} {start}"));
+        assert!(expected.starts_with("it calls WASI, but does not export its memory"), "{expected}");
     }
     for start in [r#"(func (export "_start") (param i32))"#, r#"(memory (export "_start") 1)"#] {
         assert!(of(start).starts_with("its export `_start` is not a function without parameters and results"));
@@ -120,9 +129,9 @@ fn a_module_for_another_host_is_refused_with_advice() {
         ("wasix_32v1", "build it for WASI"),
     ] {
         for exports in ["", r#"(func (export "_start"))"#] {
-            let said = refusal(&component(&format!(r#"(module (import "{module}" "f" (func)) {exports})"#)));
-            assert!(said.starts_with(&format!("this core module imports `{module}`, which is ")), "{said}");
-            assert!(said.contains(advice), "{said}");
+            let expected = refusal(&component(&format!(r#"(module (import "{module}" "f" (func)) {exports})"#)));
+            assert!(expected.starts_with(&format!("this core module imports `{module}`, which is ")), "{expected}");
+            assert!(expected.contains(advice), "{expected}");
         }
     }
 }
@@ -162,21 +171,21 @@ fn a_valid_program_loads() {
 fn unknown_imports_are_refused() {
     let offered = ", which this host does not provide; it provides WASI 0.2, and `log`, `context`, `queue`, \
         `http` and `steps` of `jobq:handler@0.1.1`. Build it without, or compose it with a component that exports it (`wac plug`)";
-    let said = refusal(&importing(r#"(import "acme:tools/gears" (instance (export "turn" (func))))"#));
-    assert_eq!(said, format!("it imports `turn` of `acme:tools/gears`{offered}"));
-    let said = refusal(&importing(r#"(import "jobq:handler/log@0.1.0" (instance (export "shout" (func))))"#));
-    assert_eq!(said, format!("it imports `shout` of `jobq:handler/log@0.1.0`{offered}"));
-    let said = refusal(&importing(r#"(import "lonely" (func))"#));
-    assert_eq!(said, format!("it imports `lonely`{offered}"));
+    let expected = refusal(&importing(r#"(import "acme:tools/gears" (instance (export "turn" (func))))"#));
+    assert_eq!(expected, format!("it imports `turn` of `acme:tools/gears`{offered}"));
+    let expected = refusal(&importing(r#"(import "jobq:handler/log@0.1.0" (instance (export "shout" (func))))"#));
+    assert_eq!(expected, format!("it imports `shout` of `jobq:handler/log@0.1.0`{offered}"));
+    let expected = refusal(&importing(r#"(import "lonely" (func))"#));
+    assert_eq!(expected, format!("it imports `lonely`{offered}"));
 }
 
 #[test]
 fn an_import_with_a_different_type_is_refused() {
     let import = r#"(import "jobq:handler/context@0.1.0" (instance (export "is-cancelled" (func (result u32)))))"#;
-    let said = refusal(&importing(import));
+    let expected = refusal(&importing(import));
     assert!(
-        said.starts_with("its import `is-cancelled` of `jobq:handler/context@0.1.0` has a different type than in"),
-        "{said}"
+        expected.starts_with("its import `is-cancelled` of `jobq:handler/context@0.1.0` has a different type than in"),
+        "{expected}"
     );
 }
 
@@ -188,8 +197,8 @@ fn an_export_with_a_different_type_is_refused() {
         (func $handle (result u32) (canon lift (core func $i "handle")))
         (instance $exported (export "handle" (func $handle)))
         (export "jobq:handler/handler@0.1.0" (instance $exported)))"#;
-    let said = refusal(&component(handler));
-    assert!(said.starts_with("its export `jobq:handler/handler@0.1.0` has a different type than in"), "{said}");
+    let expected = refusal(&component(handler));
+    assert!(expected.starts_with("its export `jobq:handler/handler@0.1.0` has a different type than in"), "{expected}");
 }
 
 #[test]
@@ -200,10 +209,10 @@ fn a_newer_contract_is_refused() {
         (func $handle (result u32) (canon lift (core func $i "handle")))
         (instance $exported (export "handle" (func $handle)))
         (export "jobq:handler/handler@0.2.0" (instance $exported)))"#;
-    let said = "it was built for the contract `jobq:handler@0.2.0`, but this jobq serves `jobq:handler@0.1.x`; \
+    let expected = "it was built for the contract `jobq:handler@0.2.0`, but this jobq serves `jobq:handler@0.1.x`; \
         rebuild it for 0.1, or update jobq";
-    assert_eq!(refusal(&component(handler)), said);
-    assert_eq!(refusal(&importing(r#"(import "jobq:handler/log@0.2.0" (instance))"#)), said);
+    assert_eq!(refusal(&component(handler)), expected);
+    assert_eq!(refusal(&importing(r#"(import "jobq:handler/log@0.2.0" (instance))"#)), expected);
 }
 
 #[test]
@@ -222,49 +231,49 @@ fn a_patch_of_the_contract_is_served() {
 
 #[test]
 fn asynchronous_components_are_refused() {
-    let said = "it uses asynchronous functions of the component model (WASI 0.3), which this host does not support; \
+    let expected = "it uses asynchronous functions of the component model (WASI 0.3), which this host does not support; \
         build it for WASI 0.2 (with componentize-qjs: `--sync`)";
     let task = r#"(component
         (core func $return (canon task.return (result u32)))
         (core module $m (import "" "r" (func (param i32))))
         (core instance (instantiate $m (with "" (instance (export "r" (func $return)))))))"#;
-    assert_eq!(refusal(&component(task)), said);
-    assert_eq!(refusal(&importing(r#"(import "wasi:clocks/monotonic-clock@0.3.0" (instance))"#)), said);
+    assert_eq!(refusal(&component(task)), expected);
+    assert_eq!(refusal(&importing(r#"(import "wasi:clocks/monotonic-clock@0.3.0" (instance))"#)), expected);
 }
 
 #[test]
 fn an_initial_memory_over_every_limit_is_refused() {
-    let said = "it needs 375.0 MiB of memory to start, more than any job type may have (256.0 MiB); raise `memory` in jobq.toml";
-    assert_eq!(refusal(&handler_doing("(memory 6000)", "")), said);
+    let expected = "it needs 375.0 MiB of memory to start, more than any job type may have (256.0 MiB); raise `memory` in jobq.toml";
+    assert_eq!(refusal(&handler_doing("(memory 6000)", "")), expected);
 }
 
 #[test]
 fn too_many_memories_or_table_elements_are_refused() {
-    let said = refusal(&handler_doing(&"(memory 1)".repeat(10), ""));
-    assert!(said.starts_with("it is larger than a guest may be: "), "{said}");
-    let said = refusal(&handler_doing("(table 100000 funcref)", ""));
-    assert!(said.starts_with("it is larger than a guest may be: "), "{said}");
+    let expected = refusal(&handler_doing(&"(memory 1)".repeat(10), ""));
+    assert!(expected.starts_with("it is larger than a guest may be: "), "{expected}");
+    let expected = refusal(&handler_doing("(table 100000 funcref)", ""));
+    assert!(expected.starts_with("it is larger than a guest may be: "), "{expected}");
 }
 
 #[test]
 fn the_invalid_guests_are_refused() {
     let of = |name: &str| refusal(&file(name));
-    let said = of("world_other");
+    let expected = of("world_other");
     assert!(
-        said.starts_with("it exports `") && said.contains("; a handler exports `jobq:handler/handler@0.1.x`"),
-        "{said}"
+        expected.starts_with("it exports `") && expected.contains("; a handler exports `jobq:handler/handler@0.1.x`"),
+        "{expected}"
     );
-    let said = of("wrong_type");
-    assert!(said.starts_with("its export `jobq:handler/handler@0.1.1` has a different type than in"), "{said}");
-    let said = of("import_unknown");
-    assert!(said.contains("of `example:teleport/beam@2.1.0`, which this host does not provide"), "{said}");
-    let said = of("newer_function");
-    assert!(said.contains("of `jobq:handler/context@0.1.9`, which this jobq does not have"), "{said}");
+    let expected = of("wrong_type");
+    assert!(expected.starts_with("its export `jobq:handler/handler@0.1.1` has a different type than in"), "{expected}");
+    let expected = of("import_unknown");
+    assert!(expected.contains("of `example:teleport/beam@2.1.0`, which this host does not provide"), "{expected}");
+    let expected = of("newer_function");
+    assert!(expected.contains("of `jobq:handler/context@0.1.9`, which this jobq does not have"), "{expected}");
     assert!(of("newer_contract").starts_with("it was built for the contract `jobq:handler@0.2.0`"));
-    let said = of("memory_minimum");
+    let expected = of("memory_minimum");
     assert!(
-        said.starts_with("it needs 4.0 GiB of memory to start, more than any job type may have (256.0 MiB)"),
-        "{said}"
+        expected.starts_with("it needs 4.0 GiB of memory to start, more than any job type may have (256.0 MiB)"),
+        "{expected}"
     );
 }
 

@@ -5,7 +5,6 @@
 #[macro_use]
 extern crate jobq_harness;
 
-mod answers;
 mod contract;
 mod core_programs;
 mod follow_ups;
@@ -19,6 +18,7 @@ mod http_send;
 mod http_tls;
 mod load;
 mod memory;
+mod outcomes;
 mod output;
 mod programs;
 mod secrets;

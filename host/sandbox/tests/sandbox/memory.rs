@@ -72,33 +72,33 @@ async fn tables_count_as_memory() {
 }
 
 /// How much memory a guest gets that grows until it is refused.
-async fn got(name: &str, memory: usize) -> usize {
+async fn granted_memory(name: &str, memory: usize) -> usize {
     let (report, _) = Run::guest(name, "{}").memory(memory).beside_a_neighbour().await;
-    let GuestOutcome::Completed(got) = &report.outcome else { panic!("{report:?}") };
+    let GuestOutcome::Completed(granted_memory) = &report.outcome else { panic!("{report:?}") };
     assert!(report.peak_memory <= memory as u64, "{report:?}");
-    got.parse().expect("a number")
+    granted_memory.parse().expect("a number")
 }
 
 #[test]
 async fn all_memories_together_stay_within_the_limit() {
-    assert_eq!(got("hog_memories", 64 * MIB).await, 63);
+    assert_eq!(granted_memory("hog_memories", 64 * MIB).await, 63);
 }
 
 #[test]
 async fn all_tables_together_stay_within_the_limit() {
-    assert_eq!(got("hog_tables", (64 << 10) + 3 * 80_000).await, 30);
-    assert_eq!(got("hog_tables", 64 * MIB).await, 80, "four tables of 20,000");
+    assert_eq!(granted_memory("hog_tables", (64 << 10) + 3 * 80_000).await, 30);
+    assert_eq!(granted_memory("hog_tables", 64 * MIB).await, 80, "four tables of 20,000");
 }
 
 #[test]
 async fn a_guest_finds_no_data_of_the_previous_one() {
-    let check_and_soil = "(drop (memory.grow (i32.const 200)))
+    let check_and_dirty = "(drop (memory.grow (i32.const 200)))
         (loop
             (if (i64.ne (i64.load (global.get $at)) (i64.const 0)) (then unreachable))
             (global.set $at (i32.add (global.get $at) (i32.const 4096)))
             (br_if 0 (i32.lt_u (global.get $at) (i32.const 13000000))))
         (memory.fill (i32.const 1024) (i32.const 0xff) (i32.const 13000000))";
-    let run = Run::handler_doing("(global $at (mut i32) (i32.const 4096))", check_and_soil);
+    let run = Run::handler_doing("(global $at (mut i32) (i32.const 4096))", check_and_dirty);
     for _ in 0..200 {
         assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(String::new()));
     }

@@ -75,7 +75,7 @@ async fn a_line_of_many_mebibytes_is_truncated() {
 }
 
 #[test]
-async fn a_line_over_the_copy_limit_is_a_trap_that_says_so() {
+async fn a_line_over_the_copy_limit_is_a_descriptive_trap() {
     let fields = r#"(import "jobq:handler/log@0.1.1" "write" (func $write (param i32 i32 i32)))"#;
     let run = Run::handler_doing(
         fields,
@@ -94,7 +94,7 @@ async fn a_million_empty_lines_do_not_fill_the_host() {
 }
 
 #[test]
-async fn a_result_over_the_limit_is_a_failure_that_says_so() {
+async fn a_result_over_the_limit_is_a_descriptive_failure() {
     let mut run = Run::guest("big_result", r#"{"bytes":100001}"#);
     run.limits.max_result = 100_000;
     let (report, _) = run.beside_a_neighbour().await;
@@ -111,7 +111,7 @@ async fn a_result_at_the_limit_completes() {
 }
 
 #[test]
-async fn a_result_over_the_copy_limit_is_a_failure_that_says_so() {
+async fn a_result_over_the_copy_limit_is_a_descriptive_failure() {
     let (report, _) = Run::guest("big_result", r#"{"bytes":40000000}"#).memory(256 << 20).beside_a_neighbour().await;
     let GuestOutcome::Failed { message, after: None } = &report.outcome else { panic!("{report:?}") };
     assert!(message.contains("far larger than `max_result` allows (1.0 MiB)"), "{message}");
@@ -126,18 +126,18 @@ async fn an_error_message_is_truncated_at_the_same_limit() {
 }
 
 #[test]
-async fn a_return_value_that_is_not_utf_8_is_a_failure_that_says_so() {
-    for place in ["result", "retry", "fatal"] {
-        let (report, _) = Run::guest("bad_utf8", &format!(r#"{{"in":"{place}"}}"#)).beside_a_neighbour().await;
+async fn a_return_value_that_is_not_utf_8_is_a_descriptive_failure() {
+    for location in ["result", "retry", "fatal"] {
+        let (report, _) = Run::guest("bad_utf8", &format!(r#"{{"in":"{location}"}}"#)).beside_a_neighbour().await;
         let GuestOutcome::Failed { message, after: None } = &report.outcome else { panic!("{report:?}") };
         assert!(message.starts_with("the return value of the handler is not UTF-8 text: invalid utf-8"), "{message}");
     }
 }
 
 #[test]
-async fn a_log_line_or_progress_that_is_not_utf_8_is_a_trap_that_says_so() {
-    for place in ["log", "progress"] {
-        let (report, _) = Run::guest("bad_utf8", &format!(r#"{{"in":"{place}"}}"#)).beside_a_neighbour().await;
+async fn a_log_line_or_progress_that_is_not_utf_8_is_a_descriptive_trap() {
+    for location in ["log", "progress"] {
+        let (report, _) = Run::guest("bad_utf8", &format!(r#"{{"in":"{location}"}}"#)).beside_a_neighbour().await;
         let GuestOutcome::Trapped(text) = &report.outcome else { panic!("{report:?}") };
         assert!(text.contains("invalid utf-8") && text.contains("\n  at "), "{text}");
     }
@@ -146,17 +146,17 @@ async fn a_log_line_or_progress_that_is_not_utf_8_is_a_trap_that_says_so() {
 #[test]
 async fn control_characters_pass_unchanged_everywhere() {
     const TEXT: &str = "a\0b \\u0000 \\ud800 \u{1b}[31m\r\n \u{10FFFF}";
-    let speak = async |place: &str| {
-        let run = Run::guest("nul", &format!(r#"{{"in":"{place}"}}"#));
+    let emit = async |location: &str| {
+        let run = Run::guest("nul", &format!(r#"{{"in":"{location}"}}"#));
         let outcome = run.alone().await.outcome;
         (outcome, run)
     };
-    assert_eq!(speak("result").await.0, GuestOutcome::Completed(TEXT.into()));
-    assert_eq!(speak("retry").await.0, GuestOutcome::Failed { message: TEXT.into(), after: None });
-    assert_eq!(speak("fatal").await.0, GuestOutcome::Fatal(TEXT.into()));
-    assert_eq!(speak("log").await.1.handle.take_lines()[0].message, TEXT);
-    assert_eq!(speak("progress").await.1.handle.take_progress(), Some((50, TEXT.into())));
-    let lines: Vec<_> = speak("stdout").await.1.handle.take_lines().into_iter().map(|line| line.message).collect();
+    assert_eq!(emit("result").await.0, GuestOutcome::Completed(TEXT.into()));
+    assert_eq!(emit("retry").await.0, GuestOutcome::Failed { message: TEXT.into(), after: None });
+    assert_eq!(emit("fatal").await.0, GuestOutcome::Fatal(TEXT.into()));
+    assert_eq!(emit("log").await.1.handle.take_lines()[0].message, TEXT);
+    assert_eq!(emit("progress").await.1.handle.take_progress(), Some((50, TEXT.into())));
+    let lines: Vec<_> = emit("stdout").await.1.handle.take_lines().into_iter().map(|line| line.message).collect();
     assert_eq!(lines, TEXT.split('\n').collect::<Vec<_>>());
 }
 

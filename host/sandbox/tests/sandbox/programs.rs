@@ -95,7 +95,7 @@ async fn a_panic_ends_a_program_with_its_message() {
 }
 
 #[test]
-async fn a_result_over_the_limit_is_a_failure_that_says_so() {
+async fn a_result_over_the_limit_is_a_descriptive_failure() {
     for (written, fits) in [(1000, true), (1001, false), (50_000, false)] {
         let mut run = Run::guest("program", &json!({"stdout": "x".repeat(written)}).to_string());
         run.limits.max_result = 1000;

@@ -42,8 +42,8 @@ async fn a_secret_is_removed_from_the_stdout_of_a_program() {
 
 #[test]
 async fn no_return_value_contains_a_secret() {
-    for answer in ["ok", "retry", "retry-after", "fatal"] {
-        let report = keeping("answers", json!({"do": answer, "message": VALUE, "ms": 1})).alone().await;
+    for reply in ["ok", "retry", "retry-after", "fatal"] {
+        let report = keeping("answers", json!({"do": reply, "message": VALUE, "ms": 1})).alone().await;
         let text = match report.outcome {
             GuestOutcome::Completed(text) | GuestOutcome::Failed { message: text, .. } | GuestOutcome::Fatal(text) => {
                 text
@@ -78,9 +78,9 @@ async fn no_panic_message_contains_a_secret() {
 
 #[test]
 async fn no_line_contains_a_secret() {
-    for said in [format!("{VALUE}\n"), format!("a {VALUE} b {VALUE}\nand {VALUE}"), VALUE.to_owned()] {
+    for output in [format!("{VALUE}\n"), format!("a {VALUE} b {VALUE}\nand {VALUE}"), VALUE.to_owned()] {
         for stream in ["stdout", "stderr"] {
-            let payload = json!({stream: said, "exit": 1});
+            let payload = json!({stream: output, "exit": 1});
             let run = keeping("program", payload);
             let report = run.alone().await;
             let GuestOutcome::Failed { message, .. } = report.outcome else { panic!("{report:?}") };
@@ -99,8 +99,8 @@ async fn no_line_contains_a_secret() {
 async fn a_long_line_is_not_split_inside_a_secret() {
     // Lines are split at 16 KiB, which is at a different position in the secret for each of these.
     for before in 0..VALUE.len() {
-        let said = format!("{}{VALUE}{}", "x".repeat((16 << 10) - before), "y".repeat(20_000));
-        let run = keeping("program", json!({"stderr": said, "exit": 1}));
+        let output = format!("{}{VALUE}{}", "x".repeat((16 << 10) - before), "y".repeat(20_000));
+        let run = keeping("program", json!({"stderr": output, "exit": 1}));
         let report = run.alone().await;
         let GuestOutcome::Failed { message, .. } = report.outcome else { panic!("{report:?}") };
         assert_clean(&message);

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use super::support::PATIENCE;
+use super::support::TIMEOUT;
 
 /// A server on a port of its own.
 pub(super) struct Server {
@@ -22,33 +22,34 @@ pub(super) struct Server {
 }
 
 /// What a server does with a connection.
-pub(super) type Conduct = Arc<dyn Fn(TcpStream, UnboundedSender<()>) -> tokio::task::JoinHandle<()> + Send + Sync>;
+pub(super) type ConnectionHandler =
+    Arc<dyn Fn(TcpStream, UnboundedSender<()>) -> tokio::task::JoinHandle<()> + Send + Sync>;
 
 impl Server {
-    pub(super) async fn at(ip: impl Into<std::net::IpAddr>, conduct: Conduct) -> Self {
+    pub(super) async fn at(ip: impl Into<std::net::IpAddr>, conduct: ConnectionHandler) -> Self {
         let listener = TcpListener::bind(SocketAddr::new(ip.into(), 0)).await.expect("a port");
         let address = listener.local_addr().expect("an address");
-        let (seen, (tell, closed)) = (Arc::new(AtomicUsize::new(0)), unbounded_channel());
+        let (seen, (closed_tx, closed)) = (Arc::new(AtomicUsize::new(0)), unbounded_channel());
         tokio::spawn({
             let seen = Arc::clone(&seen);
             async move {
                 while let Ok((stream, _)) = listener.accept().await {
                     seen.fetch_add(1, Ordering::SeqCst);
-                    conduct(stream, tell.clone());
+                    conduct(stream, closed_tx.clone());
                 }
             }
         });
         Self { address, seen, closed }
     }
 
-    /// Reads the head of a request, writes `answer`, and closes.
-    pub(super) async fn answering(answer: impl Into<Vec<u8>>) -> Self {
-        let answer = answer.into();
+    /// Reads the head of a request, writes `response`, and closes.
+    pub(super) async fn responding(response: impl Into<Vec<u8>>) -> Self {
+        let response = response.into();
         Self::doing(move |mut stream, _| {
-            let answer = answer.clone();
+            let response = response.clone();
             async move {
                 head_of(&mut stream).await;
-                _ = stream.write_all(&answer).await;
+                _ = stream.write_all(&response).await;
                 _ = stream.shutdown().await;
                 _ = stream.read_to_end(&mut Vec::new()).await;
             }
@@ -59,16 +60,16 @@ impl Server {
     pub(super) async fn doing<F: Future<Output = ()> + Send + 'static>(
         conduct: impl Fn(TcpStream, UnboundedSender<()>) -> F + Send + Sync + 'static,
     ) -> Self {
-        Self::at(Ipv4Addr::LOCALHOST, Arc::new(move |stream, tell| tokio::spawn(conduct(stream, tell)))).await
+        Self::at(Ipv4Addr::LOCALHOST, Arc::new(move |stream, closed_tx| tokio::spawn(conduct(stream, closed_tx)))).await
     }
 
     /// Reads the head of a request, writes `begin`, and then waits for the other side to close.
     pub(super) async fn stalling(begin: &'static [u8]) -> Self {
-        Self::doing(move |mut stream, tell| async move {
+        Self::doing(move |mut stream, closed_tx| async move {
             head_of(&mut stream).await;
             _ = stream.write_all(begin).await;
             until_closed(&mut stream).await;
-            _ = tell.send(());
+            _ = closed_tx.send(());
         })
         .await
     }
@@ -92,7 +93,7 @@ impl Server {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, reached).await.expect("a request");
+        tokio::time::timeout(TIMEOUT, reached).await.expect("a request");
     }
 
     /// How many connections have been closed and not waited for.
@@ -102,7 +103,7 @@ impl Server {
 
     /// Waits until the other side has closed a connection.
     pub(super) async fn connection_is_closed(&mut self) {
-        let closed = tokio::time::timeout(PATIENCE, self.closed.recv()).await.expect("a connection that leaks");
+        let closed = tokio::time::timeout(TIMEOUT, self.closed.recv()).await.expect("a connection that leaks");
         closed.expect("the server is there");
     }
 }
@@ -142,18 +143,18 @@ pub(super) async fn request_of(stream: &mut (impl AsyncReadExt + Unpin)) -> Opti
 }
 
 impl Server {
-    /// Answers every request of every connection with what `answer` makes of it, and keeps connections open.
-    pub(super) async fn serving(answer: impl Fn(&str, &[u8]) -> Vec<u8> + Send + Sync + 'static) -> Self {
-        let answer = Arc::new(answer);
-        Self::doing(move |mut stream, tell| {
-            let answer = Arc::clone(&answer);
+    /// Answers every request of every connection with what `response` makes of it, and keeps connections open.
+    pub(super) async fn serving(response: impl Fn(&str, &[u8]) -> Vec<u8> + Send + Sync + 'static) -> Self {
+        let response = Arc::new(response);
+        Self::doing(move |mut stream, closed_tx| {
+            let response = Arc::clone(&response);
             async move {
                 while let Some((head, body)) = request_of(&mut stream).await {
-                    if stream.write_all(&answer(&head, &body)).await.is_err() {
+                    if stream.write_all(&response(&head, &body)).await.is_err() {
                         break;
                     }
                 }
-                _ = tell.send(());
+                _ = closed_tx.send(());
             }
         })
         .await

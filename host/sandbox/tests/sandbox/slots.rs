@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jobq_sandbox::{AttemptHandle, Grants, GuestOutcome, Metering, Sandbox, SandboxOptions, Services, componentize};
 use wasmtime::component::Component;
 
-use super::support::{MIB, PATIENCE, Taken, ample, call, file, handler_doing};
+use super::support::{MIB, TIMEOUT, Taken, call, file, generous_limits, handler_doing};
 
 fn small() -> (Arc<Sandbox>, impl Fn(&[u8]) -> jobq_sandbox::Plugin) {
     let sandbox = Arc::new(Sandbox::new(SandboxOptions { slots: 2, max_memory: 64 * MIB }).expect("a sandbox"));
@@ -27,7 +27,7 @@ async fn run(
     payload: &'static str,
     handle: Arc<AttemptHandle>,
 ) -> GuestOutcome {
-    let (limits, grants) = (ample(Metering::Time), Grants::default());
+    let (limits, grants) = (generous_limits(Metering::Time), Grants::default());
     sandbox
         .run(&plugin, call(payload), &limits, &grants, handle, Services::without_steps(Arc::new(Taken::default())))
         .await
@@ -66,7 +66,7 @@ async fn dropping_a_run_releases_its_slot() {
         }
     }
     let run = run(sandbox, sleepy, r#"{"ms":1}"#, Arc::default());
-    let outcome = tokio::time::timeout(PATIENCE, run).await.expect("a slot is free");
+    let outcome = tokio::time::timeout(TIMEOUT, run).await.expect("a slot is free");
     assert_eq!(outcome, GuestOutcome::Completed("1".into()));
 }
 

@@ -59,9 +59,9 @@ async fn a_step_that_was_not_begun_cannot_be_finished() {
 
 #[test]
 async fn a_name_has_1_to_128_bytes() {
-    let said = results(&json!([begin(json!({ "len": 128 })), begin(json!({ "len": 129 })), begin("")])).await;
+    let output = results(&json!([begin(json!({ "len": 128 })), begin(json!({ "len": 129 })), begin("")])).await;
     assert_eq!(
-        said,
+        output,
         ["new", "invalid: the name of the step has 129 bytes, more than 128", "invalid: the name of the step is empty"]
     );
 }
@@ -96,7 +96,7 @@ async fn no_step_stores_a_secret() {
     let operations = json!([begin("has hunter2hunter2"), begin("a"), finish("a", "hunter2hunter2")]);
     let mut run = Run::guest("steps", &operations.to_string());
     run.grants.secrets = [("KEY".to_owned(), Secret::new("hunter2hunter2"))].into_iter().collect();
-    let said = results_of(&run).await;
-    assert!(said[0].contains("the name of the step contains the secret KEY"), "{said:?}");
-    assert!(said[2].contains("the value of the step contains the secret KEY"), "{said:?}");
+    let output = results_of(&run).await;
+    assert!(output[0].contains("the name of the step contains the secret KEY"), "{output:?}");
+    assert!(output[2].contains("the value of the step contains the secret KEY"), "{output:?}");
 }

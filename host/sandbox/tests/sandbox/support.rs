@@ -15,7 +15,7 @@ use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
 pub(super) const MIB: usize = 1 << 20;
 
 /// Long enough for a busy machine.
-pub(super) const PATIENCE: Duration = Duration::from_secs(120);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// One sandbox, so that all tests are neighbours of each other.
 pub(super) static SANDBOX: LazyLock<Sandbox> = LazyLock::new(|| {
@@ -24,12 +24,12 @@ pub(super) static SANDBOX: LazyLock<Sandbox> = LazyLock::new(|| {
 });
 
 /// Limits that no ordinary guest reaches.
-pub(super) fn ample(metering: Metering) -> Limits {
+pub(super) fn generous_limits(metering: Metering) -> Limits {
     let fuel = match metering {
         Metering::Fuel => Some(1_000_000_000_000),
         Metering::Time => None,
     };
-    Limits { timeout: PATIENCE, fuel, ..Limits::default() }
+    Limits { timeout: TIMEOUT, fuel, ..Limits::default() }
 }
 
 /// The built guest of this name.
@@ -130,7 +130,7 @@ pub(super) struct Run {
 
 impl Run {
     pub(super) fn of(plugin: Plugin, payload: &str) -> Self {
-        let limits = ample(plugin.metering());
+        let limits = generous_limits(plugin.metering());
         let (handle, follow_ups, steps) = (Arc::default(), Arc::default(), Arc::default());
         Self { plugin, call: call(payload), limits, grants: Grants::default(), handle, follow_ups, steps }
     }

@@ -11,7 +11,7 @@ use tokio_rustls::TlsAcceptor;
 use super::http_send::resolves;
 use super::http_tls::{AUTHORITY, acceptor, issuer};
 use super::server::Server;
-use super::support::{PATIENCE, Run};
+use super::support::{Run, TIMEOUT};
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -44,33 +44,33 @@ async fn echo(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> std::io::Resul
 }
 
 async fn plain() -> Server {
-    Server::doing(|stream, tell| async move {
+    Server::doing(|stream, closed_tx| async move {
         _ = echo(stream).await;
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await
 }
 
 /// Tells only of connections that the other side has closed as TLS demands.
 async fn secure(acceptor: TlsAcceptor) -> Server {
-    Server::doing(move |stream, tell| {
+    Server::doing(move |stream, closed_tx| {
         let acceptor = acceptor.clone();
         async move {
             if let Ok(stream) = acceptor.accept(stream).await
                 && echo(stream).await.is_ok()
             {
-                _ = tell.send(());
+                _ = closed_tx.send(());
             }
         }
     })
     .await
 }
 
-fn talk(to: &str) -> Value {
+fn exchange(to: &str) -> Value {
     json!([{"op": "connect", "to": to}, {"op": "receive"}, {"op": "send", "text": "a"}, {"op": "receive"}, {"op": "close"}])
 }
 
-const TALKED: [&str; 5] = ["ok", "hello", "ok", "a", "ok"];
+const EXCHANGE_RESULTS: [&str; 5] = ["ok", "hello", "ok", "a", "ok"];
 
 #[test]
 async fn a_granted_peer_is_reached_by_name_and_by_address() {
@@ -78,10 +78,10 @@ async fn a_granted_peer_is_reached_by_name_and_by_address() {
     let (address, port) = (server.address.to_string(), server.address.port());
     resolves("peer.test", &[&[LOCALHOST]]);
     let named = format!("peer.test:{port}");
-    assert_eq!(results(&operating(&talk(&address), &[&address])).await, TALKED);
-    assert_eq!(results(&operating(&talk(&named), &[&named, &address])).await, TALKED);
+    assert_eq!(results(&operating(&exchange(&address), &[&address])).await, EXCHANGE_RESULTS);
+    assert_eq!(results(&operating(&exchange(&named), &[&named, &address])).await, EXCHANGE_RESULTS);
     let local = format!("localhost:{port}");
-    assert_eq!(results(&operating(&talk(&local), &[&local])).await, TALKED);
+    assert_eq!(results(&operating(&exchange(&local), &[&local])).await, EXCHANGE_RESULTS);
     for _ in 0..3 {
         server.connection_is_closed().await;
     }
@@ -185,7 +185,7 @@ async fn what_one_attempt_has_looked_up_opens_nothing_to_another() {
     let server = plain().await;
     let port = server.address.port();
     let local = format!("localhost:{port}");
-    assert_eq!(results(&operating(&talk(&local), &[&local])).await, TALKED);
+    assert_eq!(results(&operating(&exchange(&local), &[&local])).await, EXCHANGE_RESULTS);
     let run = operating(&json!([{"op": "connect", "to": server.address.to_string()}]), &[&local]);
     assert_eq!(results(&run).await, ["error: access-denied"]);
 }
@@ -196,14 +196,14 @@ async fn with_tls_the_guest_reads_and_writes_plain_bytes() {
     let port = server.address.port();
     resolves("secure.test", &[&[LOCALHOST]]);
     let grants = [format!("secure.test:{port}/tls"), format!("127.0.0.1:{port}/tls")];
-    let run = operating(&talk(&format!("secure.test:{port}")), &[&grants[0], &grants[1]]);
-    assert_eq!(results(&run).await, TALKED);
+    let run = operating(&exchange(&format!("secure.test:{port}")), &[&grants[0], &grants[1]]);
+    assert_eq!(results(&run).await, EXCHANGE_RESULTS);
     assert_eq!(log(&run), [""; 0]);
     server.connection_is_closed().await;
 }
 
 #[test]
-async fn a_server_that_is_not_trusted_is_not_talked_to() {
+async fn a_server_that_is_not_trusted_is_rejected() {
     let plain = plain().await;
     let unknown = secure(acceptor(&issuer("another authority"), "127.0.0.1", false, &[])).await;
     let expired = secure(acceptor(&AUTHORITY, "127.0.0.1", true, &[])).await;
@@ -261,8 +261,8 @@ async fn bytes_beyond_max_transfer_are_an_error() {
     let to = server.address.to_string();
     let mut run = operating(&json!([{"op": "connect", "to": to}, {"op": "flood", "bytes": 1 << 20}]), &[&to]);
     run.limits.max_transfer = 100_000;
-    let said = results(&run).await;
-    assert!(said[0] == "ok" && said[1].contains("more than `max_transfer` allows"), "{said:?}");
+    let output = results(&run).await;
+    assert!(output[0] == "ok" && output[1].contains("more than `max_transfer` allows"), "{output:?}");
     let log = log(&run);
     assert!(log.len() == 1 && log[0].contains("`max_transfer` allows (97.7 KiB)"), "{log:?}");
 }
@@ -273,9 +273,9 @@ async fn sockets_and_connections_are_limited_and_closed_with_the_attempt() {
     let to = server.address.to_string();
     let run =
         operating(&json!([{"op": "sockets", "count": 10_000}, {"op": "connections", "to": to, "count": 65}]), &[&to]);
-    let said = results(&run).await;
-    assert!(said[0].starts_with("error: new-socket-limit after "), "{said:?}");
-    assert_eq!(said[1], "error: new-socket-limit after 64");
+    let output = results(&run).await;
+    assert!(output[0].starts_with("error: new-socket-limit after "), "{output:?}");
+    assert_eq!(output[1], "error: new-socket-limit after 64");
     assert!(log(&run)[0].ends_with("one attempt may have 64 open at once"));
     for _ in 0..64 {
         server.connection_is_closed().await;
@@ -284,7 +284,7 @@ async fn sockets_and_connections_are_limited_and_closed_with_the_attempt() {
 
 /// A server that tells when the other side has closed, and neither reads nor writes before that.
 async fn silent() -> Server {
-    Server::doing(|stream, tell| async move {
+    Server::doing(|stream, closed_tx| async move {
         // Readable only once the connection is reset, or has ended without a byte.
         loop {
             _ = stream.ready(tokio::io::Interest::ERROR | tokio::io::Interest::READABLE).await;
@@ -294,7 +294,7 @@ async fn silent() -> Server {
                 Ok(_) => tokio::time::sleep(Duration::from_millis(5)).await,
             }
         }
-        _ = tell.send(());
+        _ = closed_tx.send(());
     })
     .await
 }
@@ -328,7 +328,7 @@ async fn a_blocked_read_ends_when_the_attempt_is_stopped() {
 #[test]
 async fn a_peer_that_never_reads_costs_only_the_time_of_the_attempt() {
     let server = Server::doing(|stream, _| async move {
-        tokio::time::sleep(PATIENCE).await;
+        tokio::time::sleep(TIMEOUT).await;
         drop(stream);
     })
     .await;

@@ -8,10 +8,10 @@ use super::support::{Run, handler_doing, load};
 
 const LIMIT: Duration = Duration::from_millis(300);
 
-fn assert_timed_out(outcome: &GuestOutcome, place: &str) {
+fn assert_timed_out(outcome: &GuestOutcome, location: &str) {
     let GuestOutcome::TimedOut(text) = outcome else { panic!("{outcome:?}") };
     assert!(text.contains("its time limit of 300ms"), "{text}");
-    assert!(text.contains(place), "{text}");
+    assert!(text.contains(location), "{text}");
 }
 
 #[test]

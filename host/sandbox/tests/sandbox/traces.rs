@@ -3,7 +3,7 @@
 use jobq_sandbox::{GuestOutcome, Metering};
 use wat::GenerateDwarf;
 
-use super::support::{PATIENCE, Run, embed, load, module_doing};
+use super::support::{Run, TIMEOUT, embed, load, module_doing};
 
 /// A handler with debug information that traps in line 7 of its source.
 fn handler() -> Vec<u8> {
@@ -68,7 +68,7 @@ fn a_trap_is_explained_while_all_blocking_threads_hang() {
     let (alive, dead) = std::sync::mpsc::channel::<()>();
     runtime.spawn_blocking(move || _ = dead.recv());
     let run = Run::of(load(&handler(), Metering::Time).expect("a handler"), "{}");
-    let report = runtime.block_on(async { tokio::time::timeout(PATIENCE, run.alone()).await });
+    let report = runtime.block_on(async { tokio::time::timeout(TIMEOUT, run.alone()).await });
     drop(alive);
     let GuestOutcome::Trapped(text) = report.expect("it keeps nobody's slot").outcome else { panic!("not trapped") };
     assert!(text.contains("handler.wat:"), "{text}");

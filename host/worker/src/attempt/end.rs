@@ -19,8 +19,8 @@ pub enum AttemptEnd {
     Fail(AttemptFailure),
     /// `Executor::snooze` for this long.
     Snooze(Duration),
-    /// `Executor::give_back`.
-    GiveBack,
+    /// `Executor::requeue`.
+    Requeue,
 }
 
 impl AttemptEnd {
@@ -30,7 +30,7 @@ impl AttemptEnd {
             Self::Complete(_) => Outcome::Completed,
             Self::Fail(failure) => failure.outcome,
             Self::Snooze(_) => Outcome::Snoozed,
-            Self::GiveBack => Outcome::GivenBack,
+            Self::Requeue => Outcome::Requeued,
         }
     }
 
@@ -63,7 +63,7 @@ pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOpt
         GuestOutcome::OutOfFuel(error) => fail(Outcome::OutOfFuel, error, None),
         GuestOutcome::OutOfMemory(error) => fail(Outcome::OutOfMemory, error, None),
         GuestOutcome::HostShortage(_) => AttemptEnd::Snooze(SHORTAGE_DELAY.mul_f64(1.0 + chance.clamp(0.0, 1.0))),
-        GuestOutcome::Stopped => AttemptEnd::GiveBack,
+        GuestOutcome::Stopped => AttemptEnd::Requeue,
     }
 }
 

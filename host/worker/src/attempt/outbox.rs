@@ -105,13 +105,13 @@ impl FollowUps for Outbox {
         job.trace_parent = job.trace_parent.or_else(|| self.trace_parent.clone());
         self.check_parents(&job).await?;
         let holder = if let Some(key) = &job.key { self.holder(key).await } else { None };
-        let told = match (holder, job.on_held_key) {
+        let outcome = match (holder, job.on_held_key) {
             (Some(holder), OnHeldKey::Keep) => return Ok(holder.to_string()),
             (Some(holder), OnHeldKey::Replace { .. }) if !self.is_running(&holder).await => holder,
             _ => job.id.clone(),
         };
-        let id = told.to_string();
-        self.jobs.lock().push((told, job));
+        let id = outcome.to_string();
+        self.jobs.lock().push((outcome, job));
         Ok(id)
     }
 }

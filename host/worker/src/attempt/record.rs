@@ -13,10 +13,10 @@ use crate::JobTypeOptions;
 use crate::state::PoolState;
 
 /// The pause before the first retry. It doubles with each retry.
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 
 /// The longest pause between two retries.
-const MAX_PAUSE: Duration = Duration::from_secs(5);
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// Decides what follows the outcome of an attempt of job `id`. `max_attempts` is the job's own limit.
 pub(crate) async fn conclude(
@@ -122,15 +122,15 @@ async fn write(
         }
         AttemptEnd::Fail(failure) => pool.store.fail(receipt, failure).await,
         AttemptEnd::Snooze(delay) => pool.store.snooze(receipt, delay).await,
-        AttemptEnd::GiveBack => pool.store.give_back(receipt).await,
+        AttemptEnd::Requeue => pool.store.requeue(receipt).await,
     }
 }
 
 /// Gives back leases whose guests never started: their jobs are pending again, and no attempt is counted.
-pub(crate) async fn release(pool: &PoolState, leases: Vec<Lease>) {
+pub(crate) async fn unclaim(pool: &PoolState, leases: Vec<Lease>) {
     let what = format!("give back {} jobs", leases.len());
-    if until_written(pool, &what, || pool.store.release(leases.clone())).await.is_some() {
-        pool.events.released(leases.len());
+    if until_written(pool, &what, || pool.store.unclaim(leases.clone())).await.is_some() {
+        pool.events.unclaimed(leases.len());
     }
     let mut held = pool.leases();
     leases.iter().for_each(|lease| held.remove(lease));
@@ -170,13 +170,13 @@ pub(crate) struct RetryPause(Duration);
 
 impl Default for RetryPause {
     fn default() -> Self {
-        Self(FIRST_PAUSE)
+        Self(INITIAL_BACKOFF)
     }
 }
 
 impl RetryPause {
     pub(crate) async fn sleep(&mut self) {
         tokio::time::sleep(self.0).await;
-        self.0 = (self.0 * 2).min(MAX_PAUSE);
+        self.0 = (self.0 * 2).min(MAX_BACKOFF);
     }
 }

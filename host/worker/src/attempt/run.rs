@@ -51,7 +51,7 @@ async fn run_and_record(
         Start::Lost => return,
         Start::TooLate => {
             drop(slot);
-            return record::release(&pool, vec![job.lease.clone()]).await;
+            return record::unclaim(&pool, vec![job.lease.clone()]).await;
         }
     }
     let _running = pool.events.started(&job);
@@ -73,7 +73,7 @@ async fn run_and_record(
         log_unreached(&steps, &mut receipt).await;
     }
     if let GuestOutcome::Failed { after, .. } = &outcome {
-        receipt.group_hold = after.filter(|_| type_options.hold_key_on_retry_after);
+        receipt.group_hold = after.filter(|_| type_options.hold_group_on_retry_after);
     }
     if let GuestOutcome::HostShortage(reason) = &outcome {
         let (id, job_type) = (&job.id, &job.job_type);

@@ -9,7 +9,7 @@ use jobq_sandbox::{StartedStep, StepError, Steps};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::record::RetryPause;
-use crate::machine::steps::{Begin, StepBook, StepReuse};
+use crate::machine::steps::{Begin, StepCache, StepReuse};
 use crate::state::PoolState;
 
 /// The steps of one attempt.
@@ -25,7 +25,7 @@ pub(crate) struct JobSteps {
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
     /// `None` until the first call.
-    book: Mutex<Option<StepBook>>,
+    book: Mutex<Option<StepCache>>,
 }
 
 impl JobSteps {
@@ -55,20 +55,20 @@ impl JobSteps {
     }
 
     /// Loads the steps if that has not happened yet.
-    async fn book(&self) -> Result<MappedMutexGuard<'_, StepBook>, StepError> {
+    async fn book(&self) -> Result<MappedMutexGuard<'_, StepCache>, StepError> {
         let mut book = self.book.lock().await;
         let loaded = match book.take() {
             Some(loaded) => loaded,
             None if self.has_stored => self.load().await?,
-            None => StepBook::default(),
+            None => StepCache::default(),
         };
         Ok(MutexGuard::map(book, |book| book.insert(loaded)))
     }
 
-    async fn load(&self) -> Result<StepBook, StepError> {
+    async fn load(&self) -> Result<StepCache, StepError> {
         let load = || self.pool.store.load_steps(self.lease.clone());
         let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
-        let (book, dropped) = StepBook::load(stored, self.digest, self.reuse);
+        let (book, dropped) = StepCache::load(stored, self.digest, self.reuse);
         if !dropped.is_empty() {
             self.forget_all(&dropped).await?;
         }
@@ -89,7 +89,7 @@ impl JobSteps {
         let mut retry = RetryPause::default();
         loop {
             match call().await {
-                Ok(answer) => return Ok(answer),
+                Ok(reply) => return Ok(reply),
                 Err(StoreError::Refused(reason)) => return Err(StepError::Invalid(reason)),
                 Err(error) => {
                     self.pool.store_failed(format_args!("{what} of job {}", self.id), &error);

@@ -52,7 +52,7 @@ pub(crate) async fn end(
         drops_steps: job.has_steps && !type_options.keep_steps,
         trial: None,
         trace_parent: job.trace_parent.clone(),
-        group_hold: after.filter(|_| type_options.hold_key_on_retry_after),
+        group_hold: after.filter(|_| type_options.hold_group_on_retry_after),
     };
     let end = record::conclude(pool, &job.id, &receipt, job.max_attempts, outcome, type_options).await;
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await

@@ -26,7 +26,7 @@ pub struct Wanted {
     /// The types, at least one, sorted and each once.
     pub types: Vec<JobType>,
     /// The most jobs, at least one.
-    pub most: usize,
+    pub limit: usize,
     /// What people call the worker.
     pub worker: String,
     /// How long it waits for a job.
@@ -66,7 +66,7 @@ impl Drop for Granted {
         let leases: Vec<Lease> = self.jobs.drain(..).map(|job| job.claimed.lease).collect();
         let (false, Ok(runtime)) = (leases.is_empty(), Handle::try_current()) else { return };
         let pool = self.pool.clone();
-        self.pool.attempts.spawn_on(async move { record::release(&pool, leases).await }, &runtime);
+        self.pool.attempts.spawn_on(async move { record::unclaim(&pool, leases).await }, &runtime);
     }
 }
 
@@ -97,15 +97,15 @@ impl ExternalClaims {
     async fn granted(&self, wanted: &Wanted, mut changes: watch::Receiver<u64>) -> Result<Option<Granted>, StoreError> {
         let (line, deadline) = (self.lines.of(&wanted.types), Instant::now() + wanted.wait);
         if wanted.wait.is_zero() || line.has_more() {
-            let (granted, _) = self.look(wanted, &line).await?;
+            let (granted, _) = self.poll(wanted, &line).await?;
             if granted.is_some() || wanted.wait.is_zero() {
                 return Ok(granted);
             }
         }
-        let Ok(_turn) = tokio::time::timeout_at(deadline, line.turn()).await else { return Ok(None) };
+        let Ok(_guard) = tokio::time::timeout_at(deadline, line.acquire()).await else { return Ok(None) };
         loop {
             changes.mark_unchanged();
-            let (granted, pause) = self.look(wanted, &line).await?;
+            let (granted, pause) = self.poll(wanted, &line).await?;
             if granted.is_some() {
                 return Ok(granted);
             }
@@ -118,19 +118,19 @@ impl ExternalClaims {
     }
 
     /// Claims what may run now. If that is nothing, the time until it is worth another look is returned too.
-    async fn look(&self, wanted: &Wanted, line: &Line) -> Result<(Option<Granted>, Duration), StoreError> {
-        let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.most, ahead: 0 };
+    async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<(Option<Granted>, Duration), StoreError> {
+        let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
         let claim = Claim {
             wants: wanted.types.iter().map(want).collect(),
-            slots: wanted.most,
+            slots: wanted.limit,
             lease: self.options.borrow().lease,
             worker: incarnation(&wanted.worker),
         };
-        let (answer, answered) = oneshot::channel();
+        let (reply, reply_rx) = oneshot::channel();
         let pool = self.pool.clone();
         // A task of its own: if the worker hangs up meanwhile, its jobs are given back.
-        tokio::spawn(async move { answer.send(grant(pool, claim).await) });
-        let (granted, claims) = answered.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
+        tokio::spawn(async move { reply.send(grant(pool, claim).await) });
+        let (granted, claims) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.stop_if_fatal(error);
         })?;
         let has_more = claims.exhausted.len() < wanted.types.len();
@@ -154,7 +154,7 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
     let states = match pool.store.lease_states(leases.clone()).await {
         Ok(states) => states,
         Err(error) => {
-            record::release(&pool, leases).await;
+            record::unclaim(&pool, leases).await;
             return Err(error);
         }
     };
@@ -191,7 +191,7 @@ mod tests {
     use crate::{JobTypeOptions, NativeHandlers};
 
     #[tokio::test]
-    async fn a_job_that_reaches_no_worker_is_given_back_without_an_attempt() {
+    async fn a_job_that_reaches_no_worker_is_requeued_without_an_attempt() {
         let invoice = JobType::parse("invoice").unwrap();
         let mut options = WorkerOptions::default();
         let external = JobTypeOptions { is_external: true, ..JobTypeOptions::default() };
@@ -205,9 +205,9 @@ mod tests {
         let job = NewJob::new(invoice.clone(), Payload::parse("{}".into(), 9).unwrap());
         let id = job.id.clone();
         store.enqueue(vec![job]).await.unwrap();
-        let wanted = Wanted { types: vec![invoice], most: 1, worker: "web-1".into(), wait: Duration::ZERO };
+        let wanted = Wanted { types: vec![invoice], limit: 1, worker: "web-1".into(), wait: Duration::ZERO };
         let line = claims.lines.of(&wanted.types);
-        let (granted, _) = claims.look(&wanted, &line).await.unwrap();
+        let (granted, _) = claims.poll(&wanted, &line).await.unwrap();
         let job = store.find(&id).await.unwrap().unwrap();
         assert_eq!((job.status, job.lease), (Status::Running, 1));
         drop(granted);

@@ -4,11 +4,11 @@ use jobq_queue::{HeldJob, Lease, LeaseState, StepBegin, StepFinish, StepWrite, S
 use jobq_sandbox::{StartedStep, StepError, StepLimits};
 
 use super::workers::{ExternalWorkers, Over};
-use crate::machine::steps::{Begin, StepBook};
+use crate::machine::steps::{Begin, StepCache};
 
 /// The answer to a call about a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StepAnswer<T> {
+pub enum StepResponse<T> {
     /// It is written, or was before.
     Done(T),
     /// Nothing was written: the lease is over.
@@ -22,21 +22,21 @@ impl ExternalWorkers {
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn begin_step(&self, lease: &Lease, name: &str) -> Result<StepAnswer<StartedStep>, StoreError> {
+    pub async fn begin_step(&self, lease: &Lease, name: &str) -> Result<StepResponse<StartedStep>, StoreError> {
         if !(1..=StepLimits::NAME).contains(&name.len()) {
             let reason = format!("the name of a step has {} bytes: expected 1 to {}", name.len(), StepLimits::NAME);
-            return Ok(StepAnswer::Refused(reason));
+            return Ok(StepResponse::Refused(reason));
         }
         let (job, mut book) = match self.steps_of(lease).await? {
             Ok(found) => found,
-            Err(over) => return Ok(StepAnswer::Over(over)),
+            Err(over) => return Ok(StepResponse::Over(over)),
         };
         let (position, mut started) = match book.begin(name) {
             Ok(Begin::Replay(value)) => {
-                return Ok(StepAnswer::Done(StartedStep { value: Some(value), interrupted: 0 }));
+                return Ok(StepResponse::Done(StartedStep { value: Some(value), interrupted: 0 }));
             }
             Ok(Begin::Write { position, started }) => (position, started),
-            Err(error) => return Ok(StepAnswer::Refused(reason(&error))),
+            Err(error) => return Ok(StepResponse::Refused(reason(&error))),
         };
         if started.interrupted > 0 {
             // This attempt may have begun it before, and repeat the call because the answer was lost.
@@ -46,33 +46,33 @@ impl ExternalWorkers {
         }
         let (lease, attempt, name) = (lease.clone(), job.attempt, name.to_owned());
         let begin = StepBegin { lease, attempt, digest: None, name, position };
-        Ok(answer(self.pool.store.begin_step(begin).await?, started))
+        Ok(to_response(self.pool.store.begin_step(begin).await?, started))
     }
 
     /// Stores the value of a step and extends the lease. If the step has a value, that one stays.
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn finish_step(&self, lease: &Lease, name: &str, value: String) -> Result<StepAnswer<()>, StoreError> {
+    pub async fn finish_step(&self, lease: &Lease, name: &str, value: String) -> Result<StepResponse<()>, StoreError> {
         if value.len() > StepLimits::VALUE {
-            return Ok(StepAnswer::Refused(reason(&StepError::TooLarge(StepLimits::VALUE as u64))));
+            return Ok(StepResponse::Refused(reason(&StepError::TooLarge(StepLimits::VALUE as u64))));
         }
         let (_, book) = match self.steps_of(lease).await? {
             Ok(found) => found,
-            Err(over) => return Ok(StepAnswer::Over(over)),
+            Err(over) => return Ok(StepResponse::Over(over)),
         };
         match book.finish(name, value.len()) {
             Ok(true) => {}
-            Ok(false) => return Ok(StepAnswer::Done(())),
-            Err(error) => return Ok(StepAnswer::Refused(reason(&error))),
+            Ok(false) => return Ok(StepResponse::Done(())),
+            Err(error) => return Ok(StepResponse::Refused(reason(&error))),
         }
         let (lease, name, hold) = (lease.clone(), name.to_owned(), self.lease());
         let finish = StepFinish { lease, name, value: value.into_bytes(), hold };
-        Ok(answer(self.pool.store.finish_step(finish).await?, ()))
+        Ok(to_response(self.pool.store.finish_step(finish).await?, ()))
     }
 
     /// The job of a lease and its steps, or why the lease is over.
-    async fn steps_of(&self, lease: &Lease) -> Result<Result<(HeldJob, StepBook), Over>, StoreError> {
+    async fn steps_of(&self, lease: &Lease) -> Result<Result<(HeldJob, StepCache), Over>, StoreError> {
         let job = match self.state(lease).await? {
             LeaseState::Held(job) => *job,
             state => return Ok(Err(Over::from(&state))),
@@ -80,23 +80,23 @@ impl ExternalWorkers {
         let stored = if job.has_steps { self.pool.store.load_steps(lease.clone()).await? } else { Some(Vec::new()) };
         let Some(stored) = stored else { return Ok(Err(Over::Lost)) };
         // Such a job has no version, so that every attempt may use what earlier ones have stored.
-        let (book, _) = StepBook::load(stored, None, crate::machine::steps::StepReuse::AnyVersion);
+        let (book, _) = StepCache::load(stored, None, crate::machine::steps::StepReuse::AnyVersion);
         Ok(Ok((job, book)))
     }
 }
 
-fn answer<T>(write: StepWrite, value: T) -> StepAnswer<T> {
+fn to_response<T>(write: StepWrite, value: T) -> StepResponse<T> {
     match write {
-        StepWrite::Done => StepAnswer::Done(value),
-        StepWrite::LeaseLost => StepAnswer::Over(Over::Lost),
-        StepWrite::NotBegun => StepAnswer::Refused("the step was not begun".to_owned()),
+        StepWrite::Done => StepResponse::Done(value),
+        StepWrite::LeaseLost => StepResponse::Over(Over::Lost),
+        StepWrite::NotBegun => StepResponse::Refused("the step was not begun".to_owned()),
     }
 }
 
 fn reason(error: &StepError) -> String {
     match error {
-        StepError::TooLarge(most) => format!("the value, or all values of the job together, exceed {most} bytes"),
-        StepError::TooMany(most) => format!("the job has {most} steps, which is the maximum"),
+        StepError::TooLarge(limit) => format!("the value, or all values of the job together, exceed {limit} bytes"),
+        StepError::TooMany(limit) => format!("the job has {limit} steps, which is the maximum"),
         StepError::Duplicate => "this attempt has begun the step before".to_owned(),
         StepError::LeaseLost => "the lease is over".to_owned(),
         StepError::Invalid(reason) => reason.clone(),

@@ -19,7 +19,7 @@ pub(crate) struct Lines(Mutex<BTreeMap<Vec<JobType>, Weak<Line>>>);
 #[derive(Debug)]
 pub(crate) struct Line {
     /// Tokio's mutex is fair: whoever has waited longest is next.
-    turn: tokio::sync::Mutex<()>,
+    acquire: tokio::sync::Mutex<()>,
     /// Whether the last claim left jobs that are due.
     has_more: AtomicBool,
 }
@@ -32,7 +32,7 @@ impl Lines {
         if let Some(line) = lines.get(types).and_then(Weak::upgrade) {
             return line;
         }
-        let line = Arc::new(Line { turn: tokio::sync::Mutex::default(), has_more: AtomicBool::new(true) });
+        let line = Arc::new(Line { acquire: tokio::sync::Mutex::default(), has_more: AtomicBool::new(true) });
         lines.insert(types.to_vec(), Arc::downgrade(&line));
         line
     }
@@ -40,8 +40,8 @@ impl Lines {
 
 impl Line {
     /// Waits until everybody who came before has got something or given up.
-    pub(crate) async fn turn(&self) -> MutexGuard<'_, ()> {
-        self.turn.lock().await
+    pub(crate) async fn acquire(&self) -> MutexGuard<'_, ()> {
+        self.acquire.lock().await
     }
 
     /// Whether to claim without waiting for a turn.
@@ -65,13 +65,13 @@ mod tests {
     }
 
     #[test]
-    fn workers_that_want_the_same_take_turns_in_order() {
+    fn workers_that_want_the_same_are_served_round_robin_in_order() {
         let lines = Lines::default();
         let line = lines.of(&types(&["a", "b"]));
-        let first = line.turn().now_or_never().unwrap();
-        let (mut second, mut third) = (Box::pin(line.turn()), Box::pin(line.turn()));
+        let first = line.acquire().now_or_never().unwrap();
+        let (mut second, mut third) = (Box::pin(line.acquire()), Box::pin(line.acquire()));
         assert!(second.as_mut().now_or_never().is_none() && third.as_mut().now_or_never().is_none());
-        assert!(lines.of(&types(&["a"])).turn().now_or_never().is_some(), "others don't wait for them");
+        assert!(lines.of(&types(&["a"])).acquire().now_or_never().is_some(), "others don't wait for them");
         drop(first);
         assert!(third.as_mut().now_or_never().is_none(), "it came later");
         assert!(second.now_or_never().is_some());

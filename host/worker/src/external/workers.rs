@@ -68,7 +68,7 @@ pub enum Reported {
     /// Nothing was recorded: the result is longer than the type allows. The attempt goes on.
     TooLarge {
         /// Bytes allowed.
-        most: usize,
+        limit: usize,
     },
 }
 
@@ -83,13 +83,13 @@ impl ExternalWorkers {
     }
 
     /// Whether an operator has drained this daemon. Then it gives out no jobs.
-    pub fn is_drained(&self) -> bool {
-        *self.pool.is_drained.borrow()
+    pub fn is_quiet(&self) -> bool {
+        *self.pool.is_quiet.borrow()
     }
 
     /// Waits until an operator drains this daemon.
-    pub async fn drained(&self) {
-        _ = self.pool.is_drained.subscribe().wait_for(|is_drained| *is_drained).await;
+    pub async fn wait_until_quiet(&self) {
+        _ = self.pool.is_quiet.subscribe().wait_for(|is_quiet| *is_quiet).await;
     }
 
     /// Claims jobs as soon as at least one may run, or none if that takes too long. `changes` says when the queue has changed.
@@ -146,12 +146,12 @@ impl ExternalWorkers {
     pub async fn report(&self, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
         let job = match self.state(lease).await? {
             LeaseState::Held(job) => job,
-            state => return Ok(answered(&report, &state)),
+            state => return Ok(reply_for(&report, &state)),
         };
-        let most = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_result;
+        let limit = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_result;
         let mut follow_ups = Vec::new();
         let outcome = match report.clone() {
-            Report::Completed(result, _) if result.len() > most => return Ok(Reported::TooLarge { most }),
+            Report::Completed(result, _) if result.len() > limit => return Ok(Reported::TooLarge { limit }),
             Report::Completed(result, jobs) => {
                 let trace = |own: Option<_>| own.or_else(|| job.trace_parent.clone());
                 let continued =
@@ -159,8 +159,8 @@ impl ExternalWorkers {
                 follow_ups = continued.collect();
                 GuestOutcome::Completed(result)
             }
-            Report::Failed(error, after) => GuestOutcome::Failed { message: cut(error, most), after },
-            Report::Fatal(error) => GuestOutcome::Fatal(cut(error, most)),
+            Report::Failed(error, after) => GuestOutcome::Failed { message: cut(error, limit), after },
+            Report::Fatal(error) => GuestOutcome::Fatal(cut(error, limit)),
             Report::Snoozed(delay) => GuestOutcome::Snoozed(delay),
         };
         let written = end(&self.pool, lease, &job, outcome, &follow_ups)
@@ -170,7 +170,7 @@ impl ExternalWorkers {
             return Ok(Reported::Recorded);
         }
         // It has ended since it was looked up, perhaps by the same report.
-        Ok(answered(&report, &self.state(lease).await?))
+        Ok(reply_for(&report, &self.state(lease).await?))
     }
 
     /// What became of a lease.
@@ -181,7 +181,7 @@ impl ExternalWorkers {
 }
 
 /// The answer to a report about an attempt that has ended: the same as before if this report has ended it.
-fn answered(report: &Report, state: &LeaseState) -> Reported {
+fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     let reported = match report {
         Report::Completed(..) => Outcome::Completed,
         Report::Failed(..) | Report::Fatal(_) => Outcome::Failed,
@@ -217,8 +217,8 @@ fn within(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Ve
     kept
 }
 
-fn cut(mut text: String, most: usize) -> String {
-    text.truncate(text.floor_char_boundary(most));
+fn cut(mut text: String, limit: usize) -> String {
+    text.truncate(text.floor_char_boundary(limit));
     text
 }
 
@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_repeated_report_is_answered_like_the_first() {
+    fn a_repeated_report_gets_the_same_response_as_the_first() {
         let (done, failed) = (Report::Completed("1".into(), Vec::new()), Report::Failed("no".into(), None));
         let ended = LeaseState::Ended;
         for (report, state, expected) in [
@@ -241,7 +241,7 @@ mod tests {
             (&done, ended(Outcome::Lost), Reported::Over(Over::Lost)),
             (&done, LeaseState::Unknown, Reported::Over(Over::Lost)),
         ] {
-            assert_eq!(answered(report, &state), expected, "{report:?} {state:?}");
+            assert_eq!(reply_for(report, &state), expected, "{report:?} {state:?}");
         }
     }
 

@@ -72,7 +72,7 @@ pub(crate) enum Action {
     /// Start a claimed job, and report [`Event::Ended`] or [`Event::NotStarted`].
     Start(Claimed),
     /// Give back jobs that have not started.
-    Release(Vec<Lease>),
+    Unclaim(Vec<Lease>),
 }
 
 /// The unanswered claim. There is at most one.
@@ -97,7 +97,7 @@ enum Backlog {
 
 impl Backlog {
     /// Whether a claim may find a job.
-    fn is_promising(self, now: Instant) -> bool {
+    fn may_find_job(self, now: Instant) -> bool {
         match self {
             Self::MayHaveDue => true,
             Self::NoneDueBefore(instant) | Self::HeldUntil(instant) => now >= instant,
@@ -184,7 +184,7 @@ impl Dispatch {
     /// Records an event. [`Dispatch::act`] then decides what follows from all events since its last call.
     pub(crate) fn take(&mut self, event: Event, now: Instant) {
         match event {
-            Event::Claimed(number, answer) => self.claimed(number, answer, now),
+            Event::Claimed(number, reply) => self.claimed(number, reply, now),
             Event::Withdrawn(number) => self.withdrawn(number),
             Event::Ended { job_type, took } => {
                 self.ahead.measured(&job_type, took);
@@ -200,14 +200,14 @@ impl Dispatch {
     /// Decides what to do at `now`, and adds it to `actions`.
     pub(crate) fn act(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if self.is_stopping {
-            self.wind_down(actions);
+            self.shut_down(actions);
             return;
         }
         if now >= self.next_poll {
             self.poll(now);
         }
         self.start_ready(actions);
-        self.release_overdue(now, actions);
+        self.unclaim_overdue(now, actions);
         self.claim(now, actions);
     }
 
@@ -243,11 +243,11 @@ impl Dispatch {
     }
 
     /// Whether it was stopped and no unanswered claim can bring more jobs.
-    pub(crate) fn is_wound_down(&self) -> bool {
+    pub(crate) fn is_shut_down(&self) -> bool {
         self.is_stopping && matches!(self.pending, Pending::None)
     }
 
-    fn claimed(&mut self, number: u64, answer: Option<Claims>, now: Instant) {
+    fn claimed(&mut self, number: u64, reply: Option<Claims>, now: Instant) {
         let (claim, changes) = match std::mem::replace(&mut self.pending, Pending::None) {
             Pending::Asked { number: asked, claim, changes }
             | Pending::Parked { number: asked, claim, changes }
@@ -261,7 +261,7 @@ impl Dispatch {
                 return;
             }
         };
-        let Some(claims) = answer else {
+        let Some(claims) = reply else {
             self.retry_at = Some(now + self.retry_pause);
             self.retry_pause = (self.retry_pause * 2).min(RETRY_CLAIM.1);
             return;
@@ -282,10 +282,10 @@ impl Dispatch {
 
     /// Updates the backlog of the claimed types from an answer. `is_current`: the queue has not changed since the claim.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
-        let (shortest, longest) = self.capacity.poll;
+        let (min_poll, max_poll) = self.capacity.poll;
         if !claims.jobs.is_empty() {
-            self.pause = shortest;
-            self.next_poll = self.next_poll.min(now + shortest);
+            self.pause = min_poll;
+            self.next_poll = self.next_poll.min(now + min_poll);
         }
         if !is_current {
             return;
@@ -294,7 +294,7 @@ impl Dispatch {
             self.state(&want.job_type).backlog = Backlog::MayHaveDue;
         }
         // Without a next job, late enough that the regular poll comes first.
-        let never = longest * IDLE_POLL_FACTOR * 2;
+        let never = max_poll * IDLE_POLL_FACTOR * 2;
         for Exhausted { job_type, next_in, is_held } in &claims.exhausted {
             let next = now + next_in.unwrap_or(never);
             self.state(job_type).backlog =
@@ -311,7 +311,7 @@ impl Dispatch {
     fn slot_freed(&mut self, job_type: &JobType) {
         self.running -= 1;
         self.state(job_type).running -= 1;
-        self.forget_if_idle(job_type);
+        self.remove_if_idle(job_type);
     }
 
     fn changed(&mut self) {
@@ -321,10 +321,10 @@ impl Dispatch {
 
     /// The regular poll: claims although no change was reported. Its pause doubles while nothing is claimed.
     fn poll(&mut self, now: Instant) {
-        let (shortest, longest) = self.capacity.poll;
+        let (min_poll, max_poll) = self.capacity.poll;
         self.changed();
         self.next_poll = now + self.pause;
-        self.pause = (self.pause * 2).clamp(shortest, (longest * IDLE_POLL_FACTOR).max(shortest));
+        self.pause = (self.pause * 2).clamp(min_poll, (max_poll * IDLE_POLL_FACTOR).max(min_poll));
     }
 
     fn take_capacity(&mut self, capacity: Capacity) {
@@ -347,7 +347,7 @@ impl Dispatch {
         })
     }
 
-    fn forget_if_idle(&mut self, job_type: &JobType) {
+    fn remove_if_idle(&mut self, job_type: &JobType) {
         if self.types.get(job_type).is_some_and(TypeState::is_idle) {
             self.types.remove(job_type);
         }
@@ -368,7 +368,7 @@ impl Dispatch {
     }
 
     /// Gives back jobs that have waited too long: the slots are taken by jobs that run longer than estimated.
-    fn release_overdue(&mut self, now: Instant, actions: &mut Vec<Action>) {
+    fn unclaim_overdue(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if self.ready == 0 {
             return;
         }
@@ -386,7 +386,7 @@ impl Dispatch {
         self.ready -= leases.len();
         if !leases.is_empty() {
             self.types.retain(|_, state| !state.is_idle());
-            actions.push(Action::Release(leases));
+            actions.push(Action::Unclaim(leases));
         }
     }
 
@@ -399,9 +399,9 @@ impl Dispatch {
             return;
         }
         self.retry_at = None;
-        let promising = |state: &TypeState| state.backlog.is_promising(now);
-        let is_promising = self.types.values().any(|state| state.limit > 0 && promising(state));
-        if is_promising && let Some(claim) = self.wanted(promising) {
+        let promising = |state: &TypeState| state.backlog.may_find_job(now);
+        let may_find_job = self.types.values().any(|state| state.limit > 0 && promising(state));
+        if may_find_job && let Some(claim) = self.wanted(promising) {
             if matches!(self.pending, Pending::Parked { .. }) {
                 self.withdraw(actions);
                 return;
@@ -461,9 +461,9 @@ impl Dispatch {
             .filter_map(|(job_type, state)| {
                 let limit = state.limit.min(self.capacity.slots);
                 let slots = free.min(limit.saturating_sub(state.running + state.ready.len()));
-                let most_ahead = if state.is_limited { 0 } else { self.ahead.of(job_type, limit, sharers) };
-                let ahead = most_ahead.saturating_sub(state.ready.len());
-                let ahead = if ahead >= most_ahead.div_ceil(2) { ahead } else { 0 };
+                let max_prefetch = if state.is_limited { 0 } else { self.ahead.of(job_type, limit, sharers) };
+                let ahead = max_prefetch.saturating_sub(state.ready.len());
+                let ahead = if ahead >= max_prefetch.div_ceil(2) { ahead } else { 0 };
                 (slots + ahead > 0).then(|| Want { job_type: job_type.clone(), slots, ahead })
             })
             .collect();
@@ -472,12 +472,12 @@ impl Dispatch {
     }
 
     /// Gives back waiting jobs and withdraws the parked claim.
-    fn wind_down(&mut self, actions: &mut Vec<Action>) {
+    fn shut_down(&mut self, actions: &mut Vec<Action>) {
         let ready = self.types.values_mut().flat_map(|state| state.ready.drain(..));
         let leases: Vec<Lease> = ready.map(|ready| ready.job.lease).collect();
         self.ready = 0;
         if !leases.is_empty() {
-            actions.push(Action::Release(leases));
+            actions.push(Action::Unclaim(leases));
         }
         self.withdraw(actions);
     }
@@ -530,7 +530,7 @@ mod tests {
         }
 
         /// Answers a claim with `count` jobs of a type, and returns the next actions.
-        fn answer(&mut self, number: u64, name: &str, count: usize) -> Vec<Action> {
+        fn reply(&mut self, number: u64, name: &str, count: usize) -> Vec<Action> {
             let exhausted = self.exhausted(name, count);
             let jobs = (0..count).map(|_| self.job(name)).collect();
             self.take(Event::Claimed(number, Some(Claims { jobs, exhausted, limited: vec![] })));
@@ -578,7 +578,7 @@ mod tests {
         fn idle(types: &[(&str, usize)]) -> Self {
             let mut pool = Self::new(types);
             let (number, _) = pool.claims();
-            assert_eq!(started(&pool.answer(number, "short", 1)), 1);
+            assert_eq!(started(&pool.reply(number, "short", 1)), 1);
             pool.end("short", Duration::from_micros(50));
             while !matches!(pool.machine.pending, Pending::Parked { .. }) {
                 for action in pool.act() {
@@ -625,12 +625,12 @@ mod tests {
     fn a_freed_slot_is_claimed_for_at_once_beside_an_idle_short_type() {
         let mut pool = Pool::idle(&[("short", 2), ("slow", 2)]);
         let (number, _) = pool.changed();
-        let actions = pool.answer(number, "slow", 2);
+        let actions = pool.reply(number, "slow", 2);
         assert_eq!(started(&actions), 2);
         // The slots are full, and a claim ahead of the short type finds nothing.
         if let Some(Action::Claim(number, claim)) = actions.last() {
             assert_eq!(want(claim, "slow"), None);
-            pool.answer(*number, "short", 0);
+            pool.reply(*number, "short", 0);
         }
         pool.now += 100 * MS;
         pool.end("slow", 100 * MS);
@@ -646,7 +646,7 @@ mod tests {
         assert!(pool.act().is_empty());
         let (number, claim) = pool.changed();
         assert_eq!(claim.slots, 2);
-        let actions = pool.answer(number, "short", 0);
+        let actions = pool.reply(number, "short", 0);
         assert!(matches!(actions[..], [Action::Park(..)]), "{actions:?}");
     }
 
@@ -655,7 +655,7 @@ mod tests {
         let mut pool = Pool::idle(&[("short", 2)]);
         let (number, _) = pool.changed();
         pool.take(Event::Changed);
-        let actions = pool.answer(number, "short", 0);
+        let actions = pool.reply(number, "short", 0);
         assert!(matches!(actions[..], [Action::Claim(..)]), "{actions:?}");
     }
 
@@ -684,7 +684,7 @@ mod tests {
         assert!(matches!(pool.act()[..], [Action::Withdraw(_)]));
         pool.take(Event::Withdrawn(pool.machine.claims));
         let (number, _) = pool.claims();
-        assert!(matches!(pool.answer(number, "short", 0)[..], [Action::Park(..)]));
+        assert!(matches!(pool.reply(number, "short", 0)[..], [Action::Park(..)]));
         pool.take(Event::Capacity(none));
         assert!(matches!(pool.act()[..], [Action::Withdraw(_)]));
         pool.take(Event::Withdrawn(pool.machine.claims));
@@ -712,18 +712,18 @@ mod tests {
     }
 
     #[test]
-    fn jobs_that_get_no_slot_in_time_are_given_back() {
+    fn jobs_that_get_no_slot_in_time_are_requeued() {
         let mut pool = Pool::idle(&[("short", 2)]);
         let (number, _) = pool.changed();
-        pool.answer(number, "short", 10);
+        pool.reply(number, "short", 10);
         assert!(pool.machine.wake_at(pool.now) <= Some(pool.now + MAX_WAIT));
         pool.now += MAX_WAIT;
         let actions = pool.act();
-        let released = actions.iter().find_map(|action| match action {
-            Action::Release(leases) => Some(leases.len()),
+        let unclaimed = actions.iter().find_map(|action| match action {
+            Action::Unclaim(leases) => Some(leases.len()),
             _ => None,
         });
-        assert_eq!(released, Some(8));
+        assert_eq!(unclaimed, Some(8));
     }
 
     #[test]
@@ -746,13 +746,13 @@ mod tests {
     }
 
     #[test]
-    fn after_a_stop_nothing_starts_and_waiting_jobs_are_given_back() {
+    fn after_a_stop_nothing_starts_and_waiting_jobs_are_requeued() {
         let mut pool = Pool::idle(&[("short", 2)]);
         let (number, _) = pool.changed();
-        pool.answer(number, "short", 5);
+        pool.reply(number, "short", 5);
         pool.take(Event::Stop);
         let actions = pool.act();
-        assert!(matches!(&actions[..], [Action::Release(leases)] if leases.len() == 3), "{actions:?}");
+        assert!(matches!(&actions[..], [Action::Unclaim(leases)] if leases.len() == 3), "{actions:?}");
         pool.end("short", MS);
         assert_eq!(started(&pool.act()), 0);
     }
@@ -779,14 +779,14 @@ mod tests {
     }
 
     #[test]
-    fn a_stop_waits_for_the_unanswered_claim_and_gives_back_its_jobs() {
+    fn a_stop_waits_for_the_pending_claim_and_requeues_its_jobs() {
         let mut pool = Pool::idle(&[("short", 2)]);
         let (number, _) = pool.changed();
         pool.take(Event::Stop);
-        assert!(pool.act().is_empty() && !pool.machine.is_wound_down());
-        let actions = pool.answer(number, "short", 3);
-        assert!(matches!(&actions[..], [Action::Release(leases)] if leases.len() == 3), "{actions:?}");
-        assert!(pool.machine.is_wound_down());
+        assert!(pool.act().is_empty() && !pool.machine.is_shut_down());
+        let actions = pool.reply(number, "short", 3);
+        assert!(matches!(&actions[..], [Action::Unclaim(leases)] if leases.len() == 3), "{actions:?}");
+        assert!(pool.machine.is_shut_down());
     }
 
     #[test]
@@ -808,7 +808,7 @@ mod tests {
         assert!(!pool.is_idle(), "nothing is known yet");
         let (number, _) = pool.claims();
         assert!(!pool.is_idle(), "a claim is out");
-        pool.answer(number, "short", 1);
+        pool.reply(number, "short", 1);
         assert!(!pool.is_idle(), "a guest runs");
         pool.end("short", Duration::from_micros(50));
         assert!(pool.is_idle());

@@ -23,10 +23,10 @@ pub(crate) struct Drain {
 }
 
 impl Drain {
-    /// `is_quiet`: nothing is claimed or running, every outcome is recorded, and the last claims left nothing due.
+    /// `is_quiescent`: nothing is claimed or running, every outcome is recorded, and the last claims left nothing due.
     /// `recorded`: attempts recorded so far.
-    pub(crate) fn look(&mut self, is_quiet: bool, recorded: u64) -> Step {
-        if !is_quiet {
+    pub(crate) fn poll(&mut self, is_quiescent: bool, recorded: u64) -> Step {
+        if !is_quiescent {
             return Step::Wait;
         }
         if self.quiet_at == Some(recorded) {
@@ -44,17 +44,17 @@ mod tests {
     #[test]
     fn a_pool_is_drained_after_a_second_claim_found_nothing() {
         let mut drain = Drain::default();
-        assert_eq!(drain.look(false, 0), Step::Wait);
-        assert_eq!(drain.look(true, 3), Step::Claim);
-        assert_eq!(drain.look(false, 3), Step::Wait);
-        assert_eq!(drain.look(true, 3), Step::Drained);
+        assert_eq!(drain.poll(false, 0), Step::Wait);
+        assert_eq!(drain.poll(true, 3), Step::Claim);
+        assert_eq!(drain.poll(false, 3), Step::Wait);
+        assert_eq!(drain.poll(true, 3), Step::Drained);
     }
 
     #[test]
     fn an_attempt_in_between_asks_for_another_claim() {
         let mut drain = Drain::default();
-        assert_eq!(drain.look(true, 3), Step::Claim);
-        assert_eq!(drain.look(true, 4), Step::Claim);
-        assert_eq!(drain.look(true, 4), Step::Drained);
+        assert_eq!(drain.poll(true, 3), Step::Claim);
+        assert_eq!(drain.poll(true, 4), Step::Claim);
+        assert_eq!(drain.poll(true, 4), Step::Drained);
     }
 }

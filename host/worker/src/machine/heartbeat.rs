@@ -81,8 +81,8 @@ impl Heartbeat {
     /// A heartbeat begins at `now`.
     pub(crate) fn beat(&mut self, wall: SystemTime, now: Instant) -> Beat {
         let jump = self.clock.take_jump(wall, now);
-        let was_held_up = now - self.last_beat > self.pause() + self.lease / 3;
-        let postpones_rescue = was_held_up || jump.is_some();
+        let was_blocked = now - self.last_beat > self.pause() + self.lease / 3;
+        let postpones_rescue = was_blocked || jump.is_some();
         self.last_beat = now;
         if postpones_rescue {
             self.rescue_expired_from = now + self.lease;

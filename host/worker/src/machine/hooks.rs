@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{HookNews, HookState, Incident, IncidentKind, Timestamp};
+use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp};
 
 use crate::options::{HookEvent, HookOptions};
 
@@ -22,33 +22,37 @@ pub(crate) struct Message {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
     /// Nothing until something happens.
-    Rest,
+    Idle,
     /// There is something to tell, but not before this time has passed.
     Wait(Duration),
     /// Move the hook on, and send the message if there is one.
-    Tell(HookState, Option<Message>),
+    Advance(HookState, Option<Message>),
 }
 
 /// `oldest_due`: for how long the oldest due job of each type has been due; `None` if nobody has looked yet.
-pub(crate) fn decide(hook: &HookOptions, news: &HookNews, oldest_due: Option<&[(String, Duration)]>) -> Decision {
-    let Some(state) = news.state else {
-        return Decision::Tell(HookState { told: news.newest, ..HookState::default() }, None);
+pub(crate) fn decide(
+    hook: &HookOptions,
+    pending: &PendingHookEvents,
+    oldest_due: Option<&[(String, Duration)]>,
+) -> Decision {
+    let Some(state) = pending.state else {
+        return Decision::Advance(HookState { watermark: pending.newest, ..HookState::default() }, None);
     };
     let late = oldest_due.filter(|_| hook.on.contains(&HookEvent::Late)).map(|ages| longest(hook, ages));
     let is_late = late.as_ref().map_or(state.is_late, Option::is_some);
     let message = Message {
-        died: incidents(hook, news, HookEvent::Dead, IncidentKind::Died),
-        quarantined: incidents(hook, news, HookEvent::Quarantined, IncidentKind::Quarantined),
+        died: incidents(hook, pending, HookEvent::Dead, IncidentKind::Died),
+        quarantined: incidents(hook, pending, HookEvent::Quarantined, IncidentKind::Quarantined),
         late: late.flatten().filter(|_| !state.is_late),
     };
-    let told = news.incidents.last().map_or(state.told, |incident| incident.number);
+    let watermark = pending.incidents.last().map_or(state.watermark, |incident| incident.number);
     if message == Message::default() {
-        let next = HookState { told, is_late, ..state };
-        return if next == state { Decision::Rest } else { Decision::Tell(next, None) };
+        let next = HookState { watermark, is_late, ..state };
+        return if next == state { Decision::Idle } else { Decision::Advance(next, None) };
     }
-    match wait(state.last_at, hook.every, news.now) {
+    match wait(state.last_at, hook.every, pending.now) {
         Some(wait) => Decision::Wait(wait),
-        None => Decision::Tell(HookState { told, last_at: Some(news.now), is_late }, Some(message)),
+        None => Decision::Advance(HookState { watermark, last_at: Some(pending.now), is_late }, Some(message)),
     }
 }
 
@@ -58,12 +62,12 @@ fn wait(last_at: Option<Timestamp>, every: Duration, now: Timestamp) -> Option<D
     every.checked_sub(now.since(last_at)).filter(|wait| !wait.is_zero())
 }
 
-fn incidents(hook: &HookOptions, news: &HookNews, event: HookEvent, kind: IncidentKind) -> Vec<Incident> {
+fn incidents(hook: &HookOptions, pending: &PendingHookEvents, event: HookEvent, kind: IncidentKind) -> Vec<Incident> {
     let is_wanted = |incident: &&Incident| {
-        let is_news = news.now.since(incident.at) < STALE;
-        incident.kind == kind && is_news && hook.types.includes(&incident.job_type)
+        let is_fresh = pending.now.since(incident.at) < STALE;
+        incident.kind == kind && is_fresh && hook.types.includes(&incident.job_type)
     };
-    let all = news.incidents.iter().filter(|_| hook.on.contains(&event));
+    let all = pending.incidents.iter().filter(|_| hook.on.contains(&event));
     all.filter(is_wanted).cloned().collect()
 }
 
@@ -100,9 +104,9 @@ mod tests {
         Incident { number, kind, at, job_type: job_type.into(), subject: number.to_string(), error: None }
     }
 
-    fn news(state: HookState, incidents: Vec<Incident>) -> HookNews {
-        let newest = incidents.last().map_or(state.told, |incident| incident.number);
-        HookNews { now: NOW, state: Some(state), incidents, newest }
+    fn pending_events(state: HookState, incidents: Vec<Incident>) -> PendingHookEvents {
+        let newest = incidents.last().map_or(state.watermark, |incident| incident.number);
+        PendingHookEvents { now: NOW, state: Some(state), incidents, newest }
     }
 
     fn numbers(message: Option<Message>) -> Vec<i64> {
@@ -110,55 +114,56 @@ mod tests {
     }
 
     #[test]
-    fn a_new_hook_tells_nothing_that_was_before() {
-        let new = HookNews { now: NOW, state: None, incidents: vec![], newest: 7 };
-        let next = HookState { told: 7, ..HookState::default() };
-        assert_eq!(decide(&hook(), &new, None), Decision::Tell(next, None));
-        assert_eq!(decide(&hook(), &news(next, vec![]), None), Decision::Rest);
+    fn a_new_hook_reports_nothing_that_was_before() {
+        let new = PendingHookEvents { now: NOW, state: None, incidents: vec![], newest: 7 };
+        let next = HookState { watermark: 7, ..HookState::default() };
+        assert_eq!(decide(&hook(), &new, None), Decision::Advance(next, None));
+        assert_eq!(decide(&hook(), &pending_events(next, vec![]), None), Decision::Idle);
     }
 
     #[test]
-    fn what_happens_within_a_minute_of_a_message_is_told_together_after_it() {
-        let state = HookState { told: 7, ..HookState::default() };
-        let Decision::Tell(next, message) = decide(&hook(), &news(state, vec![died(8, "a")]), None) else {
+    fn what_happens_within_a_minute_of_a_message_is_reported_together_after_it() {
+        let state = HookState { watermark: 7, ..HookState::default() };
+        let Decision::Advance(next, message) = decide(&hook(), &pending_events(state, vec![died(8, "a")]), None) else {
             panic!("the first is told at once")
         };
-        assert_eq!((next.told, next.last_at, numbers(message)), (8, Some(NOW), vec![8]));
+        assert_eq!((next.watermark, next.last_at, numbers(message)), (8, Some(NOW), vec![8]));
         let more = || (9..2_000).map(|number| died(number, "a")).collect();
-        let soon = HookNews { now: NOW.after(MINUTE / 4), ..news(next, more()) };
+        let soon = PendingHookEvents { now: NOW.after(MINUTE / 4), ..pending_events(next, more()) };
         assert_eq!(decide(&hook(), &soon, None), Decision::Wait(MINUTE * 3 / 4));
-        let later = HookNews { now: NOW.after(MINUTE), ..news(next, more()) };
-        let Decision::Tell(next, message) = decide(&hook(), &later, None) else { panic!("it is time") };
-        assert_eq!((next.told, numbers(message).len()), (1_999, 1_991));
-        let set_back = HookNews { now: NOW.before(MINUTE * 999), ..news(next, vec![died(2_000, "a")]) };
-        assert!(matches!(decide(&hook(), &set_back, None), Decision::Tell(..)));
+        let later = PendingHookEvents { now: NOW.after(MINUTE), ..pending_events(next, more()) };
+        let Decision::Advance(next, message) = decide(&hook(), &later, None) else { panic!("it is time") };
+        assert_eq!((next.watermark, numbers(message).len()), (1_999, 1_991));
+        let set_back =
+            PendingHookEvents { now: NOW.before(MINUTE * 999), ..pending_events(next, vec![died(2_000, "a")]) };
+        assert!(matches!(decide(&hook(), &set_back, None), Decision::Advance(..)));
     }
 
     #[test]
-    fn incidents_of_other_types_and_old_ones_are_left_out_for_good() {
+    fn incidents_of_other_types_and_old_ones_are_left_out_permanently() {
         let only = |name| ServedTypes::Only([JobType::parse(name).unwrap()].into());
         let state = HookState::default();
         let old = Incident { at: NOW.before(STALE), ..died(1, "a") };
-        let both = news(state, vec![old, died(2, "b")]);
-        let next = HookState { told: 2, ..state };
-        assert_eq!(decide(&HookOptions { types: only("a"), ..hook() }, &both, None), Decision::Tell(next, None));
-        let Decision::Tell(_, message) = decide(&HookOptions { types: only("b"), ..hook() }, &both, None) else {
+        let both = pending_events(state, vec![old, died(2, "b")]);
+        let next = HookState { watermark: 2, ..state };
+        assert_eq!(decide(&HookOptions { types: only("a"), ..hook() }, &both, None), Decision::Advance(next, None));
+        let Decision::Advance(_, message) = decide(&HookOptions { types: only("b"), ..hook() }, &both, None) else {
             panic!("it is wanted")
         };
         assert_eq!(numbers(message), [2]);
     }
 
     #[test]
-    fn a_late_queue_is_told_once_until_it_has_caught_up() {
+    fn a_late_queue_is_reported_once_until_it_has_caught_up() {
         let ages = |minutes: u32| [("a".to_owned(), MINUTE), ("b".to_owned(), minutes * MINUTE)];
-        let look = |state, minutes| decide(&hook(), &news(state, vec![]), Some(&ages(minutes)));
+        let poll = |state, minutes| decide(&hook(), &pending_events(state, vec![]), Some(&ages(minutes)));
         let state = HookState::default();
-        assert_eq!(look(state, 4), Decision::Rest);
+        assert_eq!(poll(state, 4), Decision::Idle);
         let late = Message { late: Some(("b".into(), 5 * MINUTE)), ..Message::default() };
-        let told = HookState { last_at: Some(NOW), is_late: true, ..state };
-        assert_eq!(look(state, 5), Decision::Tell(told, Some(late)));
-        assert_eq!(look(told, 60), Decision::Rest);
-        assert_eq!(decide(&hook(), &news(told, vec![]), None), Decision::Rest, "nobody has looked");
-        assert_eq!(look(told, 1), Decision::Tell(HookState { is_late: false, ..told }, None));
+        let reported = HookState { last_at: Some(NOW), is_late: true, ..state };
+        assert_eq!(poll(state, 5), Decision::Advance(reported, Some(late)));
+        assert_eq!(poll(reported, 60), Decision::Idle);
+        assert_eq!(decide(&hook(), &pending_events(reported, vec![]), None), Decision::Idle, "nobody has looked");
+        assert_eq!(poll(reported, 1), Decision::Advance(HookState { is_late: false, ..reported }, None));
     }
 }

@@ -13,7 +13,7 @@ use jobq_queue::JobType;
 pub(crate) const HORIZON: Duration = Duration::from_millis(20);
 
 /// The most jobs of one type that may wait for a slot, however short they are.
-const MOST: usize = 1024;
+const MAX_PREFETCH: usize = 1024;
 
 /// A shorter run lowers the estimate by this fraction of the difference. A longer run replaces it at once.
 const WEIGHT: u32 = 8;
@@ -53,7 +53,7 @@ impl Prefetch {
         let Some(estimate) = self.estimates.get(job_type) else { return 0 };
         let parallel = self.cores.min(at_once) as u128;
         let work = HORIZON.as_nanos() * parallel / sharers.max(1) as u128;
-        usize::try_from(work / estimate.as_nanos().max(1)).unwrap_or(MOST).min(MOST)
+        usize::try_from(work / estimate.as_nanos().max(1)).unwrap_or(MAX_PREFETCH).min(MAX_PREFETCH)
     }
 }
 
@@ -103,6 +103,6 @@ mod tests {
     fn an_estimate_recovers_from_one_slow_run() {
         let mut prefetch = prefetch(1, Duration::from_secs(1));
         (0..200).for_each(|_| prefetch.measured(&job_type(), Duration::from_micros(10)));
-        assert_eq!(prefetch.of(&job_type(), 8, 1), MOST);
+        assert_eq!(prefetch.of(&job_type(), 8, 1), MAX_PREFETCH);
     }
 }

@@ -14,7 +14,7 @@ const ROUND: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// How long deletion stays slow after a jump of the clock.
-const CAUTION: Duration = Duration::from_secs(3600);
+const CLOCK_JUMP_COOLDOWN: Duration = Duration::from_secs(3600);
 
 /// The state machine.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl Retention {
     pub(crate) fn may_delete(&mut self, lease: Duration, wall: SystemTime, now: Instant) -> bool {
         if let Some(Jump::Ahead(_)) = self.clock.take_jump(wall, now) {
             self.next = now + lease;
-            self.cautious_until = Some(now + CAUTION);
+            self.cautious_until = Some(now + CLOCK_JUMP_COOLDOWN);
         }
         now >= self.next
     }
@@ -81,7 +81,7 @@ mod tests {
         assert!(retention.may_delete(LEASE, wall + LEASE, start + LEASE));
         retention.deleted(true, start + LEASE);
         assert_eq!(retention.next(), start + LEASE + ROUND);
-        retention.deleted(true, start + CAUTION);
-        assert_eq!(retention.next(), start + CAUTION + PAUSE);
+        retention.deleted(true, start + CLOCK_JUMP_COOLDOWN);
+        assert_eq!(retention.next(), start + CLOCK_JUMP_COOLDOWN + PAUSE);
     }
 }

@@ -12,7 +12,7 @@ use crate::schedule::{Missed, Plan};
 const LATE: Duration = Duration::from_secs(30);
 
 /// The most slots that are enqueued at once.
-const MOST: usize = 100;
+const MAX_SLOTS: usize = 100;
 
 /// If the latest slot is farther ahead than this, the clock was set back, and the next slot is computed anew. After a smaller
 /// step the schedule waits, so that no slot is enqueued twice.
@@ -68,7 +68,7 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
 /// The slots from `first` to `now`.
 fn due(plan: Plan, first: Timestamp, now: Timestamp) -> DueSlots {
     let is_missed = |slot: &Timestamp| now.since(*slot) > LATE;
-    let mut slots = plan.recurrence().latest(first, now, MOST);
+    let mut slots = plan.recurrence().latest(first, now, MAX_SLOTS);
     let last_at = slots.last().copied();
     let missed_since = Some(first).filter(is_missed);
     if missed_since.is_some() && plan.missed != Missed::All {
@@ -147,7 +147,7 @@ mod tests {
         assert_eq!(last.slots, [at("2026-12-01T02:00:00Z")]);
         assert_eq!(last.missed_since, Some(at("2026-11-01T00:00:00Z")));
         let all = due("all", NOW);
-        assert_eq!((all.slots.len(), all.slots[99]), (MOST, at("2026-12-01T02:00:00Z")));
+        assert_eq!((all.slots.len(), all.slots[99]), (MAX_SLOTS, at("2026-12-01T02:00:00Z")));
         let skip = due("skip", NOW);
         assert_eq!((skip.slots.len(), skip.last_at), (0, Some(at("2026-12-01T02:00:00Z"))));
         assert_eq!(due("skip", "2026-12-01T02:00:10Z").slots, [at("2026-12-01T02:00:00Z")], "this one is only late");
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused_with_what_is_wrong() {
+    fn invalid_values_is_refused_with_what_is_wrong() {
         let change = |change: fn(&mut ScheduleSpec)| {
             let mut schedule = schedule("30 2 * * *", "last", None);
             change(&mut schedule.spec);

@@ -7,10 +7,10 @@
 use std::time::{Duration, Instant};
 
 /// After the grace period: the time for recording the attempts that were stopped.
-const LAST_WRITES: Duration = Duration::from_millis(500);
+const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// After that: the time for removing the daemon's status from the database.
-pub(crate) const SIGN_OFF: Duration = Duration::from_millis(150);
+pub(crate) const DEREGISTER_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// An event during shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(crate) enum Event {
     /// The outcome of every attempt is recorded.
     AllEnded,
     /// A request to stop at once, without waiting for the grace period.
-    Hurry,
+    ForceStop,
     /// The instant of [`Shutdown::wake_at`] has come.
     Tick,
 }
@@ -71,8 +71,8 @@ impl Shutdown {
                 *self = Self::Over;
                 Action::Leave
             }
-            (Self::Draining { until }, event) if event == Event::Hurry || now >= until => {
-                *self = Self::Recording { until: now + LAST_WRITES };
+            (Self::Draining { until }, event) if event == Event::ForceStop || now >= until => {
+                *self = Self::Recording { until: now + FINAL_FLUSH_TIMEOUT };
                 Action::StopGuests
             }
             (Self::Recording { until }, _) if now >= until => {
@@ -106,16 +106,16 @@ mod tests {
         assert_eq!(shutdown.on(Event::Tick, start + GRACE), Action::StopGuests);
         let last = shutdown.wake_at().unwrap();
         assert_eq!(shutdown.on(Event::Tick, last), Action::Leave);
-        assert!(last + SIGN_OFF < start + GRACE + Duration::from_secs(1));
+        assert!(last + DEREGISTER_TIMEOUT < start + GRACE + Duration::from_secs(1));
     }
 
     #[test]
     fn a_second_request_stops_guests_at_once_and_a_third_changes_nothing() {
         let start = Instant::now();
         let mut shutdown = Shutdown::begin(GRACE, start);
-        assert_eq!(shutdown.on(Event::Hurry, start), Action::StopGuests);
+        assert_eq!(shutdown.on(Event::ForceStop, start), Action::StopGuests);
         let until = shutdown.wake_at();
-        assert_eq!(shutdown.on(Event::Hurry, start), Action::Wait);
+        assert_eq!(shutdown.on(Event::ForceStop, start), Action::Wait);
         assert_eq!(shutdown.wake_at(), until);
     }
 }

@@ -7,7 +7,7 @@ use jobq_sandbox::{StartedStep, StepError, StepLimits};
 
 /// The steps of a job, as its running attempt knows them. Only that attempt may change them.
 #[derive(Debug, Default)]
-pub(crate) struct StepBook {
+pub(crate) struct StepCache {
     steps: BTreeMap<String, Known>,
     /// The position of the next new step.
     next: u32,
@@ -57,7 +57,7 @@ pub enum StepReuse {
     SameVersion,
 }
 
-impl StepBook {
+impl StepCache {
     /// The steps that earlier attempts have stored. Also returns the names of those that must be deleted, because another
     /// version of the handler finished them. What another version didn't finish is kept: its effects may have happened.
     pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
@@ -153,8 +153,8 @@ mod tests {
         StoredStep { name: name.to_owned(), position, begun: 2, digest, value: value.map(<[u8]>::to_vec) }
     }
 
-    fn book(stored: Vec<StoredStep>) -> StepBook {
-        StepBook::load(stored, None, StepReuse::AnyVersion).0
+    fn book(stored: Vec<StoredStep>) -> StepCache {
+        StepCache::load(stored, None, StepReuse::AnyVersion).0
     }
 
     fn written(position: u32, interrupted: u32) -> Begin {
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finished_step_is_replayed_and_an_interrupted_one_says_how_often() {
+    fn a_finished_step_is_replayed_and_an_interrupted_one_reports_how_often() {
         let mut book = book(vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)]);
         assert_eq!(book.begin("fetch").unwrap(), Begin::Replay(b"7".to_vec()));
         assert_eq!(book.begin("charge").unwrap(), written(1, 2));
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn step_1_001_of_a_job_is_refused_and_a_known_one_is_not() {
-        let mut book = StepBook::default();
+        let mut book = StepCache::default();
         for number in 0..StepLimits::STEPS {
             let Begin::Write { position, .. } = book.begin(&number.to_string()).unwrap() else { panic!() };
             book.begun(&number.to_string(), position);
@@ -194,8 +194,8 @@ mod tests {
 
     #[test]
     fn the_values_of_a_job_are_limited_together() {
-        let most = StepLimits::TOTAL - 10;
-        let mut book = book(vec![stored("large", 0, Some(&vec![0; most]))]);
+        let limit = StepLimits::TOTAL - 10;
+        let mut book = book(vec![stored("large", 0, Some(&vec![0; limit]))]);
         book.begun("a", 1);
         assert_eq!(book.finish("a", 11), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
         assert_eq!(book.finish("a", 10), Ok(true));
@@ -203,18 +203,18 @@ mod tests {
         book.begun("b", 2);
         assert_eq!(book.finish("b", 1), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
         book.forgotten("large");
-        assert_eq!(book.finish("b", most), Ok(true));
+        assert_eq!(book.finish("b", limit), Ok(true));
         assert_eq!(book.finish("a", 1), Ok(false), "the first value stays");
     }
 
     #[test]
     fn same_version_drops_what_another_version_finished_and_keeps_what_it_interrupted() {
         let all = || vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)];
-        let (mut book, dropped) = StepBook::load(all(), Some(Digest([2; 32])), StepReuse::SameVersion);
+        let (mut book, dropped) = StepCache::load(all(), Some(Digest([2; 32])), StepReuse::SameVersion);
         assert_eq!(dropped, ["fetch"]);
         assert_eq!(book.begin("fetch").unwrap(), written(2, 0));
         assert_eq!(book.begin("charge").unwrap(), written(1, 2));
-        let (_, dropped) = StepBook::load(all(), Some(Digest([1; 32])), StepReuse::SameVersion);
+        let (_, dropped) = StepCache::load(all(), Some(Digest([1; 32])), StepReuse::SameVersion);
         assert_eq!(dropped, [""; 0]);
     }
 }

@@ -16,7 +16,7 @@ const EARLIER: usize = 4;
 pub(crate) struct Trials {
     types: BTreeMap<JobType, Known>,
     /// Whether attempts of quarantined versions are still to be given back, because their jobs run.
-    is_owing: bool,
+    is_refund_pending: bool,
 }
 
 /// The newest version of a type.
@@ -49,7 +49,7 @@ pub(crate) enum Action {
     /// Let these versions serve.
     Admit(JobType, Decision),
     /// Give back the attempts that this version has spent.
-    GiveBack(JobType, Digest),
+    Refund(JobType, Digest),
     /// Log that this version has passed its trial.
     Passed(JobType, Digest),
     /// Log that the attempts of this version end badly, and that the settings ask for no more than that.
@@ -58,7 +58,7 @@ pub(crate) enum Action {
 
 impl Trials {
     /// Decides from the newest version of each type, the versions table, and the rules of each type.
-    pub(crate) fn look<'r>(
+    pub(crate) fn poll<'r>(
         &mut self,
         newest: &BTreeMap<JobType, Digest>,
         records: &[VersionRecord],
@@ -70,13 +70,13 @@ impl Trials {
             let mut versions: Vec<_> = records.iter().filter(|record| record.job_type == job_type.as_str()).collect();
             versions.sort_by_key(|record| Reverse(record.activated_at));
             let known = self.types.entry(job_type.clone()).or_insert_with(|| Known::new(*digest));
-            known.look(job_type, &versions, rules(job_type), &mut actions);
+            known.poll(job_type, &versions, rules(job_type), &mut actions);
         }
-        let give_back =
-            |record: &VersionRecord| Some(Action::GiveBack(JobType::parse(&record.job_type).ok()?, record.digest));
-        let given_back = actions.len();
-        actions.extend(records.iter().filter(|record| record.owes).filter_map(give_back));
-        self.is_owing = actions.len() > given_back;
+        let refund_attempts =
+            |record: &VersionRecord| Some(Action::Refund(JobType::parse(&record.job_type).ok()?, record.digest));
+        let refund = actions.len();
+        actions.extend(records.iter().filter(|record| record.has_pending_refund).filter_map(refund_attempts));
+        self.is_refund_pending = actions.len() > refund;
         actions
     }
 
@@ -84,7 +84,7 @@ impl Trials {
     /// quarantined, from which `jobq plugin release` frees it.
     pub(crate) fn is_open(&self) -> bool {
         let is_good = |known: &Known| known.decision.as_ref().is_some_and(|it| it.state == VersionState::Good);
-        self.is_owing || !self.types.values().all(is_good)
+        self.is_refund_pending || !self.types.values().all(is_good)
     }
 }
 
@@ -94,7 +94,7 @@ impl Known {
     }
 
     /// `versions`: those of the type, the one that was activated last first.
-    fn look(
+    fn poll(
         &mut self,
         job_type: &JobType,
         versions: &[&VersionRecord],
@@ -165,14 +165,14 @@ mod tests {
             state: *state,
             since: Timestamp::from_millis(at),
             trial: Trial::default(),
-            owes: false,
+            has_pending_refund: false,
         };
         (0..).zip(versions).map(record).collect()
     }
 
-    fn look(trials: &mut Trials, newest: Digest, then: AfterTrip, records: &[VersionRecord]) -> Vec<Action> {
+    fn poll(trials: &mut Trials, newest: Digest, then: AfterTrip, records: &[VersionRecord]) -> Vec<Action> {
         let rules = TrialRules { then, ..TrialRules::default() };
-        trials.look(&BTreeMap::from([(work(), newest)]), records, |_| Some(&rules))
+        trials.poll(&BTreeMap::from([(work(), newest)]), records, |_| Some(&rules))
     }
 
     fn admit(newest: Digest, state: VersionState, versions: &[Digest]) -> Vec<Action> {
@@ -183,20 +183,20 @@ mod tests {
     fn a_new_version_is_stored_before_it_serves() {
         let mut trials = Trials::default();
         let activate = vec![Action::Activate(work(), NEW)];
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &[]), activate);
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &[]), activate, "the store has failed");
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Rollback, &[]), activate);
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Rollback, &[]), activate, "the store has failed");
         let records = records(&[(OLD, VersionState::Good), (NEW, VersionState::Trial)]);
         let admitted = admit(NEW, VersionState::Trial, &[NEW, OLD]);
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &records), admitted);
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Rollback, &records), []);
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Rollback, &records), admitted);
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Rollback, &records), []);
         assert!(trials.is_open());
     }
 
     #[test]
-    fn a_good_version_needs_no_further_look() {
+    fn a_good_version_needs_no_further_poll() {
         let mut trials = Trials::default();
-        look(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Trial)]));
-        let actions = look(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Good)]));
+        poll(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Trial)]));
+        let actions = poll(&mut trials, NEW, AfterTrip::Rollback, &records(&[(NEW, VersionState::Good)]));
         assert_eq!(actions, [vec![Action::Passed(work(), NEW)], admit(NEW, VersionState::Good, &[NEW])].concat());
         assert!(!trials.is_open());
     }
@@ -207,34 +207,34 @@ mod tests {
         let states = [(older, VersionState::Good), (OLD, VersionState::Trial), (NEW, VersionState::Quarantined)];
         for (then, versions) in [(AfterTrip::Rollback, vec![OLD, older]), (AfterTrip::Pause, vec![])] {
             let mut trials = Trials::default();
-            let actions = look(&mut trials, NEW, then, &records(&states));
+            let actions = poll(&mut trials, NEW, then, &records(&states));
             assert_eq!(actions, admit(NEW, VersionState::Quarantined, &versions));
             assert!(trials.is_open(), "it may be released");
         }
     }
 
     #[test]
-    fn daemons_with_different_files_do_not_take_turns() {
+    fn daemons_with_different_files_do_not_alternate() {
         let (mut one, mut two) = (Trials::default(), Trials::default());
         let old_is_last = records(&[(NEW, VersionState::Good), (OLD, VersionState::Good)]);
         let new_is_last = records(&[(OLD, VersionState::Good), (NEW, VersionState::Good)]);
-        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &old_is_last), [Action::Activate(work(), NEW)]);
-        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &new_is_last), admit(NEW, VersionState::Good, &[NEW]));
-        assert_eq!(look(&mut two, OLD, AfterTrip::Rollback, &new_is_last), [Action::Activate(work(), OLD)]);
-        assert_eq!(look(&mut one, NEW, AfterTrip::Rollback, &old_is_last), []);
+        assert_eq!(poll(&mut one, NEW, AfterTrip::Rollback, &old_is_last), [Action::Activate(work(), NEW)]);
+        assert_eq!(poll(&mut one, NEW, AfterTrip::Rollback, &new_is_last), admit(NEW, VersionState::Good, &[NEW]));
+        assert_eq!(poll(&mut two, OLD, AfterTrip::Rollback, &new_is_last), [Action::Activate(work(), OLD)]);
+        assert_eq!(poll(&mut one, NEW, AfterTrip::Rollback, &old_is_last), []);
     }
 
     #[test]
     fn a_bad_row_is_reported_once() {
         let mut trials = Trials::default();
         let mut records = records(&[(NEW, VersionState::Trial)]);
-        look(&mut trials, NEW, AfterTrip::Report, &records);
+        poll(&mut trials, NEW, AfterTrip::Report, &records);
         let rules = TrialRules { then: AfterTrip::Report, ..TrialRules::default() };
         for job in 0..i64::from(rules.trip) {
             let (job, now) = (JobRef::from_seq(job), Timestamp::from_millis(0));
             records[0].trial.count(&rules, job, Outcome::Trapped, None, now);
         }
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Report, &records), [Action::Report(work(), NEW)]);
-        assert_eq!(look(&mut trials, NEW, AfterTrip::Report, &records), []);
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Report, &records), [Action::Report(work(), NEW)]);
+        assert_eq!(poll(&mut trials, NEW, AfterTrip::Report, &records), []);
     }
 }

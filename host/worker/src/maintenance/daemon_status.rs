@@ -23,22 +23,22 @@ const DEBOUNCE: Duration = Duration::from_millis(250);
 
 /// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
 pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut last_remark, mut errors, mut published) = (None, RepeatedError::default(), None);
+    let (mut last_warning, mut errors, mut published) = (None, RepeatedError::default(), None);
     let mut changes = pool.handlers.changes();
     loop {
         match pool.store.health().await {
-            Ok(remark) => {
-                if let (Some(text), None) = (&remark, &last_remark) {
+            Ok(warning) => {
+                if let (Some(text), None) = (&warning, &last_warning) {
                     tracing::warn!("{text}");
                 }
-                last_remark = remark;
+                last_warning = warning;
             }
             Err(error) if error.is_fatal() => return pool.stop_if_fatal(&error),
             // Writes fail. Another one shows whether they still do.
             Err(_) => published = None,
         }
         let daemon = current_status(&pool, &options.borrow_and_update().clone());
-        if is_news(published.as_ref(), &daemon, Instant::now()) {
+        if needs_publishing(published.as_ref(), &daemon, Instant::now()) {
             let announced = pool.store.announce(daemon.clone()).await;
             published = announced.is_ok().then(|| (daemon, Instant::now()));
             match announced {
@@ -57,7 +57,7 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
 }
 
 /// Whether a status has to be written, after this one was written at this time.
-fn is_news(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> bool {
+fn needs_publishing(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> bool {
     published
         .is_none_or(|(last, at)| now - *at >= REFRESH || Daemon { seen_at: last.seen_at, ..daemon.clone() } != *last)
 }
@@ -75,7 +75,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
         slots: options.concurrency.get(),
         // An attempt whose end is being written still holds its lease, but no longer a slot.
         busy: running.min(options.concurrency.get()),
-        drained_at: None,
+        quiet_since: None,
         plugins,
     }
 }
@@ -108,14 +108,14 @@ mod tests {
             seen_at,
             slots: 8,
             busy,
-            drained_at: None,
+            quiet_since: None,
             plugins: Vec::new(),
         };
-        assert!(is_news(None, &daemon(0, now), start));
+        assert!(needs_publishing(None, &daemon(0, now), start));
         let published = (daemon(0, now), start);
         let later = now.after(INTERVAL);
-        assert!(!is_news(Some(&published), &daemon(0, later), start + INTERVAL));
-        assert!(is_news(Some(&published), &daemon(1, later), start + INTERVAL));
-        assert!(is_news(Some(&published), &daemon(0, later), start + REFRESH));
+        assert!(!needs_publishing(Some(&published), &daemon(0, later), start + INTERVAL));
+        assert!(needs_publishing(Some(&published), &daemon(1, later), start + INTERVAL));
+        assert!(needs_publishing(Some(&published), &daemon(0, later), start + REFRESH));
     }
 }

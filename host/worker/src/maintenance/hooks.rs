@@ -1,12 +1,12 @@
 //! Tells the URLs of the settings what has gone wrong. [`decide`] says what and when; the plugin `webhook` delivers it, so with
 //! retries, signature and record.
 //!
-//! Every daemon does this. [`Maintenance::tell`](jobq_queue::Maintenance::tell) lets only the first one enqueue a message.
+//! Every daemon does this. [`Maintenance::advance_hook`](jobq_queue::Maintenance::advance_hook) lets only the first one enqueue a message.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{HookState, Incident, NewJob, Payload, Priority, StoreError, Tags, Telling};
+use jobq_queue::{HookAdvance, HookState, Incident, NewJob, Payload, Priority, StoreError, Tags};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -18,10 +18,10 @@ use crate::telemetry::headline::headline;
 use crate::{HookOptions, WorkerOptions};
 
 /// How long changes of the queue are ignored after a look, and the pause after an error.
-const REST: Duration = Duration::from_secs(1);
+const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause between two looks.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The most jobs or versions that a message lists one by one.
 const LISTED: usize = 20;
@@ -41,21 +41,21 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
             }
             continue;
         }
-        let looked = Instant::now();
+        let polled_at = Instant::now();
         written.mark_unchanged();
         let ages = oldest_due.borrow_and_update().clone();
-        let mut pause = LONGEST_PAUSE;
+        let mut pause = MAX_POLL_INTERVAL;
         for hook in &hooks {
-            match look(&pool, hook, ages.as_deref()).await {
+            match poll(&pool, hook, ages.as_deref()).await {
                 Ok(wait) => pause = pause.min(wait),
                 Err(error) => {
                     errors.failed(&pool, format_args!("tell the hook `{}` what happens", hook.name), &error);
-                    pause = REST;
+                    pause = COOLDOWN;
                 }
             }
         }
         tokio::select! {
-            Ok(()) = written.changed() => sleep_until(looked + REST).await,
+            Ok(()) = written.changed() => sleep_until(polled_at + COOLDOWN).await,
             Ok(()) = oldest_due.changed() => {}
             Ok(()) = options.changed() => {}
             () = sleep(pause) => {}
@@ -64,25 +64,25 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
 }
 
 /// Tells a hook what is new, and returns when it is worth another look.
-async fn look(
+async fn poll(
     pool: &PoolState,
     hook: &HookOptions,
     oldest_due: Option<&[(String, Duration)]>,
 ) -> Result<Duration, StoreError> {
-    let news = pool.store.hook_news(&hook.name).await?;
-    let (after, message) = match decide(hook, &news, oldest_due) {
-        Decision::Rest => return Ok(LONGEST_PAUSE),
+    let pending = pool.store.pending_hook_events(&hook.name).await?;
+    let (after, message) = match decide(hook, &pending, oldest_due) {
+        Decision::Idle => return Ok(MAX_POLL_INTERVAL),
         Decision::Wait(wait) => return Ok(wait),
-        Decision::Tell(after, message) => (after, message),
+        Decision::Advance(after, message) => (after, message),
     };
     let job = message.and_then(|message| job(hook, &message, pool.worker.as_str()));
     let is_message = job.is_some();
-    let telling = Telling { hook: hook.name.clone(), before: news.state, after, job };
-    if pool.store.tell(telling).await? && is_message {
+    let advance = HookAdvance { hook: hook.name.clone(), before: pending.state, after, job };
+    if pool.store.advance_hook(advance).await? && is_message {
         tracing::info!(hook = %hook.name, "told what has gone wrong, by a job of type `{}`", hook.job_type);
         pool.wake.notify_one();
     }
-    Ok(REST)
+    Ok(COOLDOWN)
 }
 
 /// The job that carries a message. It is claimed before all others, because they may be what is wrong.

@@ -30,5 +30,5 @@ async fn note(pool: &PoolState) -> Result<(), StoreError> {
     let (backlog, now) = (pool.store.backlog().await?, Timestamp::now());
     let ages: Vec<_> = backlog.into_iter().filter_map(|it| Some((it.job_type, now.since(it.oldest_due?)))).collect();
     pool.oldest_due.send_replace(Some(ages.clone()));
-    if ages.is_empty() { Ok(()) } else { pool.store.note_oldest_due(ages).await }
+    if ages.is_empty() { Ok(()) } else { pool.store.record_oldest_due(ages).await }
 }

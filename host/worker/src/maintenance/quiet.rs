@@ -9,34 +9,34 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::state::PoolState;
 
 /// How long changes of the queue are ignored after a look.
-const REST: Duration = Duration::from_millis(500);
+const COOLDOWN: Duration = Duration::from_millis(500);
 
 /// The longest pause between two looks.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Follows the requests until it is cancelled.
 pub(crate) async fn watch(pool: Arc<PoolState>) {
     let mut written = pool.written.subscribe();
     loop {
-        let looked = Instant::now();
+        let polled_at = Instant::now();
         written.mark_unchanged();
-        match pool.store.is_drained(&pool.worker).await {
-            Ok(is_drained) => set(&pool, is_drained),
+        match pool.store.is_quiet(&pool.worker).await {
+            Ok(is_quiet) => set(&pool, is_quiet),
             // The next look may succeed.
             Err(error) => pool.stop_if_fatal(&error),
         }
         tokio::select! {
-            Ok(()) = written.changed() => sleep_until(looked + REST).await,
-            () = sleep(LONGEST_PAUSE) => {}
+            Ok(()) = written.changed() => sleep_until(polled_at + COOLDOWN).await,
+            () = sleep(MAX_POLL_INTERVAL) => {}
         }
     }
 }
 
-fn set(pool: &PoolState, is_drained: bool) {
-    if pool.is_drained.send_replace(is_drained) == is_drained {
+fn set(pool: &PoolState, is_quiet: bool) {
+    if pool.is_quiet.send_replace(is_quiet) == is_quiet {
         return;
     }
-    match (is_drained, pool.leases().all().len()) {
+    match (is_quiet, pool.leases().all().len()) {
         (true, 0) => {
             tracing::info!("drained by an operator: no job runs, and none is claimed until this daemon is resumed")
         }

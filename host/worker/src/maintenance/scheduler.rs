@@ -16,32 +16,32 @@ use crate::machine::schedule::{Decision, DueSlots, decide};
 use crate::state::PoolState;
 
 /// How long changes of the queue are ignored after a look, and the pause after an error.
-const REST: Duration = Duration::from_secs(1);
+const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause: the clock may be set meanwhile.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut taken = None;
     let mut errors = RepeatedError::default();
     loop {
-        let looked = Instant::now();
+        let polled_at = Instant::now();
         let settings = options.borrow_and_update().schedules.clone();
-        let next = match look(&pool, &mut taken, settings).await {
+        let next = match poll(&pool, &mut taken, settings).await {
             Ok(pause) => {
                 errors.succeeded();
                 pool.schedules_ready.cancel();
-                looked + pause
+                polled_at + pause
             }
             Err(error) => {
                 errors.failed(&pool, "enqueue the jobs of schedules", &error);
-                Instant::now() + REST
+                Instant::now() + COOLDOWN
             }
         };
         let changed = async {
             pool.schedules_changed.notified().await;
-            tokio::time::sleep_until(looked + REST).await;
+            tokio::time::sleep_until(polled_at + COOLDOWN).await;
         };
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
@@ -52,7 +52,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
 }
 
 /// Enqueues what is due, and returns how long nothing will be. Takes over the schedules of the settings if they are new.
-async fn look(
+async fn poll(
     pool: &Arc<PoolState>,
     taken: &mut Option<Vec<ScheduleSpec>>,
     settings: Option<Vec<ScheduleSpec>>,
@@ -62,7 +62,7 @@ async fn look(
         *taken = Some(specs);
     }
     let Schedules { now, all } = pool.store.schedules().await?;
-    let mut pause = LONGEST_PAUSE;
+    let mut pause = MAX_POLL_INTERVAL;
     let mut ticks = JoinSet::new();
     for schedule in all {
         let next_at = match decide(&schedule, now) {
@@ -73,17 +73,17 @@ async fn look(
                 next_at
             }
             Decision::Refuse(error) => {
-                note_error(pool, &schedule.spec.name, &error).await?;
+                record_error(pool, &schedule.spec.name, &error).await?;
                 None
             }
         };
         pause = next_at.map_or(pause, |next_at| pause.min(next_at.since(now)));
     }
-    let mut looked = Ok(pause);
+    let mut polled_at = Ok(pause);
     while let Some(ticked) = ticks.join_next().await {
-        looked = ticked.unwrap_or(Err(StoreError::Closed)).and(looked);
+        polled_at = ticked.unwrap_or(Err(StoreError::Closed)).and(polled_at);
     }
-    looked
+    polled_at
 }
 
 async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result<(), StoreError> {
@@ -95,7 +95,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result
         Ok(Ticked::Done(jobs)) => jobs,
         Ok(Ticked::Outdated) => return Ok(()),
         Err(StoreError::Refused(reason)) => {
-            return note_error(&pool, &name, &format!("the table refuses its job: {reason}")).await;
+            return record_error(&pool, &name, &format!("the table refuses its job: {reason}")).await;
         }
         Err(error) => return Err(error),
     };
@@ -118,8 +118,8 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result
 }
 
 /// Notes in the queue why a schedule cannot be used. The daemon that does so first logs it.
-async fn note_error(pool: &PoolState, name: &str, error: &str) -> Result<(), StoreError> {
-    if pool.store.note_schedule_error(name, error).await? {
+async fn record_error(pool: &PoolState, name: &str, error: &str) -> Result<(), StoreError> {
+    if pool.store.record_schedule_error(name, error).await? {
         tracing::warn!("schedule `{name}` enqueues nothing: {error}");
     }
     Ok(())

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Digest, GivenBack, JobType, StoreError, VersionRecord, VersionState};
+use jobq_queue::{Digest, JobType, Refund, StoreError, VersionRecord, VersionState};
 use jobq_sandbox::plugins::Admitted;
 use tokio::sync::watch;
 
@@ -29,9 +29,9 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     let mut errors = RepeatedError::default();
     loop {
         let newest: BTreeMap<JobType, Digest> = pool.handlers.newest().into_iter().collect();
-        match look(&pool, &mut machine, &newest).await {
-            Ok(Look::Again) => continue,
-            Ok(Look::Done) => {
+        match poll(&pool, &mut machine, &newest).await {
+            Ok(PollOutcome::Again) => continue,
+            Ok(PollOutcome::Done) => {
                 retry = RetryPause::default();
                 errors.succeeded();
             }
@@ -58,29 +58,33 @@ async fn others(pool: &PoolState) {
 }
 
 /// Whether the versions table has to be read again.
-enum Look {
+enum PollOutcome {
     Again,
     Done,
 }
 
-async fn look(pool: &PoolState, machine: &mut Trials, newest: &BTreeMap<JobType, Digest>) -> Result<Look, StoreError> {
+async fn poll(
+    pool: &PoolState,
+    machine: &mut Trials,
+    newest: &BTreeMap<JobType, Digest>,
+) -> Result<PollOutcome, StoreError> {
     let records = if newest.is_empty() { Vec::new() } else { pool.store.versions().await? };
     pool.counted_versions.set(&records);
     let job_types = pool.job_types.load_full();
-    let mut next = Look::Done;
-    for action in machine.look(newest, &records, |job_type| job_types.of(job_type.as_str()).trial.as_ref()) {
+    let mut next = PollOutcome::Done;
+    for action in machine.poll(newest, &records, |job_type| job_types.of(job_type.as_str()).trial.as_ref()) {
         match action {
             Action::Activate(job_type, digest) => {
                 pool.store.activate_version(job_type, digest).await?;
-                next = Look::Again;
+                next = PollOutcome::Again;
             }
             Action::Admit(job_type, decision) => {
                 let record = record(&records, &job_type, decision.newest);
                 pool.handlers.admit(job_type.as_str(), admitted(decision, record));
             }
-            Action::GiveBack(job_type, digest) => {
-                let given_back = pool.store.give_back_spent(job_type.clone(), digest).await?;
-                log_given_back(&job_type, digest, given_back);
+            Action::Refund(job_type, digest) => {
+                let refund = pool.store.refund_attempts(job_type.clone(), digest).await?;
+                log_refund(&job_type, digest, refund);
             }
             Action::Passed(job_type, digest) => {
                 tracing::info!("type" = %job_type, digest = short(digest), "the new version has passed its trial");
@@ -131,8 +135,8 @@ fn evidence(record: &VersionRecord) -> String {
     }
 }
 
-fn log_given_back(job_type: &JobType, digest: Digest, given_back: GivenBack) {
-    let GivenBack { attempts, revived, key_taken } = given_back;
+fn log_refund(job_type: &JobType, digest: Digest, refund: Refund) {
+    let Refund { attempts, revived, key_taken } = refund;
     if attempts > 0 {
         tracing::info!(
             "type" = %job_type, digest = short(digest),

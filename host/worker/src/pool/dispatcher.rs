@@ -24,7 +24,7 @@ pub(crate) struct Dispatcher {
     /// Changes when other types can be served. Subscribed before the types are first read, so that no change is missed.
     handlers: watch::Receiver<u64>,
     /// Whether an operator wants nothing more to be claimed.
-    is_drained: watch::Receiver<bool>,
+    is_quiet: watch::Receiver<bool>,
     machine: Dispatch,
     parked: Option<ParkedClaim>,
     /// Set once a drain was requested.
@@ -35,10 +35,10 @@ pub(crate) struct Dispatcher {
 impl Dispatcher {
     pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let (handlers, is_drained) = (pool.handlers.changes(), pool.is_drained.subscribe());
+        let (handlers, is_quiet) = (pool.handlers.changes(), pool.is_quiet.subscribe());
         let capacity = capacity(&pool, &options.borrow_and_update());
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
-        Self { pool, options, handlers, is_drained, machine, parked: None, drain: None, actions: Vec::new() }
+        Self { pool, options, handlers, is_quiet, machine, parked: None, drain: None, actions: Vec::new() }
     }
 
     /// Runs until `stopping` is cancelled, then gives back jobs that have not started.
@@ -57,7 +57,7 @@ impl Dispatcher {
         let mut messages = Vec::new();
         loop {
             self.act();
-            self.look_drained();
+            self.poll_drained();
             let wake_at = self.machine.wake_at(Instant::now());
             tokio::select! {
                 () = stopping.cancelled() => break,
@@ -65,7 +65,7 @@ impl Dispatcher {
                 () = pool.wake.notified() => self.machine.take(Event::Changed, Instant::now()),
                 Ok(()) = self.handlers.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
-                Ok(()) = self.is_drained.changed() => self.take_capacity(),
+                Ok(()) = self.is_quiet.changed() => self.take_capacity(),
                 () = pool.drain_requested.cancelled(), if self.drain.is_none() => {
                     self.drain = Some(Drain::default());
                     self.take_capacity();
@@ -73,14 +73,14 @@ impl Dispatcher {
                 () = sleep_until(wake_at) => {}
             }
         }
-        self.wind_down(inbox).await;
+        self.shut_down(inbox).await;
     }
 
     /// Waits for the pending claim and gives back its jobs.
-    async fn wind_down(mut self, mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>) {
+    async fn shut_down(mut self, mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>) {
         self.machine.take(Event::Stop, Instant::now());
         self.act();
-        while !self.machine.is_wound_down() {
+        while !self.machine.is_shut_down() {
             let Some(message) = inbox.recv().await else { return };
             self.take(message);
             self.act();
@@ -88,10 +88,10 @@ impl Dispatcher {
     }
 
     /// While draining: finds out whether anything is left to do.
-    fn look_drained(&mut self) {
+    fn poll_drained(&mut self) {
         let Some(drain) = &mut self.drain else { return };
-        let is_quiet = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
-        match drain.look(is_quiet, self.pool.recorded.load(Ordering::Relaxed)) {
+        let is_quiescent = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
+        match drain.poll(is_quiescent, self.pool.recorded.load(Ordering::Relaxed)) {
             Step::Wait => {}
             Step::Claim => {
                 self.machine.take(Event::Changed, Instant::now());
@@ -109,12 +109,12 @@ impl Dispatcher {
     fn take(&mut self, message: DispatcherMessage) {
         match message {
             DispatcherMessage::Event(event) => self.machine.take(event, Instant::now()),
-            DispatcherMessage::Claimed { number, asked, answer } => self.claimed(number, asked, answer),
+            DispatcherMessage::Claimed { number, asked, reply } => self.claimed(number, asked, reply),
         }
     }
 
-    fn claimed(&mut self, number: u64, asked: Instant, answer: Result<Claims, StoreError>) {
-        let answer = match answer {
+    fn claimed(&mut self, number: u64, asked: Instant, reply: Result<Claims, StoreError>) {
+        let reply = match reply {
             Ok(claims) => Some(claims),
             Err(error) => {
                 self.pool.store_failed("claim", &error);
@@ -122,16 +122,16 @@ impl Dispatcher {
             }
         };
         let lease = self.options.borrow().lease;
-        for job in answer.iter().flat_map(|claims| &claims.jobs) {
+        for job in reply.iter().flat_map(|claims| &claims.jobs) {
             if let Some(earlier) = self.pool.leases().add(&job.lease, asked, lease) {
                 earlier.stop();
             }
         }
-        if answer.as_ref().is_some_and(|claims| !claims.jobs.is_empty()) {
+        if reply.as_ref().is_some_and(|claims| !claims.jobs.is_empty()) {
             // Ends an idle pause of the heartbeat, which has leases to renew now.
             self.pool.queue_changed.notify_one();
         }
-        self.machine.take(Event::Claimed(number, answer), Instant::now());
+        self.machine.take(Event::Claimed(number, reply), Instant::now());
     }
 
     fn act(&mut self) {
@@ -147,9 +147,9 @@ impl Dispatcher {
             Action::Park(number, claim) => self.park_claim(number, claim),
             Action::Withdraw(number) => self.withdraw(number),
             Action::Start(job) => self.start(job),
-            Action::Release(leases) => {
+            Action::Unclaim(leases) => {
                 let pool = self.pool.clone();
-                self.pool.attempts.spawn(async move { record::release(&pool, leases).await });
+                self.pool.attempts.spawn(async move { record::unclaim(&pool, leases).await });
             }
         }
     }
@@ -158,20 +158,20 @@ impl Dispatcher {
         let pool = self.pool.clone();
         tokio::spawn(async move {
             let asked = Instant::now();
-            let answer = pool.store.claim(claim).await;
-            _ = pool.dispatcher.send(DispatcherMessage::Claimed { number, asked, answer });
+            let reply = pool.store.claim(claim).await;
+            _ = pool.dispatcher.send(DispatcherMessage::Claimed { number, asked, reply });
         });
     }
 
     fn park_claim(&mut self, number: u64, claim: Claim) {
-        let (parked, answer) = ParkedClaim::new(claim);
+        let (parked, reply) = ParkedClaim::new(claim);
         self.pool.store.park_claim(parked.clone());
         self.parked = Some(parked.clone());
         let pool = self.pool.clone();
         tokio::spawn(async move {
-            let answer = answer.await.unwrap_or(Err(StoreError::Closed));
+            let reply = reply.await.unwrap_or(Err(StoreError::Closed));
             let message = match parked.taken_at() {
-                Some(asked) => DispatcherMessage::Claimed { number, asked, answer },
+                Some(asked) => DispatcherMessage::Claimed { number, asked, reply },
                 None => DispatcherMessage::Event(Event::Withdrawn(number)),
             };
             _ = pool.dispatcher.send(message);
@@ -194,7 +194,7 @@ impl Dispatcher {
             }
             None => {
                 self.machine.take(Event::NotStarted(job.job_type), Instant::now());
-                self.perform(Action::Release(vec![job.lease]));
+                self.perform(Action::Unclaim(vec![job.lease]));
                 self.act();
             }
         }
@@ -212,8 +212,8 @@ async fn sleep_until(instant: Option<Instant>) {
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
-    let is_drained = *pool.is_drained.borrow();
-    let served = pool.handlers.serving().into_iter().filter(|name| !is_drained && options.runs(name));
+    let is_quiet = *pool.is_quiet.borrow();
+    let served = pool.handlers.serving().into_iter().filter(|name| !is_quiet && options.runs(name));
     let served: Vec<JobType> = served.filter_map(|name| JobType::parse(&name).ok()).collect();
     let share = default_share(slots, served.len());
     let limit =

@@ -4,16 +4,16 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-/// Returns at the end of the grace period, or at once when `at_once` is cancelled, but not before `least` has passed.
+/// Returns at the end of the grace period, or at once when `at_once` is cancelled, but not before `min_wait` has passed.
 ///
 /// If the attempts end early, a slow disk may use the rest of their time. The daemon ends in time all the same (I13).
-pub async fn last_moments(grace_end: Instant, at_once: &CancellationToken, least: Duration) {
-    let least = tokio::time::sleep(least);
+pub async fn final_flush(grace_end: Instant, at_once: &CancellationToken, min_wait: Duration) {
+    let min_wait = tokio::time::sleep(min_wait);
     tokio::select! {
         () = tokio::time::sleep_until(grace_end.into()) => {}
         () = at_once.cancelled() => {}
     }
-    least.await;
+    min_wait.await;
 }
 
 #[cfg(test)]
@@ -23,7 +23,7 @@ mod tests {
     #[tokio::test]
     async fn the_rest_of_the_grace_period_may_be_used_unless_somebody_hurries() {
         let (at_once, grace_end) = (CancellationToken::new(), Instant::now() + Duration::from_secs(3600));
-        let moments = last_moments(grace_end, &at_once, Duration::ZERO);
+        let moments = final_flush(grace_end, &at_once, Duration::ZERO);
         tokio::pin!(moments);
         tokio::select! {
             biased;
@@ -32,6 +32,6 @@ mod tests {
         }
         at_once.cancel();
         moments.await;
-        last_moments(Instant::now(), &CancellationToken::new(), Duration::ZERO).await;
+        final_flush(Instant::now(), &CancellationToken::new(), Duration::ZERO).await;
     }
 }

@@ -14,9 +14,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use self::dispatcher::Dispatcher;
-use self::final_flush::last_moments;
+use self::final_flush::final_flush;
 use crate::external::workers::ExternalWorkers;
-use crate::machine::shutdown::{Action, Event, SIGN_OFF, Shutdown};
+use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::maintenance::{
     cleaner, daemon_status, heartbeat, hooks, oldest_due, quiet, reaper, scheduler, trials, type_limits,
@@ -27,7 +27,7 @@ use crate::telemetry::spans::AttemptTracer;
 use crate::{Failures, Handlers, WorkerOptions};
 
 /// The pause after the change watcher failed.
-const WATCH_RETRY_PAUSE: Duration = Duration::from_secs(1);
+const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// What [`Pool::start`] needs.
 pub struct Setup {
@@ -171,19 +171,19 @@ impl Pool {
             state.attempts.wait().await;
         };
         tokio::pin!(all_ended);
-        let mut is_hurried = false;
+        let mut is_forced = false;
         while let Some(wake_at) = machine.wake_at() {
             let event = tokio::select! {
                 biased;
                 () = &mut all_ended => Event::AllEnded,
-                () = at_once.cancelled(), if !is_hurried => {
-                    is_hurried = true;
-                    Event::Hurry
+                () = at_once.cancelled(), if !is_forced => {
+                    is_forced = true;
+                    Event::ForceStop
                 }
                 () = tokio::time::sleep_until(wake_at.into()) => Event::Tick,
             };
             if machine.on(event, Instant::now()) == Action::StopGuests {
-                state.events.stopping_guests(is_hurried);
+                state.events.stopping_guests(is_forced);
                 state.leases().close().into_iter().for_each(|handle| handle.stop());
             }
         }
@@ -199,7 +199,7 @@ impl Pool {
             retired = state.store.retire(&state.worker) => if let Err(error) = retired {
                 tracing::warn!("cannot remove the status of this daemon: {error}");
             },
-            () = last_moments(now + grace, &at_once, SIGN_OFF) => {
+            () = final_flush(now + grace, &at_once, DEREGISTER_TIMEOUT) => {
                 tracing::warn!("cannot remove the status of this daemon in time");
             }
         }
@@ -218,7 +218,7 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
             (options.poll_interval, options.max_poll_interval)
         };
         let change = tokio::select! {
-            change = state.store.change(seen, poll, max_poll) => change,
+            change = state.store.wait_for_change(seen, poll, max_poll) => change,
             Ok(()) = options.changed() => continue,
         };
         match change {
@@ -233,7 +233,7 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
             }
             Err(error) => {
                 errors.failed(&state, "watch the queue for new jobs", &error);
-                tokio::time::sleep(WATCH_RETRY_PAUSE.max(poll)).await;
+                tokio::time::sleep(WATCH_RETRY_DELAY.max(poll)).await;
             }
         }
     }

@@ -30,7 +30,7 @@ pub struct CronExpression {
 pub enum ExpressionError {
     /// A word with an @ that is not known.
     #[error("`{0}` is not one of @yearly, @monthly, @weekly, @daily and @hourly")]
-    Nickname(String),
+    UnknownAlias(String),
     /// Too few fields, or too many.
     #[error(
         "it has {0} of the 5 fields minute, hour, day of the month, month and weekday; a sixth, in front, is for seconds"
@@ -107,7 +107,7 @@ fn first_instant(civil: DateTime, zone: &TimeZone) -> Option<Timestamp> {
 fn explain(text: &str) -> ExpressionError {
     let fields: Vec<&str> = text.split_whitespace().collect();
     if text.contains('@') {
-        return ExpressionError::Nickname(text.trim().to_owned());
+        return ExpressionError::UnknownAlias(text.trim().to_owned());
     }
     let is_wrong = |at: usize| {
         let mut alone = vec!["*"; fields.len()];

@@ -38,16 +38,16 @@ impl Recurrence {
         std::iter::successors(self.next_after(instant), |slot| self.next_after(*slot))
     }
 
-    /// Of the slots from `first` to `now`, the last `most`, in order. `first` counts as a slot.
-    pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, most: usize) -> Vec<Timestamp> {
+    /// Of the slots from `first` to `now`, the last `limit`, in order. `first` counts as a slot.
+    pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, limit: usize) -> Vec<Timestamp> {
         // Looks at a short time before `now` first, because there may be years of slots.
-        let mut window = Duration::from_secs(most as u64);
+        let mut window = Duration::from_secs(limit as u64);
         loop {
             let start = first.max(now.before(window));
             let slots = (start == first).then_some(first).into_iter();
             let slots: Vec<_> = slots.chain(self.after(start).take_while(|slot| *slot <= now)).collect();
-            if start == first || slots.len() >= most {
-                return slots[slots.len().saturating_sub(most)..].to_vec();
+            if start == first || slots.len() >= limit {
+                return slots[slots.len().saturating_sub(limit)..].to_vec();
             }
             window = window.saturating_mul(10);
         }

@@ -10,7 +10,7 @@ use crate::machine::dispatch::{Action, Capacity, Dispatch, Event};
 use crate::machine::heartbeat::Heartbeat;
 use crate::machine::leases::Leases;
 use crate::machine::shutdown::Shutdown;
-use crate::machine::steps::StepBook;
+use crate::machine::steps::StepCache;
 
 /// The length of leases.
 pub(super) const LEASE: Duration = Duration::from_secs(3);
@@ -32,7 +32,7 @@ pub(super) struct Guest {
 #[derive(Default)]
 pub(super) struct GuestSteps {
     /// `None` until it is loaded.
-    pub(super) book: Option<StepBook>,
+    pub(super) book: Option<StepCache>,
     /// The step that it is at.
     pub(super) at: usize,
     /// What `begin` returned for this step.

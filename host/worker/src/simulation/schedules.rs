@@ -47,7 +47,7 @@ impl History {
         Self { table, clock, latest: clock, daemons: [None, None, None] }
     }
 
-    fn look(&mut self, daemon: usize) {
+    fn poll(&mut self, daemon: usize) {
         let schedule = self.table.schedules(self.clock).all.remove(0);
         self.daemons[daemon] = match decide(&schedule, self.clock) {
             Decision::Wait(_) => None,
@@ -60,9 +60,9 @@ impl History {
     }
 
     /// Writes what a daemon has decided. If the answer is lost, it tries the same again later.
-    fn write(&mut self, daemon: usize, is_answer_lost: bool) {
+    fn write(&mut self, daemon: usize, is_reply_lost: bool) {
         let Some(tick) = self.daemons[daemon].take() else { return };
-        if is_answer_lost {
+        if is_reply_lost {
             let jobs = tick.jobs.iter().map(|job| NewJob { id: Id::generate(), ..job.clone() }).collect();
             self.daemons[daemon] = Some(Tick { jobs, ..tick.clone() });
         }
@@ -77,7 +77,7 @@ impl History {
     fn step(&mut self, rng: &mut Rng) {
         let daemon = rng.usize(0..self.daemons.len());
         match rng.u32(0..100) {
-            0..40 => self.look(daemon),
+            0..40 => self.poll(daemon),
             40..75 => self.write(daemon, rng.u8(0..8) == 0),
             75..80 => self.daemons[daemon] = None,
             80..97 => self.set_clock(self.clock.after(Duration::from_millis(rng.u64(0..2_500)))),
@@ -90,7 +90,7 @@ impl History {
     }
 
     fn catch_up(&mut self) {
-        self.look(0);
+        self.poll(0);
         self.write(0, false);
     }
 

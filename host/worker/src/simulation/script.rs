@@ -14,7 +14,7 @@ pub(super) const TYPES: [Kind; 6] = [
     Kind { name: "single", limit: Some(1), micros: 100..5_000, steps: 0, gate: Gate::None },
     Kind { name: "rare", limit: None, micros: 20..200, steps: 0, gate: Gate::None },
     Kind { name: "limited", limit: None, micros: 100..100_000, steps: 0, gate: Gate::Total },
-    Kind { name: "grouped", limit: None, micros: 100..50_000, steps: 0, gate: Gate::PerKey },
+    Kind { name: "grouped", limit: None, micros: 100..50_000, steps: 0, gate: Gate::PerGroup },
 ];
 
 /// The groups of the jobs of a type with limits for each.
@@ -27,7 +27,7 @@ pub(super) enum Gate {
     /// All its jobs together.
     Total,
     /// The jobs of each group.
-    PerKey,
+    PerGroup,
 }
 
 /// How jobs of one type behave.
@@ -51,7 +51,7 @@ impl Kind {
         match self.gate {
             Gate::None => TypeLimits::default(),
             Gate::Total => TypeLimits { total: quota, ..TypeLimits::default() },
-            Gate::PerKey => TypeLimits { per_key: quota, ..TypeLimits::default() },
+            Gate::PerGroup => TypeLimits { per_group: quota, ..TypeLimits::default() },
         }
     }
 }
@@ -91,7 +91,7 @@ pub(super) enum Input {
     /// Every call to the store fails.
     Fail { pause: Duration },
     /// Some answers of the store are lost after their commit.
-    LoseAnswers { pause: Duration },
+    LoseReplies { pause: Duration },
     /// A daemon stops serving a type for a while.
     Unserve { daemon: usize, kind: usize, pause: Duration },
     /// The number of slots of a daemon changes.
@@ -133,7 +133,7 @@ impl Script {
 
 fn input(rng: &mut Rng, daemons: usize, is_calm: bool) -> Input {
     let daemon = rng.usize(0..daemons);
-    let millis = |rng: &mut Rng, most: u64| Duration::from_millis(rng.u64(1..=most));
+    let millis = |rng: &mut Rng, max: u64| Duration::from_millis(rng.u64(1..=max));
     match rng.u32(if is_calm { 0..64 } else { 0..105 }) {
         0..55 => Input::Enqueue { via: rng.bool().then_some(daemon), jobs: jobs(rng) },
         55..58 => {
@@ -149,15 +149,15 @@ fn input(rng: &mut Rng, daemons: usize, is_calm: bool) -> Input {
         84..89 => Input::SetClock { by: [-7_200_000, -20_000, -1_500, 1_500, 20_000, 7_200_000][rng.usize(0..6)] },
         89..93 => Input::Lock { pause: millis(rng, 8_000) },
         93..97 => Input::Fail { pause: millis(rng, 5_000) },
-        97..102 => Input::LoseAnswers { pause: millis(rng, 3_000) },
+        97..102 => Input::LoseReplies { pause: millis(rng, 3_000) },
         _ => Input::PowerCut { down: millis(rng, 2_000), clock: [-7_200_000, -1_500, 0][rng.usize(0..3)] },
     }
 }
 
 fn jobs(rng: &mut Rng) -> Vec<Job> {
     let kind = rng.usize(0..TYPES.len());
-    let most = [20, 5, 24, 20, 12, 12][kind];
-    let count = if rng.bool() { 1 } else { rng.usize(1..most) };
+    let max = [20, 5, 24, 20, 12, 12][kind];
+    let count = if rng.bool() { 1 } else { rng.usize(1..max) };
     let job = |rng: &mut Rng| {
         let kind = if rng.u8(0..4) == 0 { rng.usize(0..TYPES.len()) } else { kind };
         Job {
@@ -165,7 +165,7 @@ fn jobs(rng: &mut Rng) -> Vec<Job> {
             priority: rng.i16(-1..=1),
             delay: Duration::from_millis(if rng.u8(0..5) == 0 { rng.u64(0..4_000) } else { 0 }),
             max_attempts: rng.u32(1..=3),
-            group: (TYPES[kind].gate == Gate::PerKey && rng.u8(0..8) > 0).then(|| rng.usize(0..GROUPS)),
+            group: (TYPES[kind].gate == Gate::PerGroup && rng.u8(0..8) > 0).then(|| rng.usize(0..GROUPS)),
         }
     };
     (0..count).map(|_| job(rng)).collect()

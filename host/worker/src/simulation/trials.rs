@@ -22,7 +22,7 @@ const GOOD: Digest = Digest([0; 32]);
 const MAX_ATTEMPTS: u32 = 3;
 
 /// A look that leads to this many others doesn't end.
-const MOST_LOOKS: usize = 3;
+const MAX_POLLS: usize = 3;
 
 #[derive(Clone, Debug)]
 enum Event {
@@ -31,7 +31,7 @@ enum Event {
     Deploy(u8),
     /// A daemon loads the file.
     Notice(Index),
-    Look(Index),
+    Poll(Index),
     Start(Index),
     End(Index, Index),
     /// A daemon stops, gives back its jobs, and is started again.
@@ -46,7 +46,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         2 => (1..4_usize).prop_map(Event::Enqueue),
         1 => (0..4_u8).prop_map(Event::Deploy),
         2 => daemon().prop_map(Event::Notice),
-        4 => daemon().prop_map(Event::Look),
+        4 => daemon().prop_map(Event::Poll),
         8 => daemon().prop_map(Event::Start),
         8 => (daemon(), any::<Index>()).prop_map(|(daemon, attempt)| Event::End(daemon, attempt)),
         1 => daemon().prop_map(Event::Restart),
@@ -105,7 +105,7 @@ impl World {
             }
             Event::Deploy(version) => self.file = Digest([version; 32]),
             Event::Notice(daemon) => self.daemons[daemon.index(count)].newest = Some(self.file),
-            Event::Look(daemon) => self.look(daemon.index(count)),
+            Event::Poll(daemon) => self.poll(daemon.index(count)),
             Event::Start(daemon) => self.start(daemon.index(count)),
             Event::End(daemon, attempt) => {
                 let daemon = daemon.index(count);
@@ -117,30 +117,30 @@ impl World {
             Event::Restart(daemon) => {
                 let stopped = std::mem::take(&mut self.daemons[daemon.index(count)]);
                 for attempt in stopped.running {
-                    self.table.give_back(Receipt::of(&attempt.job, Duration::ZERO), self.now);
+                    self.table.requeue(Receipt::of(&attempt.job, Duration::ZERO), self.now);
                 }
             }
             Event::Release => _ = self.table.release_version(&self.work, self.now),
         }
     }
 
-    fn look(&mut self, daemon: usize) {
+    fn poll(&mut self, daemon: usize) {
         let Some(version) = self.daemons[daemon].newest else { return };
-        for _ in 0..MOST_LOOKS {
+        for _ in 0..MAX_POLLS {
             let records = self.table.versions();
             let daemon = &mut self.daemons[daemon];
             let is_counted = |record: &&VersionRecord| record.state != VersionState::Good;
             daemon.counted = records.iter().filter(is_counted).map(|record| record.digest).collect();
             let newest = BTreeMap::from([(self.work.clone(), version)]);
             let mut again = false;
-            for action in daemon.machine.look(&newest, &records, |_| Some(&self.rules)) {
+            for action in daemon.machine.poll(&newest, &records, |_| Some(&self.rules)) {
                 match action {
                     Action::Activate(job_type, digest) => {
                         self.table.activate_version(&job_type, digest, self.now);
                         again = true;
                     }
                     Action::Admit(_, decision) => daemon.admitted = decision.versions,
-                    Action::GiveBack(job_type, digest) => _ = self.table.give_back_spent(&job_type, digest),
+                    Action::Refund(job_type, digest) => _ = self.table.refund_attempts(&job_type, digest),
                     Action::Passed(_, digest) => assert_eq!(digest, GOOD),
                     Action::Report(..) => panic!("nobody asked for a report"),
                 }
@@ -155,7 +155,7 @@ impl World {
                 return;
             }
         }
-        panic!("{MOST_LOOKS} looks were not enough");
+        panic!("{MAX_POLLS} looks were not enough");
     }
 
     fn states(&self) -> BTreeMap<Digest, VersionState> {
@@ -199,7 +199,7 @@ impl World {
             for daemon in 0..self.daemons.len() {
                 self.now = self.now.after(Duration::from_millis(1));
                 self.daemons[daemon].newest = Some(self.file);
-                self.look(daemon);
+                self.poll(daemon);
                 self.start(daemon);
                 while !self.daemons[daemon].running.is_empty() {
                     self.end(daemon, 0);

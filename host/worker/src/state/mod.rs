@@ -51,7 +51,7 @@ pub(crate) struct PoolState {
     /// Cancelled when no work is left.
     pub(crate) drained: CancellationToken,
     /// Whether an operator wants this daemon to claim no more jobs.
-    pub(crate) is_drained: watch::Sender<bool>,
+    pub(crate) is_quiet: watch::Sender<bool>,
     /// The name in the `worker` column. Each start has a new one: a restarted daemon doesn't own its predecessor's jobs.
     pub(crate) worker: WorkerName,
     pub(crate) started_at: Timestamp,
@@ -76,7 +76,7 @@ pub(crate) enum DispatcherMessage {
     /// An event for its state machine.
     Event(Event),
     /// The answer to a claim. Its leases hold at least until their length after `asked`.
-    Claimed { number: u64, asked: Instant, answer: Result<Claims, StoreError> },
+    Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
 }
 
 impl PoolState {
@@ -103,7 +103,7 @@ impl PoolState {
             queue_lost: CancellationToken::new(),
             drain_requested: CancellationToken::new(),
             drained: CancellationToken::new(),
-            is_drained: watch::Sender::default(),
+            is_quiet: watch::Sender::default(),
             worker: WorkerName::new(worker_name()),
             started_at: Timestamp::now(),
             wake: Notify::new(),

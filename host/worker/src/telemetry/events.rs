@@ -26,7 +26,7 @@ use crate::machine::log_limit::{Admission, LogLimit, WINDOW};
 const LISTED: usize = 10;
 
 /// Pause between two reports of what the shutdown waits for.
-const WAITING_PAUSE: Duration = Duration::from_secs(5);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Deletions that are logged even while there are more to come.
 const MANY_DELETED: usize = 10_000;
@@ -151,7 +151,7 @@ impl JobEvents {
                     tracing::debug!(job = %id(), "type" = %job_type, attempt, trace_id, %due_at, "job snoozed");
                 }
             }
-            AttemptEnd::GiveBack => {
+            AttemptEnd::Requeue => {
                 tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, "running job stopped and given back");
             }
         }
@@ -188,7 +188,7 @@ impl JobEvents {
     }
 
     /// Claimed jobs were given back before their guests started.
-    pub(crate) fn released(&self, jobs: usize) {
+    pub(crate) fn unclaimed(&self, jobs: usize) {
         tracing::debug!(jobs, "claimed jobs given back before they started");
     }
 
@@ -202,9 +202,9 @@ impl JobEvents {
     }
 
     /// What still runs is stopped: the grace period is over, or a second signal came before.
-    pub(crate) fn stopping_guests(&self, is_hurried: bool) {
+    pub(crate) fn stopping_guests(&self, is_forced: bool) {
         if let Some(running) = self.list_running() {
-            let why = if is_hurried { "asked to stop at once" } else { "the shutdown grace period is over" };
+            let why = if is_forced { "asked to stop at once" } else { "the shutdown grace period is over" };
             tracing::warn!("{why}: stopping {running}");
         }
     }
@@ -282,7 +282,7 @@ pub(crate) async fn report_suppressed(events: Arc<JobEvents>) {
 pub(crate) async fn report_waiting(events: Arc<JobEvents>) {
     while let Some(running) = events.list_running() {
         tracing::info!("the shutdown waits for {running}");
-        tokio::time::sleep(WAITING_PAUSE).await;
+        tokio::time::sleep(REPORT_INTERVAL).await;
     }
 }
 

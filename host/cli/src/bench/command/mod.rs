@@ -5,8 +5,10 @@ pub mod report;
 
 use std::process::ExitCode;
 
+pub use jobq_daemon::api::parse::duration;
+
 use super::BenchError;
-pub use crate::args::parse::{duration, positive};
+pub use crate::args::parse::positive;
 pub use crate::context::{Context, Global};
 use crate::exit::{self, Code, Failure};
 use crate::print::log;

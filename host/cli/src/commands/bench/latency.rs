@@ -7,7 +7,7 @@ use crate::args::parse::positive;
 use crate::bench::Percentiles;
 use crate::bench::command::arguments::{Durability, WorkspaceArgs, pool_options};
 use crate::bench::command::report::{once, print};
-use crate::bench::latency::{Plan, Report, measure, write_as_another_program};
+use crate::bench::latency::{Plan, Report, measure, write_as_external_process};
 use crate::context::Context;
 use crate::print::output;
 use crate::print::output::Column;
@@ -25,7 +25,7 @@ Examples:
   jobq bench latency --samples 1000 -o json";
 
 /// What starts the other process.
-const FOREIGN_WRITER: [&str; 2] = ["bench", "foreign-writer"];
+const EXTERNAL_WRITER: [&str; 2] = ["bench", "foreign-writer"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -44,7 +44,7 @@ pub(crate) struct Args {
 
 /// Arguments of the other process.
 #[derive(Debug, clap::Args)]
-pub(crate) struct ForeignWriterArgs {
+pub(crate) struct ExternalWriterArgs {
     /// The directory of the queue
     queue_dir: PathBuf,
     durability: Durability,
@@ -54,12 +54,12 @@ pub(crate) struct ForeignWriterArgs {
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     let options = pool_options(&context.settings()?);
     let plan = Plan { samples: args.samples, jobs: args.jobs, durability: args.durability.into() };
-    let report = args.workspace.run(async |workspace| measure(plan, &options, &FOREIGN_WRITER, &workspace).await)?;
+    let report = args.workspace.run(async |workspace| measure(plan, &options, &EXTERNAL_WRITER, &workspace).await)?;
     print(context, &report, text, &report.delivered_once)
 }
 
-pub(super) fn run_foreign_writer(args: &ForeignWriterArgs, context: &Context) -> anyhow::Result<()> {
-    context.block_on(write_as_another_program(&args.queue_dir, args.durability.into(), args.samples))
+pub(super) fn run_external_writer(args: &ExternalWriterArgs, context: &Context) -> anyhow::Result<()> {
+    context.block_on(write_as_external_process(&args.queue_dir, args.durability.into(), args.samples))
 }
 
 fn text(report: &Report) -> String {

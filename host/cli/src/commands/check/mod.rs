@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jobq_daemon::api::external::is_external;
 use jobq_daemon::api::{schedules, when};
 use jobq_daemon::config;
-use jobq_daemon::config::{Database, Look, Problem, Settings, Written};
+use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
 use jobq_queue::{JobType, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, ignored, load_file, not_pinned};
@@ -132,7 +132,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let are_none = problems.is_empty();
     let report = Report { problems, notes, ungranted, types, external, schedules };
     match context.format() {
-        Format::Table => output::print(&people(&findings, args.settings_only))?,
+        Format::Table => output::print(&render_text(&findings, args.settings_only))?,
         format => output::one(format, &report, String::new)?,
     }
     Ok(match (are_settings_valid, are_none) {
@@ -288,12 +288,12 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
     let rule = settings.worker.job_types.of(name);
     let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
-    let (unasked, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
+    let (no_worker_warning, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
     for what in wanted {
         let note = format!("type `{name}` imports {}, which is not granted under `[jobs.{name}]`", what.text);
         findings.notes.push(written.note(&["jobs", name], &note));
     }
-    for what in unasked {
+    for what in no_worker_warning {
         findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", what.text));
     }
     let minimum = version.plugin().minimum_memory();
@@ -375,11 +375,11 @@ fn check_directories(settings: &Settings, written: &Written, findings: &mut Find
     }
 }
 
-fn people(findings: &Findings, is_settings_only: bool) -> String {
-    let look = if terminal::has_colour(&std::io::stdout()) { Look::Colour } else { Look::Plain };
+fn render_text(findings: &Findings, is_settings_only: bool) -> String {
+    let style = if terminal::has_colour(&std::io::stdout()) { RenderStyle::Colour } else { RenderStyle::Plain };
     let mut parts = Vec::new();
     if !findings.problems.is_empty() {
-        parts.push(config::render(&findings.problems, look) + "\n");
+        parts.push(config::render(&findings.problems, style) + "\n");
     }
     parts.extend(findings.notes.iter().map(|note| format!("note: {note}\n")));
     if !findings.ungranted.is_empty() {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jobq_daemon::api::when;
 use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
-use jobq_queue::{ForeignFile, PostgresOptions, Timestamp};
+use jobq_queue::{PostgresOptions, Timestamp, UnownedFile};
 
 use super::memory_limit;
 use super::memory_limit::MemoryLimit;
@@ -32,7 +32,7 @@ pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obsta
     let Some(files) = server.tls.as_ref().filter(|_| server.listen.is_some()) else { return Ok(None) };
     let certificate = Certificate::load(files);
     let certificate =
-        certificate.map_err(|error| Obstacle { message: error.to_string(), help: error.cure().to_owned() })?;
+        certificate.map_err(|error| Obstacle { message: error.to_string(), help: error.hint().to_owned() })?;
     let now = Timestamp::now();
     if let Some(message) = certificate.problem(now) {
         return Err(Obstacle { message, help: "renew it; a running daemon reads it again at SIGHUP".to_owned() });
@@ -45,8 +45,8 @@ pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obsta
 
 /// Why the database cannot be used; `None` if it can. Actually creates a file beside it, as SQLite does.
 pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
-    if let Some(file) = ForeignFile::at(database) {
-        return Some(Obstacle { message: file.to_string(), help: file.cure() });
+    if let Some(file) = UnownedFile::at(database) {
+        return Some(Obstacle { message: file.to_string(), help: file.hint() });
     }
     let help = "`jobq run` needs write access to the database and its directory; `queue.database` names the file";
     database_problem(database).map(|message| Obstacle { message, help: help.to_owned() })
@@ -116,7 +116,7 @@ fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
 
 /// A note if the slots may need more memory than there is. Each type has a limit, and perhaps a concurrency of its own.
 pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
-    let needed = most_memory(slots, types);
+    let needed = max_total_memory(slots, types);
     let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;
     let (needed_text, limit) = (size(needed), size(bytes));
     (needed > bytes).then(|| {
@@ -128,11 +128,11 @@ pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<
 }
 
 /// The most memory that the slots can use together: the types with the highest limits come first.
-fn most_memory(slots: u32, mut types: Vec<(u64, Option<u32>)>) -> u64 {
+fn max_total_memory(slots: u32, mut types: Vec<(u64, Option<u32>)>) -> u64 {
     types.sort_by(|a, b| b.cmp(a));
     let (mut free, mut sum) = (slots, 0_u64);
     for (memory, concurrency) in types {
-        let taken = concurrency.map_or(free, |most| most.min(free));
+        let taken = concurrency.map_or(free, |limit| limit.min(free));
         sum = sum.saturating_add(memory.saturating_mul(u64::from(taken)));
         free -= taken;
     }
@@ -148,11 +148,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_most_memory_respects_the_concurrency_of_each_type() {
-        assert_eq!(most_memory(8, vec![]), 0);
-        assert_eq!(most_memory(8, vec![(10, None), (100, None)]), 800);
-        assert_eq!(most_memory(8, vec![(10, None), (100, Some(2))]), 260);
-        assert_eq!(most_memory(8, vec![(10, Some(1)), (100, Some(2))]), 210);
+    fn the_max_total_memory_respects_the_concurrency_of_each_type() {
+        assert_eq!(max_total_memory(8, vec![]), 0);
+        assert_eq!(max_total_memory(8, vec![(10, None), (100, None)]), 800);
+        assert_eq!(max_total_memory(8, vec![(10, None), (100, Some(2))]), 260);
+        assert_eq!(max_total_memory(8, vec![(10, Some(1)), (100, Some(2))]), 210);
     }
 
     #[test]

@@ -23,10 +23,10 @@ use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::log::LogArgs;
 use crate::print::output;
-use crate::print::output::{Format, talk};
+use crate::print::output::{Format, print_stderr};
 
 /// How long nothing may happen: a slow machine compiles a plugin for many seconds.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often to check the progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -51,7 +51,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let project = DemoProject::create(args.database.as_deref()).context("cannot create a directory for the demo")?;
-    talk(format!("A fresh directory: {}", project.dir().display()));
+    print_stderr(format!("A fresh directory: {}", project.dir().display()));
     let store = match jobq_queue::open(project.settings()?.store_options(None), OpenMode::Create) {
         Ok(store) => store,
         Err(error) => {
@@ -76,12 +76,12 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     let (handlers, _registry) =
         jobq_daemon::start_plugins(&settings, settings.plugins.clone(), compiler::child_process())?;
     let pool = Pool::start(Setup { store: store.clone(), handlers, options: settings.worker, tracer: None });
-    talk("The daemon is ready. Jobs wait until their plugin is compiled.\n");
+    print_stderr("The daemon is ready. Jobs wait until their plugin is compiled.\n");
 
     let mut demo_jobs = Vec::new();
     for demo_job in jobs::all()? {
-        let answers = store.enqueue(vec![demo_job.job.clone()]).await?;
-        let id = answers.first().context("the store returned no answer")?.id().clone();
+        let results = store.enqueue(vec![demo_job.job.clone()]).await?;
+        let id = results.first().context("the store returned no answer")?.id().clone();
         if demo_job.status == Status::Cancelled {
             store.cancel(&id).await?;
         }
@@ -120,8 +120,8 @@ async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result
             (last, changed_at) = (line, Instant::now());
         }
         let ended: u64 = counts.iter().filter(|(status, _)| status.is_terminal()).map(|(_, count)| count).sum();
-        if ended >= demo_jobs.len() as u64 || changed_at.elapsed() > PATIENCE {
-            talk(if is_terminal { "\n" } else { "" });
+        if ended >= demo_jobs.len() as u64 || changed_at.elapsed() > TIMEOUT {
+            print_stderr(if is_terminal { "\n" } else { "" });
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Settings};
 
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 use crate::shipped::PLUGINS;
 
 /// The input file.
@@ -82,7 +82,7 @@ impl DemoProject {
             None => "the queue in jobq.db".to_owned(),
             Some(schema) => format!("the queue in the schema {schema}; `DROP SCHEMA {schema} CASCADE` deletes it"),
         };
-        talk(format!(
+        print_stderr(format!(
             "\nEverything is in {dir}: mails in outbox/, reports in reports/, {queue}.\n\
              Try, with jobq on your PATH:\n  \
              cd {dir}\n  \

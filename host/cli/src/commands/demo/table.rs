@@ -13,13 +13,13 @@ use crate::print::{output, render, terminal};
 pub(super) fn of(finished: &[FinishedJob]) -> String {
     let columns = [
         Column::Cut("JOB"),
-        Column::Spare("TYPE"),
+        Column::Optional("TYPE"),
         Column::Whole("STATUS"),
         Column::Cut("ATTEMPTS"),
-        Column::Spare("TIME"),
-        Column::Spare("FUEL"),
-        Column::Spare("MEMORY"),
-        Column::Spare("WHY"),
+        Column::Optional("TIME"),
+        Column::Optional("FUEL"),
+        Column::Optional("MEMORY"),
+        Column::Optional("WHY"),
         Column::Whole("RESULT"),
     ];
     output::table(columns, finished.iter().map(row))

@@ -21,7 +21,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::steps_file::StepsFile;
 use crate::exit::{Code, Failure};
-use crate::print::output::{cell, talk};
+use crate::print::output::{cell, print_stderr};
 use crate::print::render;
 
 /// How often the output of a running guest is collected.
@@ -277,7 +277,7 @@ impl Attempt {
         let delay = |delay: Duration| jobq_duration::format(delay);
         let so_far = format!("attempt {} of {}", self.attempt, self.max_attempts);
         match &self.end {
-            AttemptEnd::Complete(_) | AttemptEnd::GiveBack => None,
+            AttemptEnd::Complete(_) | AttemptEnd::Requeue => None,
             AttemptEnd::Snooze(after) => {
                 Some(format!("the daemon would run it again in {}", delay(snooze_delay(*after))))
             }
@@ -297,14 +297,14 @@ impl Attempt {
             "would not enqueue, because the attempt did not complete:"
         };
         for job in &self.follow_ups {
-            talk(format!("{prefix} {}", job.text()));
+            print_stderr(format!("{prefix} {}", job.text()));
         }
     }
 
     /// Prints the guest's log to stderr.
     pub(super) fn print_log(&self, indent: &str) {
         let text = |line: &LogLine| format!("{indent}{}", render::indented(&line.text(), indent.len()));
-        self.log.iter().for_each(|line| talk(text(line)));
+        self.log.iter().for_each(|line| print_stderr(text(line)));
     }
 }
 

@@ -97,7 +97,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let report = report(&file, &bytes, digest, loaded.as_ref().ok(), compiled);
     let problem = loaded.as_ref().err().map(ToString::to_string);
     let report = Report { problem, ..report };
-    output::one(context.format(), &report, || people(&report))?;
+    output::one(context.format(), &report, || render_text(&report))?;
     match report.problem {
         None => Ok(Code::Ok),
         Some(problem) => {
@@ -145,7 +145,7 @@ const fn kind(kind: Kind) -> &'static str {
     }
 }
 
-fn people(report: &Report) -> String {
+fn render_text(report: &Report) -> String {
     let lines = facts(report).into_iter().map(|(name, value)| format!("{name:<12}{value}"));
     let mut text = lines.collect::<Vec<_>>().join("\n");
     if !report.imports.is_empty() {

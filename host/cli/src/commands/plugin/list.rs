@@ -20,21 +20,24 @@ Examples:
 
 pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
-    let facts = look(&settings, context)?;
+    let facts = inspect(&settings, context)?;
     let mut rows = PluginObject::all(&facts);
     if rows.is_empty() {
-        output::talk(format!("{}; with these settings, a daemon would serve", daemons::describe(&facts.daemons)));
+        output::print_stderr(format!(
+            "{}; with these settings, a daemon would serve",
+            daemons::describe(&facts.daemons)
+        ));
         let known = known_types(&settings).into_iter();
         rows = known.map(|name| PluginObject::without_daemon(name, &facts.states, &settings)).collect();
     }
-    output::many(context.format(), &rows, || people(&rows, &facts.states))?;
+    output::many(context.format(), &rows, || render_text(&rows, &facts.states))?;
     daemons::mixed_versions(&facts.daemons, Timestamp::now())
         .iter()
-        .for_each(|text| output::talk(format!("note: {text}")));
+        .for_each(|text| output::print_stderr(format!("note: {text}")));
     Ok(Code::Ok)
 }
 
-fn look(settings: &Settings, context: &Context) -> anyhow::Result<PluginFacts> {
+fn inspect(settings: &Settings, context: &Context) -> anyhow::Result<PluginFacts> {
     match context.open_to_read(settings) {
         Ok(store) => context.block_on(async { Ok(PluginFacts::read(&*store).await?) }),
         Err(error) if exit::code_of(&error) == Code::NotFound => Ok(PluginFacts::default()),
@@ -42,15 +45,15 @@ fn look(settings: &Settings, context: &Context) -> anyhow::Result<PluginFacts> {
     }
 }
 
-fn people(rows: &[PluginObject], states: &TypeStates) -> String {
+fn render_text(rows: &[PluginObject], states: &TypeStates) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Cut("FILE"),
         Column::Whole("STATE"),
         Column::Whole("SINCE"),
         Column::Whole("ATTEMPTS"),
-        Column::Spare("DIGEST"),
-        Column::Spare("WORKER"),
+        Column::Optional("DIGEST"),
+        Column::Optional("WORKER"),
     ];
     let short = |digest: &String| render::short_digest(digest);
     let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());

@@ -79,14 +79,14 @@ pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
     for need in needs {
         let name = bare(&need.interface);
         let package = name.split('/').next().unwrap_or(name);
-        let cure = match &need.access {
+        let hint = match &need.access {
             Access::Free | Access::Granted(_) | Access::Denied(_) => continue,
             Access::Missing(line) => line,
         };
         // These packages are granted by interface, the others as a whole.
         let what = if matches!(package, "jobq:handler" | "wasi:cli") { name } else { package };
         let is_unasked = !matches!(package, "jobq:handler" | "wasi:http");
-        let found = Missing { text: format!("{what} ({cure})"), is_unasked };
+        let found = Missing { text: format!("{what} ({hint})"), is_unasked };
         if !missing.contains(&found) {
             missing.push(found);
         }

@@ -82,7 +82,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         files: files.iter().map(|file| file.path.as_str()).collect(),
         next: next(&target, &args.name, &files),
     };
-    output::one(context.format(), &report, || people(&report))?;
+    output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
 }
 
@@ -165,7 +165,7 @@ fn next(target: &Path, name: &str, files: &[TemplateFile]) -> [String; 3] {
     [format!("cd {}", target.display()), build.to_owned(), format!("jobq plugin run {name}.wasm '{{\"n\": 2}}'")]
 }
 
-fn people(report: &Report<'_>) -> String {
+fn render_text(report: &Report<'_>) -> String {
     let [enter, build, try_it] = &report.next;
     format!(
         "created {}:\n  {}\n\nnext:\n  {enter}\n  {build:<44}  # see README.md for what it needs and how to test\n  \

@@ -12,7 +12,7 @@ use jobq_worker::JobTypeOptions;
 use crate::compiler;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 use crate::print::terminal::LiveLine;
 use crate::user_cache::users_cache;
 
@@ -110,7 +110,7 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
         if !settings.names(asked) && settings.file.is_some() {
             let near = suggest::closest(asked, settings.plugins.types.keys().map(String::as_str));
             let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-            talk(format!("note: the defaults apply, because jobq.toml has no `[jobs.{asked}]`{near}"));
+            print_stderr(format!("note: the defaults apply, because jobq.toml has no `[jobs.{asked}]`{near}"));
         }
         return Ok(job_type);
     }
@@ -124,7 +124,9 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     let served: Vec<_> = served.map(|(other, _)| format!("`{other}`")).collect();
     if !settings.names(job_type.as_str()) && !served.is_empty() {
         let types = served.join(", ");
-        talk(format!("note: the defaults apply; in jobq.toml, {name} serves {types}: use `--type` to run it as that"));
+        print_stderr(format!(
+            "note: the defaults apply; in jobq.toml, {name} serves {types}: use `--type` to run it as that"
+        ));
     }
     Ok(job_type)
 }

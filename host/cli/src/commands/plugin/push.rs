@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::plugin_file::{FileArgs, PluginFile};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output::talk;
+use crate::print::output::print_stderr;
 use crate::print::{output, render};
 
 /// Examples for `--help`.
@@ -56,12 +56,12 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         format!("pushed {} as `{}`", render::short_digest(&pushed.digest), pushed.r#type)
     })?;
     if !plugin.settings.plugins.fetches {
-        talk(
+        print_stderr(
             "note: only daemons with `source = \"database\"` in [plugins] fetch it; here, the setting is \"directory\""
                 .to_owned(),
         );
     } else if running.is_empty() {
-        talk(format!("note: {}", daemons::describe(&running)));
+        print_stderr(format!("note: {}", daemons::describe(&running)));
     }
     Ok(Code::Ok)
 }

@@ -18,7 +18,7 @@ use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure, report_error};
 use crate::print::output;
-use crate::print::output::{Format, cell, talk};
+use crate::print::output::{Format, cell, print_stderr};
 
 /// Characters of a result in the line of a case.
 const SHOWN: usize = 100;
@@ -139,7 +139,7 @@ async fn one(
     steps: Option<&Arc<StepsFile>>,
     format: Format,
 ) -> anyhow::Result<Code> {
-    let attempt = setup.attempt(payload, number, steps, |line| talk(attempt::line(line))).await?;
+    let attempt = setup.attempt(payload, number, steps, |line| print_stderr(attempt::line(line))).await?;
     match (format, &attempt.result) {
         (Format::Table, None) => {}
         (Format::Table, Some(result)) => output::print(result)?,
@@ -150,10 +150,10 @@ async fn one(
     }
     attempt.print_follow_ups();
     if let Some(step) = steps.and_then(|steps| steps.missed_crash()) {
-        talk(format!("nothing crashed: this attempt did not finish a step `{}`", cell(step, SHOWN)));
+        print_stderr(format!("nothing crashed: this attempt did not finish a step `{}`", cell(step, SHOWN)));
     }
     let next = attempt.next().map_or(String::new(), |next| format!("; {next}"));
-    talk(format!("{}{next}", attempt.summary()));
+    print_stderr(format!("{}{next}", attempt.summary()));
     Ok(attempt.code())
 }
 
@@ -173,7 +173,7 @@ async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) ->
     for case in cases {
         let run = setup.attempt(&case.payload, case.attempt.unwrap_or(number), None, |_| {}).await?;
         if run.was_stopped() {
-            talk(format!("stopped by Ctrl-C in line {}", case.line));
+            print_stderr(format!("stopped by Ctrl-C in line {}", case.line));
             return Ok(Code::Interrupted);
         }
         let difference = case.difference(&run);
@@ -190,7 +190,7 @@ async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) ->
         output::many(format, &results, String::new)?;
     }
     let failed = results.iter().filter(|result| !result.passed).count();
-    talk(format!("{} passed, {failed} failed", results.len() - failed));
+    print_stderr(format!("{} passed, {failed} failed", results.len() - failed));
     Ok(if failed == 0 { Code::Ok } else { Code::Unexpected })
 }
 

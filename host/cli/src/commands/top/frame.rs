@@ -33,11 +33,11 @@ pub(super) struct Facts {
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// The most running jobs that are read.
-const MOST_RUNNING: usize = 200;
+const MAX_RUNNING: usize = 200;
 
 impl Facts {
     pub(super) async fn read(store: &dyn Store) -> Result<Self, StoreError> {
-        let filter = Filter { states: vec![Status::Running], limit: MOST_RUNNING, ..Filter::default() };
+        let filter = Filter { states: vec![Status::Running], limit: MAX_RUNNING, ..Filter::default() };
         let mut running = store.summaries(filter).await?.jobs;
         running.retain(|job| job.status == Status::Running);
         running.sort_by_key(|job| job.started_at);
@@ -97,7 +97,7 @@ impl Facts {
     }
 
     /// The types with jobs that wait, run or are dead, or that have run lately; the busiest first.
-    fn types(&self, most: usize) -> String {
+    fn types(&self, limit: usize) -> String {
         let idle = |job_type: &String| TypeOverview { job_type: job_type.clone(), ..TypeOverview::default() };
         let known = |job_type: &&String| self.overview.types.iter().any(|found| found.job_type == **job_type);
         let others = self.recent.keys().filter(|job_type| !known(job_type)).map(idle);
@@ -118,9 +118,9 @@ impl Facts {
             Column::Whole("RUNNING"),
             Column::Whole("FAILED"),
             Column::Whole("DEAD"),
-            Column::Spare("PER MINUTE"),
-            Column::Spare("ERRORS"),
-            Column::Spare("RUN P95"),
+            Column::Optional("PER MINUTE"),
+            Column::Optional("ERRORS"),
+            Column::Optional("RUN P95"),
             Column::Whole("OLDEST DUE"),
         ];
         let row = |found: &TypeOverview| {
@@ -144,16 +144,16 @@ impl Facts {
                 Cell::new(due),
             ]
         };
-        output::table(columns, types.iter().take(most).map(row))
+        output::table(columns, types.iter().take(limit).map(row))
     }
 
-    fn running(&self, most: usize, settings: &Settings) -> String {
+    fn running(&self, limit: usize, settings: &Settings) -> String {
         let columns = [
             Column::Whole("RUNNING JOB"),
             Column::Cut("TYPE"),
             Column::Whole("FOR"),
-            Column::Spare("ATTEMPT"),
-            Column::Spare("PROGRESS"),
+            Column::Optional("ATTEMPT"),
+            Column::Optional("PROGRESS"),
             Column::Extra("WORKER"),
         ];
         let row = |job: &JobSummary| {
@@ -167,7 +167,7 @@ impl Facts {
                 cell(job.worker.as_deref().unwrap_or_default(), 60),
             ]
         };
-        output::table(columns, self.running.iter().take(most).map(row))
+        output::table(columns, self.running.iter().take(limit).map(row))
     }
 }
 

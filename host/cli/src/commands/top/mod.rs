@@ -38,7 +38,7 @@ pub(crate) struct Args {
 }
 
 /// The shortest time between two looks.
-const SHORTEST: Duration = Duration::from_millis(200);
+const MIN_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if context.format() != Format::Table || !terminal::moves_cursor(&io::stdout()) {
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let listen = |kind| signal(kind).context("cannot listen to signals");
         let (mut resized, mut interrupted, mut terminated) =
             (listen(SignalKind::window_change())?, listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
-        let mut ticks = interval(args.every.max(SHORTEST));
+        let mut ticks = interval(args.every.max(MIN_INTERVAL));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // An error must not be drawn over.
         let mut facts = Facts::read(&*store).await?;

@@ -44,7 +44,7 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("max_attempts", max_attempts(i32::MAX.unsigned_abs()), &mut policy.max_attempts);
     section.key("backoff", backoff(), &mut policy.backoff);
     section.key("retry", by_outcome(), &mut policy.by_outcome);
-    section.key("hold_key_on_retry_after", kind::boolean(), &mut options.hold_key_on_retry_after);
+    section.key("hold_key_on_retry_after", kind::boolean(), &mut options.hold_group_on_retry_after);
     section.key("steps", kind::word(STEPS), &mut options.step_reuse);
     section.key("keep_steps", kind::boolean(), &mut options.keep_steps);
     section.key("trial", trial(), &mut options.trial);
@@ -62,8 +62,8 @@ fn priority<'k>() -> Kind<'k, Priority> {
     priority.map(|priority| Priority::try_from(priority).unwrap_or_default())
 }
 
-fn max_attempts<'k>(most: u32) -> Kind<'k, u32> {
-    let number = integer(1..=i64::from(most), "a number of attempts").help("1 runs a job once, without a retry");
+fn max_attempts<'k>(max: u32) -> Kind<'k, u32> {
+    let number = integer(1..=i64::from(max), "a number of attempts").help("1 runs a job once, without a retry");
     number.map(|number| u32::try_from(number).unwrap_or(u32::MAX))
 }
 
@@ -79,22 +79,22 @@ fn by_outcome<'k>() -> Kind<'k, BTreeMap<Outcome, OutcomePolicy>> {
 
 fn after_outcome<'k>() -> Kind<'k, OutcomePolicy> {
     section::table(|section, policy: &mut OutcomePolicy| {
-        let most = max_attempts(OutcomePolicy::MOST_ATTEMPTS).doc("Attempts with this outcome before a job is dead.");
-        policy.max_attempts = section.optional("max_attempts", most);
+        let max = max_attempts(OutcomePolicy::MAX_ATTEMPTS).doc("Attempts with this outcome before a job is dead.");
+        policy.max_attempts = section.optional("max_attempts", max);
         let backoff = backoff().doc("The delay after this outcome. It doubles with each attempt that ends like this.");
         policy.backoff = section.optional("backoff", backoff);
     })
 }
 
-/// An outcome that `fits`; `misfit` says what is wrong with the others.
-fn outcome<'k>(fits: fn(Outcome) -> bool, misfit: &'static str) -> Kind<'k, Outcome> {
+/// An outcome that `fits`; `mismatch_message` says what is wrong with the others.
+fn outcome<'k>(fits: fn(Outcome) -> bool, mismatch_message: &'static str) -> Kind<'k, Outcome> {
     let names = move || Outcome::ALL.into_iter().filter(move |outcome| fits(*outcome)).map(Outcome::as_str);
     let read = move |setting: &Setting<'_>| -> Result<Outcome, Problem> {
         let word = setting.text("the name of an outcome")?;
         let expected = || format!("expected one of {}", names().collect::<Vec<_>>().join(", "));
         match Outcome::parse(word) {
             Some(outcome) if fits(outcome) => Ok(outcome),
-            Some(_) => Err(setting.problem(&format!("names `{}`, which {misfit}", shown(word)), expected())),
+            Some(_) => Err(setting.problem(&format!("names `{}`, which {mismatch_message}", shown(word)), expected())),
             None => {
                 let problem = setting.problem(&format!("names `{}`, which is not an outcome", shown(word)), expected());
                 Err(match suggest::closest(word, names()) {
@@ -140,8 +140,8 @@ fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
     table.map(|trial| (!trial.is_off).then_some(trial.rules))
 }
 
-fn count<'k>(least: i64, expected: &'static str) -> Kind<'k, u32> {
-    integer(least..=1_000_000, expected).map(|number| u32::try_from(number).unwrap_or(u32::MAX))
+fn count<'k>(min: i64, expected: &'static str) -> Kind<'k, u32> {
+    integer(min..=1_000_000, expected).map(|number| u32::try_from(number).unwrap_or(u32::MAX))
 }
 
 /// Outcomes that say something about the version: the handler was stopped. At least one.

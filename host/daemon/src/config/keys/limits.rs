@@ -20,13 +20,13 @@ const PAUSE: &str = "`jobq pause` stops a type altogether";
 pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
     let mut limits = TypeLimits::default();
     quota(section, &mut limits.total);
-    section.key("per_key", section::table(quota), &mut limits.per_key);
+    section.key("per_key", section::table(quota), &mut limits.per_group);
     limits
 }
 
 fn quota(section: &mut Section<'_, '_>, quota: &mut Quota) {
-    let most = count("a number of jobs").help(PAUSE).doc("Jobs that run at once, under all daemons together.");
-    quota.max_running = section.optional("max_running", most);
+    let max = count("a number of jobs").help(PAUSE).doc("Jobs that run at once, under all daemons together.");
+    quota.max_running = section.optional("max_running", max);
     quota.rate = section.optional("rate", rate().doc("Jobs that start in a time, under all daemons together."));
     let burst = section.optional("burst", count("a number of jobs").doc("The most of them that start at once."));
     if let (Some(rate), Some(burst)) = (&mut quota.rate, burst) {
@@ -57,8 +57,8 @@ fn rate<'k>() -> Kind<'k, Rate> {
             return Err(setting.problem("is out of range", format!("expected 1 to {} starts", COUNT.end())));
         };
         if !PERIOD.contains(&period) {
-            let (least, most) = (jobq_duration::format(*PERIOD.start()), jobq_duration::format(*PERIOD.end()));
-            return Err(setting.problem("is out of range", format!("expected a time from {least} to {most}")));
+            let (min, max) = (jobq_duration::format(*PERIOD.start()), jobq_duration::format(*PERIOD.end()));
+            return Err(setting.problem("is out of range", format!("expected a time from {min} to {max}")));
         }
         Ok(Rate { starts, period, burst: starts })
     })

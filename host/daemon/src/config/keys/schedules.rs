@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn misspelt_zones_and_cities_find_their_zone() {
-        for (typed, meant) in [
+        for (typed, intended) in [
             ("Europe/Madird", Some("Europe/Madrid")),
             ("europe-madrid", None),
             ("Madrid", Some("Europe/Madrid")),
@@ -199,7 +199,7 @@ mod tests {
             ("", None),
             ("Mars/Base_One", None),
         ] {
-            assert_eq!(similar_zone(typed).as_deref(), meant, "{typed}");
+            assert_eq!(similar_zone(typed).as_deref(), intended, "{typed}");
         }
     }
 }

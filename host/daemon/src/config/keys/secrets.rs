@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use jobq_queue::JobType;
-use jobq_sandbox::{LONGEST_SECRET, SHORTEST_SECRET};
+use jobq_sandbox::{MAX_SECRET_LEN, MIN_SECRET_LEN};
 use serde_json::{Value as Json, json};
 
 use crate::config::kind;
@@ -194,10 +194,10 @@ impl SecretSource {
     pub(crate) fn value(&self, variable: impl Fn(&str) -> Option<OsString>) -> Result<String, Problem> {
         let bytes = match &self.from {
             Store::Env(name) => variable(name).map(|value| value.into_encoded_bytes()).ok_or_else(|| {
-                let cure = format!(
+                let hint = format!(
                     "start jobq with {name} in its environment; a reload does not change the environment of a running daemon"
                 );
-                self.problem("is not set", "no such variable in the environment").with_help(cure)
+                self.problem("is not set", "no such variable in the environment").with_help(hint)
             })?,
             Store::File(file) => without_newline(read_file(file).map_err(|error| {
                 self.problem(&format!("cannot be read: {error}"), format!("this is `{}`", file.display()))
@@ -210,14 +210,14 @@ impl SecretSource {
         if value.contains('\0') {
             return Err(self.problem("contains a NUL", "expected text without NUL"));
         }
-        if value.len() < SHORTEST_SECRET {
-            let problem = self.problem("is too short", format!("expected at least {SHORTEST_SECRET} bytes"));
+        if value.len() < MIN_SECRET_LEN {
+            let problem = self.problem("is too short", format!("expected at least {MIN_SECRET_LEN} bytes"));
             return Err(
                 problem.with_help("a value this short also occurs in ordinary text, so logs cannot be cleaned of it; `env` takes any value")
             );
         }
-        if value.len() > LONGEST_SECRET {
-            return Err(self.problem("is too long", format!("expected at most {LONGEST_SECRET} bytes")));
+        if value.len() > MAX_SECRET_LEN {
+            return Err(self.problem("is too long", format!("expected at most {MAX_SECRET_LEN} bytes")));
         }
         Ok(value)
     }
@@ -239,7 +239,7 @@ impl SecretSource {
 
 /// Reads a little more than a secret may have, to detect a file that is too long.
 fn read_file(file: &Path) -> io::Result<Vec<u8>> {
-    read_regular_file(file, LONGEST_SECRET as u64 + 3)
+    read_regular_file(file, MAX_SECRET_LEN as u64 + 3)
 }
 
 fn without_newline(mut bytes: Vec<u8>) -> Vec<u8> {

@@ -95,10 +95,10 @@ pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions)
     let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
     section.key("concurrency", slots.help("\"auto\" is 4 for each core"), &mut options.concurrency);
     section.key("types", served_types(), &mut options.types);
-    let (least, most) = (&mut options.poll_interval, &mut options.max_poll_interval);
-    section.key("poll_interval", duration(INTERVAL, *least), least);
-    section.key("max_poll_interval", duration(INTERVAL, *most), most);
-    section.in_order(("poll_interval", *least), ("max_poll_interval", *most));
+    let (min, max) = (&mut options.poll_interval, &mut options.max_poll_interval);
+    section.key("poll_interval", duration(INTERVAL, *min), min);
+    section.key("max_poll_interval", duration(INTERVAL, *max), max);
+    section.in_order(("poll_interval", *min), ("max_poll_interval", *max));
     section.key("lease", duration(LEASE, options.lease), &mut options.lease);
     let grace = duration(GRACE, options.shutdown_grace).help("\"0s\" stops running attempts at once");
     section.key("shutdown_grace", grace, &mut options.shutdown_grace);

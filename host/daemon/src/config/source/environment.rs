@@ -96,8 +96,9 @@ fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) 
         _ => Vec::new(),
     };
     let key_of = |table: &str| text.get(table.len()..)?.strip_prefix("__");
-    let meant = |table: &&str| key_of(table).is_some() && variable_name(&text[..table.len()]) == variable_name(table);
-    let found: Vec<&str> = tables.iter().copied().filter(meant).collect();
+    let intended =
+        |table: &&str| key_of(table).is_some() && variable_name(&text[..table.len()]) == variable_name(table);
+    let found: Vec<&str> = tables.iter().copied().filter(intended).collect();
     let longest = found.iter().map(|table| table.len()).max();
     match found.iter().filter(|table| Some(table.len()) == longest).collect::<Vec<_>>()[..] {
         [table] => Ok((table.to_string(), key_of(table).unwrap_or_default())),

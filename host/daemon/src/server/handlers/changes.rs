@@ -124,7 +124,7 @@ pub(crate) async fn cancel(
 
 async fn one(app: &App, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
     let id = resolve(app, typed).await?;
-    let now = change.verb().now;
+    let now = change.operation().now;
     let is_delete = matches!(change, Change::Delete);
     let was = author.does(change.one(app.queue(), id.clone())).await?;
     if is_delete {
@@ -163,21 +163,21 @@ pub(crate) async fn delete_many(
 }
 
 async fn many(app: &App, author: Author, selection: Selection, change: Change) -> Result<Json<Changed>, Problem> {
-    let verb = change.verb();
+    let operation = change.operation();
     if selection.fresh && !matches!(change, Change::Retry(_)) {
         return Err(Problem::bad_request("`fresh` is only for retries"));
     }
     if selection.filter == JobFilter::default() && !selection.all {
-        let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(verb.default));
-        return Err(Problem::bad_request(format!("nothing says which jobs to {}", verb.name)).hint(hint));
+        let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
+        return Err(Problem::bad_request(format!("nothing says which jobs to {}", operation.name)).hint(hint));
     }
     let mut filter = selection.filter.filter(JobTime::Latest)?;
-    if let Some(wrong) = filter.states.iter().find(|status| !verb.from.contains(status)) {
-        let detail = format!("{wrong} jobs cannot be {}", verb.done);
-        return Err(Problem::bad_request(detail).hint(format!("only {} jobs can be", words(verb.from))));
+    if let Some(wrong) = filter.states.iter().find(|status| !operation.from.contains(status)) {
+        let detail = format!("{wrong} jobs cannot be {}", operation.done);
+        return Err(Problem::bad_request(detail).hint(format!("only {} jobs can be", words(operation.from))));
     }
     if filter.states.is_empty() {
-        filter.states = verb.default.to_vec();
+        filter.states = operation.default.to_vec();
     }
     let filter = Filter { limit: selection.limit.unwrap_or(usize::MAX), ..filter };
     let from = filter.states.clone();

@@ -28,12 +28,12 @@ pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>
 /// Let a daemon claim no more jobs
 ///
 /// Its running attempts end as usual. Any daemon of the queue takes the request. It holds until the daemon is resumed or restarted.
-pub(crate) async fn drain(
+pub(crate) async fn quiet(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
     author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_drained(&app, &worker, true, author).await
+    set_quiet(&app, &worker, true, author).await
 }
 
 /// Let a drained daemon claim jobs again
@@ -42,11 +42,11 @@ pub(crate) async fn resume(
     Path(worker): Path<String>,
     author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_drained(&app, &worker, false, author).await
+    set_quiet(&app, &worker, false, author).await
 }
 
-async fn set_drained(app: &App, worker: &str, drained: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
-    author.does(app.store.set_drained(&WorkerName::new(worker), drained)).await?;
+async fn set_quiet(app: &App, worker: &str, is_quiet: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
+    author.does(app.store.set_quiet(&WorkerName::new(worker), is_quiet)).await?;
     let daemons = app.store.daemons().await?;
     match daemons.iter().find(|daemon| daemon.worker == worker) {
         Some(daemon) => Ok(Json(DaemonObject::from(daemon))),

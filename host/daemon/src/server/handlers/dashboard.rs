@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_compressed_for_clients_that_say_so() {
+    fn files_are_compressed_for_clients_that_accept_it() {
         for (value, takes) in [
             ("gzip, deflate, br, zstd", true),
             ("br;q=1.0, GZIP;q=0.5", true),

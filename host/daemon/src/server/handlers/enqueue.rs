@@ -26,7 +26,7 @@ use crate::server::request::parameters::Parameters;
 const MAX_BULK: usize = 64 << 20;
 
 /// The most bad jobs that are reported.
-const MOST_PROBLEMS: usize = 20;
+const MAX_PROBLEMS: usize = 20;
 
 /// How a type that nothing serves is enqueued anyway.
 const FORCE: &str = "the parameter `force=true` enqueues it anyway";
@@ -54,12 +54,12 @@ pub(crate) async fn add(
     let settings = app.settings();
     let mut job = fields.job(fields.payload(), &settings)?;
     known(force, &settings).require(&job.job_type, &settings)?;
-    require_room(&app).await?;
+    require_capacity(&app).await?;
     job.after = fields.find_parents(&*app.reads).await?;
     job.trace_parent = job.trace_parent.or(trace);
-    let (answers, is_replay) = enqueue(&app, vec![job], key.as_ref(), &body).await?;
-    let Some(answer) = answers.first() else { return Err(Problem::unavailable("the queue did not answer", 1)) };
-    let object = EnqueuedObject::from(answer);
+    let (results, is_replay) = enqueue(&app, vec![job], key.as_ref(), &body).await?;
+    let Some(result) = results.first() else { return Err(Problem::unavailable("the queue did not answer", 1)) };
+    let object = EnqueuedObject::from(result);
     let status = if object.added { StatusCode::CREATED } else { StatusCode::OK };
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
     let mut response = (status, Json(object)).into_response();
@@ -81,13 +81,13 @@ pub(crate) async fn add_many(
     let (key, trace) = (RequestKey::of(request.headers())?, trace_of(request.headers()));
     let form = require_type(request.headers(), &["application/x-ndjson", "application/json"])?;
     // Such bodies are held in memory, so only a few at once.
-    let _turn = app.large_bodies.acquire().await;
+    let _permit = app.large_bodies.acquire().await;
     let body = read(request.into_body(), MAX_BULK.max(app.settings().queue.max_payload)).await?;
     let mut jobs = parse(&body, form, force, &app.settings())?;
     jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
-    require_room(&app).await?;
-    let (answers, is_replay) = enqueue(&app, jobs, key.as_ref(), &body).await?;
-    let jobs = answers.iter().map(EnqueuedObject::from).collect();
+    require_capacity(&app).await?;
+    let (results, is_replay) = enqueue(&app, jobs, key.as_ref(), &body).await?;
+    let jobs = results.iter().map(EnqueuedObject::from).collect();
     let mut response = Json(EnqueuedJobs { jobs }).into_response();
     mark(response.headers_mut(), is_replay);
     Ok(response)
@@ -134,21 +134,21 @@ fn parse(body: &[u8], form: &str, force: bool, settings: &Settings) -> Result<Ve
         return Ok(jobs);
     }
     let detail = format!("nothing was added: {} of {} jobs are wrong", errors.len(), errors.len() + jobs.len());
-    errors.truncate(MOST_PROBLEMS);
+    errors.truncate(MAX_PROBLEMS);
     Err(Problem::bad_request(detail).with_errors(errors))
 }
 
 /// Refuses new jobs when more wait than the settings allow.
-async fn require_room(app: &App) -> Result<(), Problem> {
-    let Some(most) = app.settings().server.max_pending else { return Ok(()) };
+async fn require_capacity(app: &App) -> Result<(), Problem> {
+    let Some(limit) = app.settings().server.max_pending else { return Ok(()) };
     let waiting: u64 = {
         let counts = app.counts().await?;
         [Status::Pending, Status::Failed].into_iter().map(|status| count(&counts, status)).sum()
     };
-    if waiting < most {
+    if waiting < limit {
         return Ok(());
     }
-    let detail = format!("{waiting} jobs are waiting, and `max_pending` in [server] of jobq.toml allows {most}");
+    let detail = format!("{waiting} jobs are waiting, and `max_pending` in [server] of jobq.toml allows {limit}");
     Err(Problem::too_many_requests(detail, 5))
 }
 
@@ -161,14 +161,14 @@ async fn enqueue(
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
     let Some(key) = key else { return Ok((app.store.enqueue(jobs).await?, false)) };
     key.name(&mut jobs, body);
-    if let Some(answers) = key.replay(&*app.store, &jobs).await? {
-        return Ok((answers, true));
+    if let Some(results) = key.replay(&*app.store, &jobs).await? {
+        return Ok((results, true));
     }
     match app.store.enqueue(jobs.clone()).await {
-        Ok(answers) => Ok((answers, false)),
+        Ok(results) => Ok((results, false)),
         // The same request may have arrived twice at the same time.
         Err(error) => match key.replay(&*app.store, &jobs).await? {
-            Some(answers) => Ok((answers, true)),
+            Some(results) => Ok((results, true)),
             None => Err(error.into()),
         },
     }

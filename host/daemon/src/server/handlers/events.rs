@@ -40,10 +40,10 @@ pub(crate) async fn events(
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     parameters.end()?;
-    let place = place(&app)?;
+    let permit = acquire_permit(&app)?;
     let last = headers.get(LAST_EVENT_ID).and_then(|last| last.to_str().ok());
     let reader = app.feed.read(last);
-    Ok(respond(EventStream { app, _place: place, source: Source::Feed(reader) }))
+    Ok(respond(EventStream { app, _permit: permit, source: Source::Feed(reader) }))
 }
 
 /// Whether a client wants events instead of JSON.
@@ -53,13 +53,13 @@ pub(crate) fn wants_events(headers: &HeaderMap) -> bool {
 
 /// The log of a job: `line` for each line, as it is written, and `end` with the state of the job when it has ended.
 pub(crate) fn log(app: Arc<App>, id: Id) -> Result<Response, Problem> {
-    let place = place(&app)?;
-    Ok(respond(EventStream { app, _place: place, source: Source::Log(id, LogReader::default()) }))
+    let permit = acquire_permit(&app)?;
+    Ok(respond(EventStream { app, _permit: permit, source: Source::Log(id, LogReader::default()) }))
 }
 
-fn place(app: &App) -> Result<OwnedSemaphorePermit, Problem> {
-    let place = app.streams.clone().try_acquire_owned();
-    place.map_err(|_| Problem::unavailable("too many clients follow the events of this daemon", 10))
+fn acquire_permit(app: &App) -> Result<OwnedSemaphorePermit, Problem> {
+    let permit = app.streams.clone().try_acquire_owned();
+    permit.map_err(|_| Problem::unavailable("too many clients follow the events of this daemon", 10))
 }
 
 fn respond(stream: EventStream) -> Response {
@@ -75,7 +75,7 @@ fn respond(stream: EventStream) -> Response {
 struct EventStream {
     app: Arc<App>,
     /// One of the places for streams, free again when the client is gone.
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
     source: Source,
 }
 
@@ -94,19 +94,19 @@ struct End {
 impl EventStream {
     /// The next piece of the stream, and the stream if it goes on. `None` when the daemon stops.
     async fn next(mut self) -> Option<(Bytes, Option<Self>)> {
-        let draining = self.app.draining.clone();
+        let stopping = self.app.stopping.clone();
         let piece = async {
             match &mut self.source {
                 Source::Feed(reader) => (reader.next().await, true),
                 Source::Log(id, reader) => log_piece(&self.app, id, reader).await,
             }
         };
-        let (text, goes_on) = tokio::select! {
+        let (text, continues) = tokio::select! {
             piece = piece => piece,
             () = tokio::time::sleep(ALIVE) => (COMMENT, true),
-            () = draining.cancelled() => return None,
+            () = stopping.cancelled() => return None,
         };
-        Some((text, goes_on.then_some(self)))
+        Some((text, continues.then_some(self)))
     }
 }
 
@@ -114,12 +114,12 @@ impl EventStream {
 async fn log_piece(app: &App, id: &Id, reader: &mut LogReader) -> (Bytes, bool) {
     let mut pulse = app.pulse.listen();
     loop {
-        let (text, goes_on) = match new_lines(app, id, reader).await {
+        let (text, continues) = match new_lines(app, id, reader).await {
             Ok(piece) => piece,
             Err(_) => return (Bytes::new(), false),
         };
-        if !text.is_empty() || !goes_on {
-            return (text.into(), goes_on);
+        if !text.is_empty() || !continues {
+            return (text.into(), continues);
         }
         if pulse.changed().await.is_err() {
             return (Bytes::new(), false);

@@ -8,7 +8,7 @@ use jobq_queue::{Daemon, Timestamp};
 
 use crate::server::app::App;
 
-type Answer = (StatusCode, String);
+type HealthResponse = (StatusCode, String);
 
 /// Whether the daemon answers
 pub(crate) async fn livez() -> &'static str {
@@ -16,7 +16,7 @@ pub(crate) async fn livez() -> &'static str {
 }
 
 /// Whether the daemon runs jobs: the database can be written, the plugins are loaded, and it is neither stopping nor drained
-pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Answer {
+pub(crate) async fn readyz(State(app): State<Arc<App>>) -> HealthResponse {
     match obstacle(&app).await {
         None => (StatusCode::OK, "ok\n".to_owned()),
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
@@ -25,7 +25,7 @@ pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Answer {
 
 /// The daemon writes a report about itself when it has started and at least every 30 s, which proves that it can write.
 async fn obstacle(app: &App) -> Option<String> {
-    if app.draining.is_cancelled() {
+    if app.stopping.is_cancelled() {
         return Some("the daemon is stopping".to_owned());
     }
     let reports = async {
@@ -39,7 +39,7 @@ async fn obstacle(app: &App) -> Option<String> {
     let Some(own) = reports.into_iter().find(|daemon| daemon.worker == app.worker) else {
         return Some("the daemon is starting".to_owned());
     };
-    if own.drained_at.is_some() {
+    if own.quiet_since.is_some() {
         return Some("it was drained, and claims no jobs until it is resumed or restarted".to_owned());
     }
     if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {

@@ -23,19 +23,19 @@ use crate::server::request::job_filter::JobFilter;
 use crate::server::request::parameters::Parameters;
 
 /// The most jobs of a page.
-const MOST: usize = 200;
+const MAX_PAGE_SIZE: usize = 200;
 
 /// Jobs of a page if the request doesn't say.
 const USUAL: usize = 50;
 
 /// How long jobs are compared with a filter before a page is returned as it is.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Matching jobs are counted up to here.
 const COUNTED: usize = 10_000;
 
 /// The longest wait for the end of a job.
-const LONGEST_WAIT: Duration = Duration::from_secs(60);
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The most log lines of an answer.
 const LINES: usize = 10_000;
@@ -74,8 +74,8 @@ pub(crate) async fn list(State(app): State<Arc<App>>, mut parameters: Parameters
     let sort = parameters.word("sort", &sorts)?;
     let after = parameters.parsed("cursor", |text| Position::parse(text).ok_or("it is not `next` of another page"))?;
     let limit = parameters.parsed("limit", |text| match text.parse() {
-        Ok(limit @ 1..=MOST) => Ok(limit),
-        _ => Err(format!("`{text}` is not a number from 1 to {MOST}")),
+        Ok(limit @ 1..=MAX_PAGE_SIZE) => Ok(limit),
+        _ => Err(format!("`{text}` is not a number from 1 to {MAX_PAGE_SIZE}")),
     })?;
     parameters.end()?;
     let filter = in_order(&which, sort)?;
@@ -97,7 +97,7 @@ async fn page(app: &App, filter: Filter) -> Result<Jobs, Problem> {
     loop {
         let page = app.reads.summaries(rest.clone()).await?;
         jobs.extend(page.jobs.into_iter().map(JobSummary::from));
-        if page.next.is_none() || jobs.len() >= filter.limit || started.elapsed() > PATIENCE {
+        if page.next.is_none() || jobs.len() >= filter.limit || started.elapsed() > TIMEOUT {
             return Ok(Jobs { jobs, next: page.next.map(|next| next.to_string()) });
         }
         rest = Filter { after: page.next, limit: filter.limit - jobs.len(), ..rest };
@@ -117,7 +117,7 @@ pub(crate) async fn count(State(app): State<Arc<App>>, mut parameters: Parameter
     loop {
         let page = app.reads.summaries(rest.clone()).await?;
         count += page.jobs.len();
-        if page.next.is_none() || count >= COUNTED || started.elapsed() > PATIENCE {
+        if page.next.is_none() || count >= COUNTED || started.elapsed() > TIMEOUT {
             return Ok(Json(Count { count, more: page.next.is_some() }));
         }
         rest = Filter { after: page.next, limit: COUNTED - count, ..rest };
@@ -125,7 +125,7 @@ pub(crate) async fn count(State(app): State<Arc<App>>, mut parameters: Parameter
 }
 
 /// A job with its attempts, steps, changes, parents and children
-pub async fn one(
+pub(crate) async fn one(
     State(app): State<Arc<App>>,
     Path(id): Path<String>,
     mut parameters: Parameters,
@@ -134,7 +134,7 @@ pub async fn one(
     parameters.end()?;
     let id = resolve(&app, &id).await?;
     if let Some(wait) = wait {
-        _ = tokio::time::timeout(wait.min(LONGEST_WAIT), ended(&app, &id)).await;
+        _ = tokio::time::timeout(wait.min(MAX_WAIT), ended(&app, &id)).await;
     }
     let (_, details) = JobDetails::read(&*app.reads, &id).await?;
     Ok(Json(details))
@@ -150,7 +150,7 @@ async fn ended(app: &App, id: &Id) {
         }
         tokio::select! {
             changed = pulse.changed() => if changed.is_err() { return },
-            () = app.draining.cancelled() => return,
+            () = app.stopping.cancelled() => return,
         }
     }
 }

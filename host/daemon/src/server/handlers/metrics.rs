@@ -222,13 +222,13 @@ fn of_gates(states: &TypeStates) -> [MetricFamily; 4] {
         paused.extend(state.pause.iter().map(|_| gauge(&labels, 1.0)));
         limits.extend(state.limits.total.max_running.map(|limit| gauge(&labels, f64::from(limit.get()))));
         starts.extend(state.starts_left.map(|left| gauge(&labels, left as f64)));
-        let used_of = |limit, used: f64, most: NonZeroU32| {
-            gauge(&[("type", job_type), ("limit", limit)], (used / f64::from(most.get())).min(1.0))
+        let used_of = |limit, used: f64, max: NonZeroU32| {
+            gauge(&[("type", job_type), ("limit", limit)], (used / f64::from(max.get())).min(1.0))
         };
         let total = state.limits.total;
-        used.extend(total.max_running.map(|most| used_of("max_running", state.running as f64, most)));
+        used.extend(total.max_running.map(|max| used_of("max_running", state.running as f64, max)));
         let burst = total.rate.map(|rate| rate.burst).zip(state.starts_left);
-        used.extend(burst.map(|(most, left)| used_of("rate", f64::from(most.get()) - left as f64, most)));
+        used.extend(burst.map(|(max, left)| used_of("rate", f64::from(max.get()) - left as f64, max)));
     }
     [
         family(MetricType::GAUGE, "jobq_paused", "1 for each type that is paused; * stands for all.", paused),

@@ -35,8 +35,8 @@ pub(crate) async fn run(
     Path(name): Path<String>,
     author: Author,
 ) -> Result<Json<EnqueuedObject>, Problem> {
-    let answer = author.does(run_now(&*app.store, &name, &app.settings())).await?;
-    Ok(Json(EnqueuedObject::from(&answer)))
+    let result = author.does(run_now(&*app.store, &name, &app.settings())).await?;
+    Ok(Json(EnqueuedObject::from(&result)))
 }
 
 /// Stop a schedule until it is resumed

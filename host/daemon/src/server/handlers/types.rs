@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::recent::Recent;
-use crate::api::parse::FARTHEST;
+use crate::api::parse::MAX_DELAY;
 use crate::api::pauses::{PauseObject, check_reason, require_known_to_pause};
 use crate::api::types::{TypeFacts, TypeObject};
 use crate::server::app::App;
@@ -75,7 +75,7 @@ pub(crate) async fn pause(
         return Err(Problem::bad_request("`for_ms` is 0: leave it out to pause until somebody resumes"));
     }
     let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
-    let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(FARTHEST));
+    let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(MAX_DELAY));
     let pause = author.does(app.store.pause(scope.clone(), length, reason)).await?;
     Ok(Json(PauseObject::of(&scope, &pause)))
 }

@@ -28,16 +28,16 @@ use crate::server::request::body::JsonBody;
 use crate::server::request::parameters::Parameters;
 
 /// The longest wait for a job.
-const LONGEST_WAIT: Duration = Duration::from_secs(60);
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The most jobs of a claim.
-const MOST_JOBS: usize = 100;
+const MAX_JOBS: usize = 100;
 
 /// The most types of a claim.
-const MOST_TYPES: usize = 100;
+const MAX_TYPES: usize = 100;
 
 /// The most leases that are renewed together.
-const MOST_LEASES: usize = 1_000;
+const MAX_LEASES: usize = 1_000;
 
 /// The most characters of the name of a worker.
 const MAX_NAME: usize = 100;
@@ -115,32 +115,32 @@ pub(crate) async fn claim(
     mut parameters: Parameters,
     JsonBody(body): JsonBody<ClaimBody>,
 ) -> Result<Json<WorkJobs>, Problem> {
-    let wait = parameters.parsed("wait", parse::duration)?.unwrap_or_default().min(LONGEST_WAIT);
+    let wait = parameters.parsed("wait", parse::duration)?.unwrap_or_default().min(MAX_WAIT);
     parameters.end()?;
     let wanted = wanted(body, wait, &app.settings())?;
-    if app.draining.is_cancelled() {
+    if app.stopping.is_cancelled() {
         return Err(Problem::unavailable("this daemon is stopping, and gives out no jobs", 1));
     }
-    if app.external.is_drained() {
+    if app.external.is_quiet() {
         return Err(Problem::unavailable("this daemon is drained, and gives out no jobs", 5));
     }
     let jobs = tokio::select! {
         claimed = app.external.claim(&wanted, app.pulse.listen()) => claimed?,
-        () = app.draining.cancelled() => Vec::new(),
-        () = app.external.drained() => Vec::new(),
+        () = app.stopping.cancelled() => Vec::new(),
+        () = app.external.wait_until_quiet() => Vec::new(),
     };
     let lease = app.external.lease();
     Ok(Json(WorkJobs { jobs: jobs.into_iter().map(|job| WorkJob::new(job, lease)).collect() }))
 }
 
 fn wanted(body: ClaimBody, wait: Duration, settings: &Settings) -> Result<Wanted, Problem> {
-    let most = body.max.unwrap_or(1);
-    if !(1..=MOST_JOBS).contains(&most) {
-        return Err(Problem::bad_request(format!("`max` is {most}: expected 1 to {MOST_JOBS}")));
+    let limit = body.max.unwrap_or(1);
+    if !(1..=MAX_JOBS).contains(&limit) {
+        return Err(Problem::bad_request(format!("`max` is {limit}: expected 1 to {MAX_JOBS}")));
     }
-    if !(1..=MOST_TYPES).contains(&body.types.len()) {
+    if !(1..=MAX_TYPES).contains(&body.types.len()) {
         let count = body.types.len();
-        return Err(Problem::bad_request(format!("`types` has {count} names: expected 1 to {MOST_TYPES}")));
+        return Err(Problem::bad_request(format!("`types` has {count} names: expected 1 to {MAX_TYPES}")));
     }
     let worker = body.worker.filter(|name| !name.is_empty()).unwrap_or_else(|| "external".to_owned());
     if worker.chars().count() > MAX_NAME || worker.chars().any(char::is_control) {
@@ -149,7 +149,7 @@ fn wanted(body: ClaimBody, wait: Duration, settings: &Settings) -> Result<Wanted
         return Err(Problem::bad_request(detail));
     }
     let types: BTreeSet<JobType> = body.types.iter().map(|name| external(name, settings)).collect::<Result<_, _>>()?;
-    Ok(Wanted { types: types.into_iter().collect(), most, worker, wait })
+    Ok(Wanted { types: types.into_iter().collect(), limit, worker, wait })
 }
 
 /// Checks that the jobs of a type are left to workers outside the daemon.
@@ -222,8 +222,8 @@ pub(crate) async fn renew(
     State(app): State<Arc<App>>,
     JsonBody(RenewBody { leases }): JsonBody<RenewBody>,
 ) -> Result<Json<Renewed>, Problem> {
-    if leases.len() > MOST_LEASES {
-        let detail = format!("`leases` has {} entries: expected at most {MOST_LEASES}", leases.len());
+    if leases.len() > MAX_LEASES {
+        let detail = format!("`leases` has {} entries: expected at most {MAX_LEASES}", leases.len());
         return Err(Problem::bad_request(detail));
     }
     let over = app.external.renew(leases.iter().map(|lease| lease.0.clone()).collect()).await?;
@@ -278,7 +278,7 @@ pub(crate) async fn log(
     JsonBody(LogBody { lease, lines }): JsonBody<LogBody>,
 ) -> Result<StatusCode, Problem> {
     let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
-    answer(app.external.progress(lease.0, lines, None).await?)
+    to_response(app.external.progress(lease.0, lines, None).await?)
 }
 
 /// How far an attempt is.
@@ -303,7 +303,7 @@ pub(crate) async fn progress(
     };
     let mut message = message.unwrap_or_default();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE));
-    answer(app.external.progress(lease.0, Vec::new(), Some((percent, message))).await?)
+    to_response(app.external.progress(lease.0, Vec::new(), Some((percent, message))).await?)
 }
 
 /// The result of an attempt.
@@ -325,10 +325,10 @@ pub(crate) struct CompleteBody {
 pub(crate) async fn complete(State(app): State<Arc<App>>, request: Request) -> Result<StatusCode, Problem> {
     let settings = app.settings();
     let job_types = &settings.worker.job_types;
-    let most = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
-    let most = most.unwrap_or(job_types.default.limits.max_result).saturating_add(settings.queue.max_payload);
-    let client = request.extensions().get().cloned().unwrap_or(Client::Stranger);
-    let body = body::read_json_up_to(most, request).await?;
+    let limit = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
+    let limit = limit.unwrap_or(job_types.default.limits.max_result).saturating_add(settings.queue.max_payload);
+    let client = request.extensions().get().cloned().unwrap_or(Client::Anonymous);
+    let body = body::read_json_up_to(limit, request).await?;
     let CompleteBody { lease, result, enqueue } = body::parse(&body)?;
     let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
     let follow_ups = if enqueue.is_empty() {
@@ -337,7 +337,7 @@ pub(crate) async fn complete(State(app): State<Arc<App>>, request: Request) -> R
         client.check(Role::Enqueue)?;
         follow_ups(&enqueue, &app, &settings).await?
     };
-    answer(app.external.report(&lease.0, Report::Completed(result, follow_ups)).await?)
+    to_response(app.external.report(&lease.0, Report::Completed(result, follow_ups)).await?)
 }
 
 /// Checks the jobs that are added with the end of an attempt. Otherwise the table would refuse the end too.
@@ -384,7 +384,7 @@ pub(crate) async fn fail(
         (Some(false), Some(_)) => return Err(Problem::bad_request("`retry_in_ms` has no effect with `retry`: false")),
         (_, after) => Report::Failed(body.error, after),
     };
-    answer(app.external.report(&body.lease.0, report).await?)
+    to_response(app.external.report(&body.lease.0, report).await?)
 }
 
 /// When a job runs again.
@@ -402,14 +402,14 @@ pub(crate) async fn snooze(
     State(app): State<Arc<App>>,
     JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
 ) -> Result<StatusCode, Problem> {
-    answer(app.external.report(&lease.0, Report::Snoozed(Duration::from_millis(for_ms))).await?)
+    to_response(app.external.report(&lease.0, Report::Snoozed(Duration::from_millis(for_ms))).await?)
 }
 
-fn answer(reported: Reported) -> Result<StatusCode, Problem> {
+fn to_response(reported: Reported) -> Result<StatusCode, Problem> {
     match reported {
         Reported::Recorded => Ok(StatusCode::NO_CONTENT),
-        Reported::TooLarge { most } => {
-            let detail = format!("the result has more than the {most} bytes that `max_result` of its type allows");
+        Reported::TooLarge { limit } => {
+            let detail = format!("the result has more than the {limit} bytes that `max_result` of its type allows");
             let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
             Err(problem.hint("the attempt goes on: complete it with another result, or let it fail"))
         }

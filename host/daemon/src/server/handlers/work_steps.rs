@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use jobq_worker::StepAnswer;
+use jobq_worker::StepResponse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -42,7 +42,7 @@ pub(crate) async fn begin(
     State(app): State<Arc<App>>,
     JsonBody(BeginBody { lease, name }): JsonBody<BeginBody>,
 ) -> Result<Json<Begun>, Problem> {
-    let started = answer(app.external.begin_step(&lease.0, &name).await?)?;
+    let started = to_response(app.external.begin_step(&lease.0, &name).await?)?;
     let value = started.value.map(|value| String::from_utf8_lossy(&value).into_owned());
     Ok(Json(Begun { value, interrupted: started.interrupted }))
 }
@@ -66,13 +66,13 @@ pub(crate) async fn finish(
     JsonBody(FinishBody { lease, name, value }): JsonBody<FinishBody>,
 ) -> Result<StatusCode, Problem> {
     let value = value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned());
-    answer(app.external.finish_step(&lease.0, &name, value).await?).map(|()| StatusCode::NO_CONTENT)
+    to_response(app.external.finish_step(&lease.0, &name, value).await?).map(|()| StatusCode::NO_CONTENT)
 }
 
-fn answer<T>(answer: StepAnswer<T>) -> Result<T, Problem> {
-    match answer {
-        StepAnswer::Done(value) => Ok(value),
-        StepAnswer::Over(over) => Err(lease_lost(over)),
-        StepAnswer::Refused(reason) => Err(Problem::bad_request(reason)),
+fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {
+    match response {
+        StepResponse::Done(value) => Ok(value),
+        StepResponse::Over(over) => Err(lease_lost(over)),
+        StepResponse::Refused(reason) => Err(Problem::bad_request(reason)),
     }
 }

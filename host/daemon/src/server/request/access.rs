@@ -21,7 +21,7 @@ pub(crate) enum Client {
     /// The settings name no token, so everybody on this machine may do everything.
     Anyone,
     /// Nobody that the settings name.
-    Stranger,
+    Anonymous,
     /// The holder of a token.
     Known { name: Arc<str>, roles: Vec<Role> },
 }
@@ -32,15 +32,15 @@ impl Client {
     pub(crate) fn of(headers: &HeaderMap, peer: Option<&Peer>, tokens: &BTreeMap<String, AccessToken>) -> Self {
         if tokens.is_empty() {
             let is_local = peer.is_some_and(|Peer(address)| address.to_canonical().is_loopback());
-            return if is_local { Self::Anyone } else { Self::Stranger };
+            return if is_local { Self::Anyone } else { Self::Anonymous };
         }
         let bearer = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
         let Some((_, token)) = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
-            return Self::Stranger;
+            return Self::Anonymous;
         };
         let digest = Sha256::digest(token.trim());
         let known = tokens.iter().find(|(_, known)| known.sha256.ct_eq(&digest).into());
-        known.map_or(Self::Stranger, |(name, token)| Self::Known {
+        known.map_or(Self::Anonymous, |(name, token)| Self::Known {
             name: name.as_str().into(),
             roles: token.roles.clone(),
         })
@@ -56,7 +56,7 @@ impl Client {
                 let hint = format!("add it to `roles` in [server.tokens.{name}] of jobq.toml");
                 Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail).hint(hint))
             }
-            Self::Stranger => {
+            Self::Anonymous => {
                 let detail = "this needs a token that the settings name";
                 let hint = "send `Authorization: Bearer TOKEN`; `jobq token new NAME` makes a token";
                 Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).hint(hint))
@@ -67,7 +67,7 @@ impl Client {
 
 /// Answers only clients with this role.
 pub(crate) async fn require(role: Role, request: Request, next: Next) -> Response {
-    let client = request.extensions().get().unwrap_or(&Client::Stranger);
+    let client = request.extensions().get().unwrap_or(&Client::Anonymous);
     match client.check(role) {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
@@ -91,7 +91,7 @@ mod tests {
         assert_eq!(client(Some("Bearer open sesame")), known);
         assert_eq!(client(Some("bearer  open sesame ")), known);
         for unknown in [None, Some("Bearer open"), Some("Bearer"), Some("Basic open sesame"), Some("Bearer ")] {
-            assert_eq!(client(unknown), Client::Stranger, "{unknown:?}");
+            assert_eq!(client(unknown), Client::Anonymous, "{unknown:?}");
         }
     }
 
@@ -103,7 +103,7 @@ mod tests {
             assert_eq!(from(local), Client::Anyone, "{local}");
         }
         for other in ["192.0.2.7", "::ffff:192.0.2.7", "2001:db8::7"] {
-            assert_eq!(from(other), Client::Stranger, "{other}");
+            assert_eq!(from(other), Client::Anonymous, "{other}");
         }
     }
 
@@ -115,7 +115,7 @@ mod tests {
             [(Role::Enqueue, true), (Role::Read, false), (Role::Work, false), (Role::Operate, false)]
         {
             assert_eq!(may(&enqueuer, role), expected, "{role:?}");
-            assert!(may(&Client::Anyone, role) && !may(&Client::Stranger, role), "{role:?}");
+            assert!(may(&Client::Anyone, role) && !may(&Client::Anonymous, role), "{role:?}");
         }
     }
 }

@@ -41,22 +41,22 @@ pub(crate) async fn read_json(request: Request, app: &App) -> Result<Bytes, Prob
     read_json_up_to(app.settings().queue.max_payload, request).await
 }
 
-/// Reads a JSON body that may have one value of `most` bytes.
-pub(crate) async fn read_json_up_to(most: usize, request: Request) -> Result<Bytes, Problem> {
+/// Reads a JSON body that may have one value of `limit` bytes.
+pub(crate) async fn read_json_up_to(limit: usize, request: Request) -> Result<Bytes, Problem> {
     let (head, body) = request.into_parts();
-    let bytes = read(body, most.saturating_add(OTHER_FIELDS)).await?;
+    let bytes = read(body, limit.saturating_add(OTHER_FIELDS)).await?;
     if !bytes.is_empty() {
         require_type(&head.headers, &["application/json"])?;
     }
     Ok(bytes)
 }
 
-/// Reads a body of at most `most` bytes.
-pub(crate) async fn read(body: Body, most: usize) -> Result<Bytes, Problem> {
-    match tokio::time::timeout(TIMEOUT, Limited::new(body, most).collect()).await {
+/// Reads a body of at most `limit` bytes.
+pub(crate) async fn read(body: Body, limit: usize) -> Result<Bytes, Problem> {
+    match tokio::time::timeout(TIMEOUT, Limited::new(body, limit).collect()).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => {
-            let detail = format!("the body has more than {most} bytes");
+            let detail = format!("the body has more than {limit} bytes");
             let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
             Err(problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job"))
         }

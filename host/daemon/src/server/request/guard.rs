@@ -39,7 +39,7 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, nex
     let client = Client::of(request.headers(), request.extensions().get(), &settings.server.tokens);
     request.extensions_mut().insert(client);
     let mut response = match check(request.method(), request.uri(), request.headers(), &settings.server.hosts) {
-        Ok(()) if app.draining.is_cancelled() && !request.method().is_safe() => {
+        Ok(()) if app.stopping.is_cancelled() && !request.method().is_safe() => {
             Problem::unavailable("the daemon is stopping", STOPPED).into_response()
         }
         Ok(()) => next.run(request).await,
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_that_nobody_else_controls_are_answered() {
+    fn only_names_that_nobody_else_controls_are_served() {
         for host in ["127.0.0.1:7440", "[::1]:7440", "localhost", "a.localhost:1", "LOCALHOST.", "Jobs.example.com:443"]
         {
             assert_eq!(status(&Method::GET, &[(HOST, host)]), 200, "{host}");

@@ -59,16 +59,16 @@ impl RequestKey {
     /// # Errors
     /// When another request had the same key.
     pub(crate) async fn replay(&self, store: &dyn Store, jobs: &[NewJob]) -> Result<Option<Vec<Enqueued>>, Problem> {
-        let mut answers = Vec::new();
+        let mut results = Vec::new();
         for job in jobs {
             match store.find(&job.id).await? {
-                Some(_) => answers.push(Enqueued::Added(job.id.clone())),
+                Some(_) => results.push(Enqueued::Added(job.id.clone())),
                 // Another job held its key, or it was deleted.
-                None => answers.push(Enqueued::Held(job.id.clone())),
+                None => results.push(Enqueued::Held(job.id.clone())),
             }
         }
-        if answers.iter().any(|answer| matches!(answer, Enqueued::Added(_))) {
-            return Ok(Some(answers));
+        if results.iter().any(|result| matches!(result, Enqueued::Added(_))) {
+            return Ok(Some(results));
         }
         if !self.is_used(store, jobs).await? {
             return Ok(None);

@@ -30,7 +30,7 @@ use super::peer::Peer;
 use super::tls::Certificate;
 
 /// Connections at once. Each takes a file descriptor, of which the rest of the daemon needs some.
-const MOST: usize = 512;
+const MAX_CONNECTIONS: usize = 512;
 
 /// How long a client may take for the head of a request, and how long a connection without a request stays open.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -48,7 +48,7 @@ const MAX_HEADERS: usize = 64;
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// How long answers may take to reach their clients when the daemon stops.
-const FAREWELL: Duration = Duration::from_millis(100);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Serves connections until `stop` is cancelled, through TLS while there is a certificate.
 pub(crate) async fn accept(
@@ -66,9 +66,9 @@ pub(crate) async fn accept(
         };
         match accepted {
             Ok((stream, peer)) => {
-                if let Some(place) = connections.admit() {
+                if let Some(slot) = connections.admit() {
                     let connection =
-                        Connection { peer: Peer(peer.ip()), router: router.clone(), place, stop: stop.clone() };
+                        Connection { peer: Peer(peer.ip()), router: router.clone(), slot, stop: stop.clone() };
                     let tls = tls.load().as_ref().map(|certificate| certificate.config.clone());
                     tasks.spawn(connection.accept(stream, tls));
                 }
@@ -79,14 +79,14 @@ pub(crate) async fn accept(
     drop(listener);
     let all = async { while tasks.join_next().await.is_some() {} };
     // What has not ended by then is aborted with the set.
-    _ = tokio::time::timeout(FAREWELL, all).await;
+    _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
 }
 
 /// A client, and what it needs to be answered.
 struct Connection {
     peer: Peer,
     router: Router,
-    place: Place,
+    slot: ConnectionSlot,
     stop: CancellationToken,
 }
 
@@ -96,7 +96,7 @@ impl Connection {
         let Some(config) = tls else { return self.serve(stream).await };
         let accepted = tokio::select! {
             accepted = tokio::time::timeout(HEAD_TIMEOUT, TlsAcceptor::from(config).accept(stream)) => accepted,
-            () = self.place.client.evicted.cancelled() => return,
+            () = self.slot.client.evicted.cancelled() => return,
             () = self.stop.cancelled() => return,
         };
         if let Ok(Ok(stream)) = accepted {
@@ -107,12 +107,12 @@ impl Connection {
     async fn serve(self, stream: impl AsyncRead + AsyncWrite) {
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(WRITE_TIMEOUT));
-        let client = self.place.client.clone();
+        let client = self.slot.client.clone();
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(self.peer);
             let busy = Busy::new(client.clone());
-            let answer = self.router.clone().call(request);
-            async { answer.await.map(|response| response.map(|body| Answer { body, _busy: busy })) }
+            let response_future = self.router.clone().call(request);
+            async { response_future.await.map(|response| response.map(|body| TrackedBody { body, _busy: busy })) }
         });
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
@@ -145,27 +145,27 @@ struct Client {
 impl Connections {
     /// A place for a new connection. If there is none, the oldest connection without a request loses its own; `None` if all have
     /// one. So clients that never send a request can't keep others out.
-    fn admit(self: &Arc<Self>) -> Option<Place> {
+    fn admit(self: &Arc<Self>) -> Option<ConnectionSlot> {
         let mut open = self.0.lock();
-        if open.len() >= MOST {
+        if open.len() >= MAX_CONNECTIONS {
             let idle = open.iter().find(|(_, client)| !client.is_busy.load(Ordering::Relaxed)).map(|(id, _)| *id)?;
             open.remove(&idle)?.evicted.cancel();
         }
         let id = open.last_key_value().map_or(0, |(last, _)| last + 1);
         let client = Arc::<Client>::default();
         open.insert(id, client.clone());
-        Some(Place { connections: self.clone(), id, client })
+        Some(ConnectionSlot { connections: self.clone(), id, client })
     }
 }
 
 /// A place among the connections, free again when this is dropped.
-struct Place {
+struct ConnectionSlot {
     connections: Arc<Connections>,
     id: u64,
     client: Arc<Client>,
 }
 
-impl Drop for Place {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut open = self.connections.0.lock();
         // An evicted client's number may be in use again.
@@ -192,12 +192,12 @@ impl Drop for Busy {
 }
 
 /// The body of an answer.
-struct Answer {
+struct TrackedBody {
     body: Body,
     _busy: Busy,
 }
 
-impl http_body::Body for Answer {
+impl http_body::Body for TrackedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -224,15 +224,15 @@ mod tests {
     #[test]
     fn the_oldest_client_without_a_request_makes_room() {
         let connections = Arc::new(Connections::default());
-        let mut places: Vec<Place> = (0..MOST).map(|_| connections.admit().unwrap()).collect();
-        let busy = Busy::new(places[0].client.clone());
+        let mut slots: Vec<ConnectionSlot> = (0..MAX_CONNECTIONS).map(|_| connections.admit().unwrap()).collect();
+        let busy = Busy::new(slots[0].client.clone());
         let new = connections.admit().unwrap();
-        assert!(!places[0].client.evicted.is_cancelled() && places[1].client.evicted.is_cancelled());
-        places.remove(1);
-        assert_eq!(connections.0.lock().len(), MOST, "the place of the evicted client was taken");
-        let all: Vec<Busy> = places.iter().chain([&new]).map(|place| Busy::new(place.client.clone())).collect();
+        assert!(!slots[0].client.evicted.is_cancelled() && slots[1].client.evicted.is_cancelled());
+        slots.remove(1);
+        assert_eq!(connections.0.lock().len(), MAX_CONNECTIONS, "the place of the evicted client was taken");
+        let all: Vec<Busy> = slots.iter().chain([&new]).map(|slot| Busy::new(slot.client.clone())).collect();
         assert!(connections.admit().is_none(), "everybody has a request");
-        drop((all, busy, places, new));
+        drop((all, busy, slots, new));
         assert!(connections.0.lock().is_empty());
     }
 }

@@ -17,17 +17,17 @@ use crate::config::TlsFiles;
 /// Why the files can't be used.
 #[derive(Debug, Error)]
 pub enum TlsError {
-    #[error("`{}` {}", path.display(), trouble(source))]
+    #[error("`{}` {}", path.display(), describe_error(source))]
     Unreadable { path: PathBuf, source: io::Error },
     #[error("`{}` holds no {what} in PEM format", path.display())]
-    Lacks { path: PathBuf, what: &'static str },
+    Missing { path: PathBuf, what: &'static str },
     #[error("`{}` is not the key of the certificate in `{}`", _0.key.display(), _0.cert.display())]
     OtherKey(TlsFiles),
     #[error("the certificate in `{}` cannot be used: {why}", path.display())]
     Unusable { path: PathBuf, why: String },
 }
 
-fn trouble(error: &io::Error) -> String {
+fn describe_error(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::NotFound => "does not exist".to_owned(),
         io::ErrorKind::PermissionDenied => "cannot be read by this user".to_owned(),
@@ -37,7 +37,7 @@ fn trouble(error: &io::Error) -> String {
 
 impl TlsError {
     /// What to do about it.
-    pub fn cure(&self) -> &'static str {
+    pub fn hint(&self) -> &'static str {
         match self {
             Self::Unreadable { source, .. } if source.kind() == io::ErrorKind::PermissionDenied => {
                 "give the file to the group of the daemon's user, with mode 0640"
@@ -63,7 +63,7 @@ impl Certificate {
     pub fn load(files: &TlsFiles) -> Result<Self, TlsError> {
         let chain = CertificateDer::pem_file_iter(&files.cert).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let chain = chain.map_err(|error| unreadable(error, &files.cert, "certificate"))?;
-        let lacks = || TlsError::Lacks { path: files.cert.clone(), what: "certificate" };
+        let lacks = || TlsError::Missing { path: files.cert.clone(), what: "certificate" };
         let first = chain.first().ok_or_else(lacks)?;
         let unusable = |why: String| TlsError::Unusable { path: files.cert.clone(), why };
         let parsed = x509_cert::Certificate::from_der(first).map_err(|error| unusable(error.to_string()))?;
@@ -107,6 +107,6 @@ fn unreadable(error: pem::Error, path: &Path, what: &'static str) -> TlsError {
     let path = path.to_owned();
     match error {
         pem::Error::Io(source) => TlsError::Unreadable { path, source },
-        _ => TlsError::Lacks { path, what },
+        _ => TlsError::Missing { path, what },
     }
 }

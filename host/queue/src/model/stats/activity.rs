@@ -138,7 +138,7 @@ impl Tally {
     }
 
     /// Notes how long the oldest due job of a type has been due.
-    pub fn note_oldest_due(&mut self, job_type: &str, age: Duration, now: Timestamp) {
+    pub fn record_oldest_due(&mut self, job_type: &str, age: Duration, now: Timestamp) {
         self.count(now, job_type, |activity| activity.oldest_due = activity.oldest_due.max(age));
     }
 

@@ -42,7 +42,7 @@ const CODES: [Outcome; 10] = [
     Outcome::Cancelled,
     Outcome::Lost,
     Outcome::Snoozed,
-    Outcome::GivenBack,
+    Outcome::Requeued,
 ];
 
 fn put_counts(bytes: &mut Vec<u8>, counts: impl ExactSizeIterator<Item = (u8, u64)>) {

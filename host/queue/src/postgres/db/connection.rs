@@ -43,7 +43,7 @@ const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
 /// What a connection that listens to other daemons has to do.
 pub(crate) struct Listener {
     /// Gets the payload of each notification.
-    pub(crate) heard: Box<dyn Fn(&str)>,
+    pub(crate) on_notification: Box<dyn Fn(&str)>,
     /// Notified when the connection ends, whether or not it was lost.
     pub(crate) ended: Arc<Notify>,
     /// The session holds its lock, and shows with that that the process lives.
@@ -88,7 +88,7 @@ impl Connection {
             while let Some(message) = poll_fn(|context| connection.poll_message(context)).await {
                 match (message, &listener) {
                     (Ok(AsyncMessage::Notification(notification)), Some(listener)) => {
-                        (listener.heard)(notification.payload());
+                        (listener.on_notification)(notification.payload());
                     }
                     (Ok(_), _) => {}
                     (Err(error), _) => {

@@ -9,10 +9,10 @@ use super::error::{Error, Result};
 use crate::postgres::options::PostgresOptions;
 
 /// How long a call waits for a server that cannot be reached, before it fails.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pauses between attempts grow up to this. They are random, so that not all daemons connect at once after a restart.
-const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+const MAX_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Whether the server is away. Shared by the connections of a store, so that the log tells it once.
 #[derive(Debug, Default)]
@@ -88,7 +88,7 @@ impl Link {
                     tokio::time::sleep(pause.mul_f64(fastrand::f64())).await;
                 }
             }
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            pause = (pause * 2).min(MAX_BACKOFF);
         }
     }
 
@@ -103,6 +103,6 @@ impl Link {
 
     /// Whether a call should go on waiting for the server.
     pub(crate) fn may_retry(&mut self) -> bool {
-        self.lost.get_or_insert_with(Instant::now).elapsed() < PATIENCE
+        self.lost.get_or_insert_with(Instant::now).elapsed() < TIMEOUT
     }
 }

@@ -95,20 +95,20 @@ pub(crate) fn word<T>(row: &Row, column: usize, parse: fn(&str) -> Option<T>) ->
 }
 
 /// A count, clamped to 32 bits.
-pub(crate) fn small(row: &Row, column: usize) -> Result<u32> {
+pub(crate) fn u32(row: &Row, column: usize) -> Result<u32> {
     Ok(clamp(row.try_get(column)?))
 }
 
-pub(crate) fn optional_small(row: &Row, column: usize) -> Result<Option<u32>> {
+pub(crate) fn optional_u32(row: &Row, column: usize) -> Result<Option<u32>> {
     Ok(row.try_get::<_, Option<i64>>(column)?.map(clamp))
 }
 
 /// A number; negative ones read as 0.
-pub(crate) fn big(row: &Row, column: usize) -> Result<u64> {
+pub(crate) fn u64(row: &Row, column: usize) -> Result<u64> {
     Ok(unsigned(row.try_get(column)?))
 }
 
-pub(crate) fn optional_big(row: &Row, column: usize) -> Result<Option<u64>> {
+pub(crate) fn optional_u64(row: &Row, column: usize) -> Result<Option<u64>> {
     Ok(row.try_get::<_, Option<i64>>(column)?.map(unsigned))
 }
 
@@ -129,7 +129,7 @@ pub(crate) fn optional_instant(row: &Row, column: usize) -> Result<Option<Timest
 }
 
 pub(crate) fn optional_duration(row: &Row, column: usize) -> Result<Option<Duration>> {
-    Ok(optional_big(row, column)?.map(Duration::from_millis))
+    Ok(optional_u64(row, column)?.map(Duration::from_millis))
 }
 
 /// Tags, read as text (`tags::text`).

@@ -32,7 +32,7 @@ pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
     /// By type, a job of the group that had its turn last. Only a hint: it is lost with the process.
-    turns: RefCell<HashMap<JobType, JobRef>>,
+    round_robin_positions: RefCell<HashMap<JobType, JobRef>>,
     /// By type, where searches for its first job begin.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
 }
@@ -82,12 +82,12 @@ impl Session {
     }
 
     /// A job of the group of `job_type` that had its turn last.
-    pub(crate) fn turn(&self, job_type: &JobType) -> Option<JobRef> {
-        self.shared.turns.borrow().get(job_type).copied()
+    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Option<JobRef> {
+        self.shared.round_robin_positions.borrow().get(job_type).copied()
     }
 
-    pub(crate) fn set_turn(&self, job_type: JobType, job: JobRef) {
-        self.shared.turns.borrow_mut().insert(job_type, job);
+    pub(crate) fn set_round_robin_position(&self, job_type: JobType, job: JobRef) {
+        self.shared.round_robin_positions.borrow_mut().insert(job_type, job);
     }
 
     /// Where searches for the first job of `job_type` begin.

@@ -5,7 +5,7 @@
 //!
 //! Daemons claim at the same time: one skips what another is just leasing. Only types with limits, and those whose jobs have
 //! groups, are claimed by one daemon after the other (`gates`). Jobs with a group are leased one by one, because each may change
-//! whose turn is next ([`GroupTurns`]).
+//! whose turn is next ([`GroupRoundRobin`]).
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -14,7 +14,7 @@ use tokio_postgres::Row;
 use super::front;
 use super::front::TypeScan;
 use super::gates::{Access, Gates, Limited, Present};
-use super::groups::GroupTurns;
+use super::groups::GroupRoundRobin;
 use crate::policy::limits::Gate;
 use crate::postgres::db::claim_position::ClaimPosition;
 use crate::postgres::db::connection::Params;
@@ -78,7 +78,7 @@ pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
     present.lock(db).await?;
     let mut types = Wanted::open(db, claim, &present).await?;
     let jobs = types.lease(db, claim).await?;
-    let mut claims = types.answer(db, jobs, &present).await?;
+    let mut claims = types.reply(db, jobs, &present).await?;
     if has_changed_parents && present.changed_parents {
         claims.exhausted.clear();
     }
@@ -120,7 +120,7 @@ impl Wanted {
             };
             // A type with limits takes only jobs that start at once: one that waits for a slot would use up a limit in vain.
             wanted.limited.push(want.job_type.clone());
-            let want = Want { slots: want.slots.min(limited.room(db.now())), ahead: 0, ..want.clone() };
+            let want = Want { slots: want.slots.min(limited.capacity(db.now())), ahead: 0, ..want.clone() };
             if want.is_open(claim.slots) {
                 open.push((want, Some(limited)));
             } else if let Gate::Closed(until) = limited.gate(db.now()) {
@@ -193,15 +193,15 @@ impl Wanted {
     }
 
     /// The result of the claim. Remembers whose turn is next.
-    async fn answer(self, db: &Session, jobs: Vec<Claimed>, present: &Present) -> Result<Claims> {
+    async fn reply(self, db: &Session, jobs: Vec<Claimed>, present: &Present) -> Result<Claims> {
         let mut exhausted = self.closed;
         for found in self.open {
             if let Some(limited) = &found.limited {
                 limited.store(db, &found.want.job_type).await?;
             }
             exhausted.extend(found.exhausted(db, present).await?);
-            if let Some(job) = found.turns.as_ref().and_then(GroupTurns::end) {
-                db.set_turn(found.want.job_type, job);
+            if let Some(job) = found.round_robin.as_ref().and_then(GroupRoundRobin::end) {
+                db.set_round_robin_position(found.want.job_type, job);
             }
         }
         Ok(Claims { jobs, exhausted, limited: self.limited })
@@ -235,7 +235,7 @@ struct TypeClaim {
     /// Its jobs without a group.
     scan: TypeScan,
     /// Its jobs with a group; `None` if there are none.
-    turns: Option<GroupTurns>,
+    round_robin: Option<GroupRoundRobin>,
 }
 
 impl TypeClaim {
@@ -250,32 +250,32 @@ impl TypeClaim {
             return Ok(Vec::new());
         }
         // One more tells whether a type is exhausted.
-        let most = |want: &Want| row::number(want.most(free).saturating_add(1));
-        let mut scans = front::read(db, wants.iter().map(|(want, _)| (&want.job_type, most(want))).collect()).await?;
+        let limit = |want: &Want| row::number(want.limit(free).saturating_add(1));
+        let mut scans = front::read(db, wants.iter().map(|(want, _)| (&want.job_type, limit(want))).collect()).await?;
         let mut types = Vec::with_capacity(wants.len());
         for (want, limited) in wants {
-            let (name, most) = (want.job_type.as_str(), want.most(free));
-            let scan = scans.remove(&want.job_type).unwrap_or_default().sorted(most);
-            let turns = if present.grouped.iter().any(|grouped| grouped == name) {
-                let quota = limited.map_or_else(Quota::default, |limited: Limited| limited.limits.per_key);
-                Some(GroupTurns::begin(db, &want.job_type, quota, present.holds, most).await?)
+            let (name, limit) = (want.job_type.as_str(), want.limit(free));
+            let scan = scans.remove(&want.job_type).unwrap_or_default().sorted(limit);
+            let round_robin = if present.grouped.iter().any(|grouped| grouped == name) {
+                let quota = limited.map_or_else(Quota::default, |limited: Limited| limited.limits.per_group);
+                Some(GroupRoundRobin::begin(db, &want.job_type, quota, present.holds, limit).await?)
             } else {
                 None
             };
-            types.push(Self { want, limited, scan, turns });
+            types.push(Self { want, limited, scan, round_robin });
         }
         Ok(types)
     }
 
     fn first(&self) -> Option<ClaimPosition> {
-        let first_of_groups = self.turns.as_ref().and_then(GroupTurns::first).map(ClaimPosition::of);
+        let first_of_groups = self.round_robin.as_ref().and_then(GroupRoundRobin::first).map(ClaimPosition::of);
         self.scan.first().into_iter().chain(first_of_groups).min()
     }
 
     /// Leases the job whose turn it is; `None` if it can't be leased any more.
     async fn lease_grouped(&mut self, db: &Session, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
-        let Some(turns) = &mut self.turns else { return Ok(None) };
-        let Some((head, usage)) = turns.take() else { return Ok(None) };
+        let Some(round_robin) = &mut self.round_robin else { return Ok(None) };
+        let Some((head, usage)) = round_robin.take() else { return Ok(None) };
         let (until, now, seq) = (db.now().after(claim.lease), db.now(), head.job.seq());
         let read = |found: &Row| claimed(found, claim);
         let job = db.first(LEASE_ONE, &[&until, &claim.worker.as_str(), &now, &seq], read).await?;
@@ -284,12 +284,12 @@ impl TypeClaim {
             if let Some(limited) = &mut self.limited {
                 limited.start(now);
             }
-            turns.start(db, head.job, usage).await?;
+            round_robin.start(db, head.job, usage).await?;
         } else {
             db.execute(CANCEL_EXHAUSTED, &[&[seq].as_slice(), &now]).await?;
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
-            turns.advance(db, self.want.most(*free)).await?;
+            round_robin.advance(db, self.want.limit(*free)).await?;
         }
         Ok(job)
     }
@@ -300,12 +300,12 @@ impl TypeClaim {
         if let Some(Gate::Closed(until)) = self.limited.map(|limited| limited.gate(db.now())) {
             return limited_until(db, job_type, until, present).await.map(Some);
         }
-        let groups = self.turns.as_ref().map_or(Gate::Closed(None), GroupTurns::gate);
+        let groups = self.round_robin.as_ref().map_or(Gate::Closed(None), GroupRoundRobin::gate);
         let Gate::Closed(next_of_groups) = groups else { return Ok(None) };
         let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
         let has_none_now =
             self.scan.is_exhausted && self.scan.ready.is_empty() && next.is_none_or(|next| next > db.now());
-        let is_held = self.turns.as_ref().is_some_and(GroupTurns::is_held);
+        let is_held = self.round_robin.as_ref().is_some_and(GroupRoundRobin::is_held);
         Ok(has_none_now.then(|| closed_until(db, job_type, next, is_held)))
     }
 }
@@ -324,8 +324,8 @@ fn claimed(found: &Row, claim: &Claim) -> Result<Claimed> {
         job_type: job_type
             .ok_or_else(|| crate::postgres::db::error::Error::Refused(format!("`{name}` was not wanted")))?,
         payload: Ok(found.try_get(4)?),
-        attempt: row::small(found, 5)?.saturating_add(1),
-        max_attempts: row::optional_small(found, 6)?,
+        attempt: row::u32(found, 5)?.saturating_add(1),
+        max_attempts: row::optional_u32(found, 6)?,
         timeout: row::optional_duration(found, 7)?,
         created_at: row::instant(found, 8)?,
         scheduled_at: row::instant(found, 9)?,

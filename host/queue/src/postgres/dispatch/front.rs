@@ -71,12 +71,12 @@ async fn read_from(
     starts: &[Option<ClaimPosition>],
 ) -> Result<HashMap<JobType, TypeScan>> {
     let names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
-    let most: Vec<i64> = wanted.iter().map(|(_, most)| *most).collect();
+    let limit: Vec<i64> = wanted.iter().map(|(_, limit)| *limit).collect();
     let (priorities, times, seqs) =
         claim_position::columns(&starts.iter().map(|start| start.unwrap_or(ClaimPosition::START)).collect::<Vec<_>>());
     let begun = Instant::now();
     let read = |found: &tokio_postgres::Row| Ok((found.try_get::<_, String>(0)?, ClaimPosition::read(found)?));
-    let found = db.all(FRONT, &[&names, &most, &db.now(), &priorities, &times, &seqs], read).await?;
+    let found = db.all(FRONT, &[&names, &limit, &db.now(), &priorities, &times, &seqs], read).await?;
     let search = (begun, begun.elapsed());
     let mut by_name: HashMap<String, TypeScan> = HashMap::new();
     for (name, position) in found {
@@ -112,9 +112,9 @@ impl TypeScan {
         }
     }
 
-    /// More than `most` jobs were read if there are as many.
-    pub(crate) fn sorted(mut self, most: usize) -> Self {
-        self.is_exhausted = self.ready.len() <= most;
+    /// More than `limit` jobs were read if there are as many.
+    pub(crate) fn sorted(mut self, limit: usize) -> Self {
+        self.is_exhausted = self.ready.len() <= limit;
         self.ready.make_contiguous().sort_unstable();
         self
     }

@@ -7,7 +7,7 @@ use tokio_postgres::Row;
 
 use super::types;
 use crate::policy::limits::{Gate, Usage};
-use crate::policy::retry::LONGEST_DELAY;
+use crate::policy::retry::MAX_DELAY;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
@@ -33,7 +33,7 @@ INSERT INTO "jobs__rates" (type, group_key, arrival) VALUES ($1, '', $2)
 ON CONFLICT (type, group_key) DO UPDATE SET arrival = excluded.arrival"#;
 
 /// Rates that are not in use any more. Whoever adds one deletes two, so the table stays as small as what is in use.
-const FORGET_IDLE: &str = r#"
+const PRUNE_IDLE: &str = r#"
 DELETE FROM "jobs__rates" WHERE (type, group_key) IN (
   SELECT type, group_key FROM "jobs__rates" WHERE arrival < $1 ORDER BY arrival LIMIT 2)"#;
 
@@ -43,7 +43,7 @@ SELECT type, group_key, $2 FROM "jobs" WHERE seq = $1 AND group_key IS NOT NULL
 ON CONFLICT (type, group_key) DO UPDATE SET held_until = greatest(hold.held_until, excluded.held_until)"#;
 
 /// Whoever adds a hold deletes two that are over. Those that another daemon is changing stay.
-const FORGET_HOLDS: &str = r#"
+const PRUNE_HOLDS: &str = r#"
 DELETE FROM "jobs__holds" WHERE (type, group_key) IN (
   SELECT type, group_key FROM "jobs__holds" WHERE held_until <= $1 ORDER BY held_until LIMIT 2 FOR UPDATE SKIP LOCKED)"#;
 
@@ -148,7 +148,7 @@ impl<'s> Gates<'s> {
 async fn usage(db: &Session, job_type: &JobType, limits: TypeLimits) -> Result<Limited> {
     let name = job_type.as_str();
     let running = match limits.total.max_running {
-        Some(_) => db.first(RUNNING, &[&name], |found| row::big(found, 0)).await?.unwrap_or_default(),
+        Some(_) => db.first(RUNNING, &[&name], |found| row::u64(found, 0)).await?.unwrap_or_default(),
         None => 0,
     };
     let arrival = match limits.total.rate {
@@ -161,8 +161,8 @@ async fn usage(db: &Session, job_type: &JobType, limits: TypeLimits) -> Result<L
 
 impl Limited {
     /// How many more jobs of the type may start.
-    pub(crate) fn room(&self, now: Timestamp) -> usize {
-        self.limits.total.room(self.usage, now)
+    pub(crate) fn capacity(&self, now: Timestamp) -> usize {
+        self.limits.total.capacity(self.usage, now)
     }
 
     pub(crate) fn gate(&self, now: Timestamp) -> Gate {
@@ -181,13 +181,13 @@ impl Limited {
             return Ok(());
         }
         db.execute(SET_ARRIVAL, &[&job_type.as_str(), &self.usage.arrival]).await?;
-        forget_idle(db, self.was_idle).await
+        prune_idle(db, self.was_idle).await
     }
 }
 
-pub(crate) async fn forget_idle(db: &Session, is_new: bool) -> Result<()> {
+pub(crate) async fn prune_idle(db: &Session, is_new: bool) -> Result<()> {
     if is_new {
-        db.execute(FORGET_IDLE, &[&db.now().as_millis().saturating_mul(1_000)]).await?;
+        db.execute(PRUNE_IDLE, &[&db.now().as_millis().saturating_mul(1_000)]).await?;
     }
     Ok(())
 }
@@ -201,7 +201,7 @@ pub(crate) async fn states(db: &Session) -> Result<TypeStates> {
         state.running = usage.running;
         state.starts_left = state.limits.total.rate.map(|_| {
             let rate = Quota { max_running: None, ..state.limits.total };
-            rate.room(usage, db.now())
+            rate.capacity(usage, db.now())
         });
     }
     Ok(states)
@@ -215,32 +215,32 @@ pub(crate) async fn obstacle(db: &Session, id: &Id) -> Result<Option<Obstacle>> 
         return Ok(Some(Obstacle::Paused(pause.clone())));
     }
     let Ok(job_type) = JobType::parse(&name) else { return Ok(None) };
-    let mut per_key = Quota::default();
+    let mut per_group = Quota::default();
     if let Access::Limited(limited) = Gates::read(db, true).await?.of(&job_type).await? {
         if let Gate::Closed(until) = limited.gate(db.now()) {
             return Ok(Some(Obstacle::TypeLimit(limited.limits.total, until)));
         }
-        per_key = limited.limits.per_key;
+        per_group = limited.limits.per_group;
     }
     let read = |found: &Row| usage_of_group(found, 0);
     let usage = if has_group { db.first(USAGE_OF_GROUP, &[&job.seq()], read).await? } else { None };
     if let Some(until) = usage.and_then(|usage| usage.hold(db.now())) {
         return Ok(Some(Obstacle::GroupHeld(until)));
     }
-    Ok(match usage.map_or(Gate::Open, |usage| per_key.gate(usage, db.now())) {
-        Gate::Closed(until) => Some(Obstacle::GroupLimit(per_key, until)),
+    Ok(match usage.map_or(Gate::Open, |usage| per_group.gate(usage, db.now())) {
+        Gate::Closed(until) => Some(Obstacle::GroupLimit(per_group, until)),
         Gate::Open => None,
     })
 }
 
 /// Lets no job of this one's group start for a while.
 pub(crate) async fn hold_group(db: &Session, job: JobRef, length: Duration) -> Result<()> {
-    db.execute(HOLD, &[&job.seq(), &db.now().after(length.min(LONGEST_DELAY))]).await?;
-    db.execute(FORGET_HOLDS, &[&db.now()]).await.map(drop)
+    db.execute(HOLD, &[&job.seq(), &db.now().after(length.min(MAX_DELAY))]).await?;
+    db.execute(PRUNE_HOLDS, &[&db.now()]).await.map(drop)
 }
 
 /// What a group uses, in three columns.
 pub(crate) fn usage_of_group(found: &Row, column: usize) -> Result<Usage> {
-    let running = usize::try_from(row::big(found, column)?).unwrap_or(usize::MAX);
+    let running = usize::try_from(row::u64(found, column)?).unwrap_or(usize::MAX);
     Ok(Usage { running, arrival: found.try_get(column + 1)?, held_until: row::optional_instant(found, column + 2)? })
 }

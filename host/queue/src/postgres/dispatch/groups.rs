@@ -1,15 +1,15 @@
-//! The groups of a type, which take [`Turns`] in a claim.
+//! The groups of a type, which take [`RoundRobin`] in a claim.
 //!
-//! `Turns` asks about one group at a time and doesn't wait for the server. So it is asked with the answers that are known; if one
-//! is missing, that is looked up, and `Turns` is asked again from where it was.
+//! `RoundRobin` asks about one group at a time and doesn't wait for the server. So it is asked with the answers that are known; if one
+//! is missing, that is looked up, and `RoundRobin` is asked again from where it was.
 
 use std::collections::HashMap;
 
 use tokio_postgres::Row;
 
-use super::gates::{forget_idle, usage_of_group};
+use super::gates::{prune_idle, usage_of_group};
 use crate::policy::limits::{Gate, Usage};
-use crate::policy::round_robin::{Groups, Head, Turns};
+use crate::policy::round_robin::{Groups, Head, RoundRobin};
 use crate::postgres::db::connection::Params;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
@@ -51,19 +51,19 @@ INSERT INTO "jobs__rates" (type, group_key, arrival) SELECT $1, group_key, $3 FR
 ON CONFLICT (type, group_key) DO UPDATE SET arrival = excluded.arrival"#;
 
 /// The turns of the groups of one type.
-pub(crate) struct GroupTurns {
-    turns: Turns,
+pub(crate) struct GroupRoundRobin {
+    round_robin: RoundRobin,
     groups: KnownGroups,
 }
 
-impl GroupTurns {
-    /// `quota`: the limits of each group. `has_holds`: whether any group is held. `most`: how many jobs will be taken.
+impl GroupRoundRobin {
+    /// `quota`: the limits of each group. `has_holds`: whether any group is held. `limit`: how many jobs will be taken.
     pub(crate) async fn begin(
         db: &Session,
         job_type: &JobType,
         quota: Quota,
         has_holds: bool,
-        most: usize,
+        limit: usize,
     ) -> Result<Self> {
         let mut groups = KnownGroups {
             job_type: job_type.clone(),
@@ -74,8 +74,8 @@ impl GroupTurns {
             first: HashMap::new(),
         };
         loop {
-            match Turns::begin(&groups, db.turn(job_type), most, db.now()) {
-                Ok(turns) => return Ok(Self { turns, groups }),
+            match RoundRobin::begin(&groups, db.round_robin_position(job_type), limit, db.now()) {
+                Ok(round_robin) => return Ok(Self { round_robin, groups }),
                 Err(missing) => groups.look_up(db, missing).await?,
             }
         }
@@ -83,22 +83,22 @@ impl GroupTurns {
 
     /// The job whose turn it is.
     pub(crate) fn first(&self) -> Option<Head> {
-        self.turns.first()
+        self.round_robin.first()
     }
 
     /// Takes the job whose turn it is. Returns it with what its group used of its limits before.
     pub(crate) fn take(&mut self) -> Option<(Head, Usage)> {
-        self.turns.take()
+        self.round_robin.take()
     }
 
     /// Finds the next job that may start. The one before must have been leased.
-    pub(crate) async fn advance(&mut self, db: &Session, most: usize) -> Result<()> {
+    pub(crate) async fn advance(&mut self, db: &Session, limit: usize) -> Result<()> {
         self.groups.forget();
         loop {
-            let mut turns = self.turns.clone();
-            match turns.advance(&self.groups, most) {
+            let mut round_robin = self.round_robin.clone();
+            match round_robin.advance(&self.groups, limit) {
                 Ok(()) => {
-                    self.turns = turns;
+                    self.round_robin = round_robin;
                     return Ok(());
                 }
                 Err(missing) => self.groups.look_up(db, missing).await?,
@@ -115,22 +115,22 @@ impl GroupTurns {
         let was_idle = usage.arrival.is_none();
         quota.start(&mut usage, db.now());
         db.execute(SET_ARRIVAL, &[&job_type.as_str(), &job.seq(), &usage.arrival]).await?;
-        forget_idle(db, was_idle).await
+        prune_idle(db, was_idle).await
     }
 
     /// Whether another job may start now.
     pub(crate) fn gate(&self) -> Gate {
-        self.turns.gate()
+        self.round_robin.gate()
     }
 
     /// Whether jobs are due that only have to wait for some time.
     pub(crate) fn is_held(&self) -> bool {
-        self.turns.is_held()
+        self.round_robin.is_held()
     }
 
     /// Where the next claim begins.
     pub(crate) fn end(&self) -> Option<JobRef> {
-        self.turns.end()
+        self.round_robin.end()
     }
 }
 
@@ -151,7 +151,7 @@ type GroupHead = (Head, Usage);
 enum Missing {
     Priority { below: i64 },
     Next { priority: i64, after: Option<JobRef> },
-    First { priority: i64, job: JobRef, most: usize },
+    First { priority: i64, job: JobRef, limit: usize },
 }
 
 impl KnownGroups {
@@ -177,8 +177,8 @@ impl KnownGroups {
                     &[&name, &priority, &behind, &max_running.is_some(), &rate.is_some(), &self.has_holds];
                 self.next.insert((priority, after), db.first(NEXT_GROUP, params, read).await?);
             }
-            Missing::First { priority, job, most } => {
-                let found = db.all(FIRST_OF_GROUP, &[&name, &priority, &job.seq(), &row::number(most)], head).await?;
+            Missing::First { priority, job, limit } => {
+                let found = db.all(FIRST_OF_GROUP, &[&name, &priority, &job.seq(), &row::number(limit)], head).await?;
                 self.first.insert((priority, job), found);
             }
         }
@@ -201,8 +201,8 @@ impl Groups for KnownGroups {
         self.next.get(&(priority, after)).copied().ok_or(Missing::Next { priority, after })
     }
 
-    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>, Missing> {
-        self.first.get(&(priority, job)).cloned().ok_or(Missing::First { priority, job, most })
+    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Missing> {
+        self.first.get(&(priority, job)).cloned().ok_or(Missing::First { priority, job, limit })
     }
 }
 

@@ -29,7 +29,7 @@ SET max_running = excluded.max_running, rate_starts = excluded.rate_starts, rate
     key_rate_starts = excluded.key_rate_starts, key_rate_ms = excluded.key_rate_ms, key_rate_burst = excluded.key_rate_burst"#;
 
 /// A row that says nothing would cost every claim of the type a look.
-const FORGET: &str = r#"
+const PRUNE: &str = r#"
 DELETE FROM "jobs__types"
 WHERE type = $1 AND paused_at IS NULL
   AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NULL"#;
@@ -71,7 +71,7 @@ pub(crate) async fn resume(db: &Session, scope: &PauseScope) -> Result<Option<Pa
         return Ok(None);
     };
     db.execute(RESUME, &[&scope.as_str()]).await?;
-    db.execute(FORGET, &[&scope.as_str()]).await?;
+    db.execute(PRUNE, &[&scope.as_str()]).await?;
     if found.pause.is_some() {
         changes::add_without_job(db, "resumed", format!("type {}", scope.as_str())).await?;
     }
@@ -82,8 +82,8 @@ pub(crate) async fn resume(db: &Session, scope: &PauseScope) -> Result<Option<Pa
 pub(crate) async fn set_limits(db: &Session, limits: &[(JobType, TypeLimits)]) -> Result<()> {
     // All daemons lock the rows in the same order.
     let limits: BTreeMap<&JobType, &TypeLimits> = limits.iter().map(|(job_type, limits)| (job_type, limits)).collect();
-    for (job_type, TypeLimits { total, per_key }) in limits {
-        let most = |quota: &Quota| quota.max_running.map(|most| i64::from(most.get()));
+    for (job_type, TypeLimits { total, per_group }) in limits {
+        let max = |quota: &Quota| quota.max_running.map(|max| i64::from(max.get()));
         let starts = |quota: &Quota| quota.rate.map(|rate| i64::from(rate.starts.get()));
         let period = |quota: &Quota| quota.rate.map(|rate| row::millis(rate.period));
         let burst = |quota: &Quota| quota.rate.map(|rate| i64::from(rate.burst.get()));
@@ -91,18 +91,18 @@ pub(crate) async fn set_limits(db: &Session, limits: &[(JobType, TypeLimits)]) -
             SET_LIMITS,
             &[
                 &job_type.as_str(),
-                &most(total),
+                &max(total),
                 &starts(total),
                 &period(total),
                 &burst(total),
-                &most(per_key),
-                &starts(per_key),
-                &period(per_key),
-                &burst(per_key),
+                &max(per_group),
+                &starts(per_group),
+                &period(per_group),
+                &burst(per_group),
             ],
         )
         .await?;
-        db.execute(FORGET, &[&job_type.as_str()]).await?;
+        db.execute(PRUNE, &[&job_type.as_str()]).await?;
     }
     Ok(())
 }
@@ -125,13 +125,13 @@ fn read(found: &Row, now: Timestamp) -> Result<TypeState> {
         }
         None => None,
     };
-    let limits = TypeLimits { total: quota(found, 2)?, per_key: quota(found, 6)? };
+    let limits = TypeLimits { total: quota(found, 2)?, per_group: quota(found, 6)? };
     Ok(TypeState { pause: pause.filter(|pause| pause.holds(now)), limits, ..TypeState::default() })
 }
 
 /// The limits in four columns.
 fn quota(found: &Row, column: usize) -> Result<Quota> {
-    let number = |column| row::optional_small(found, column).map(|number| number.and_then(NonZeroU32::new));
+    let number = |column| row::optional_u32(found, column).map(|number| number.and_then(NonZeroU32::new));
     let starts = number(column + 1)?;
     let period = row::optional_duration(found, column + 2)?;
     let burst = number(column + 3)?;

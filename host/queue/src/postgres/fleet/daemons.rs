@@ -24,11 +24,11 @@ ON CONFLICT (worker) DO UPDATE SET
 
 const REMOVE_PLUGINS: &str = r#"DELETE FROM "jobs__plugins" WHERE worker = $1"#;
 
-const DRAIN: &str = r#"UPDATE "jobs__daemons" SET drained_at = coalesce(drained_at, $2) WHERE worker = $1"#;
+const SET_QUIET: &str = r#"UPDATE "jobs__daemons" SET drained_at = coalesce(drained_at, $2) WHERE worker = $1"#;
 
-const UNDO_DRAIN: &str = r#"UPDATE "jobs__daemons" SET drained_at = NULL WHERE worker = $1"#;
+const CLEAR_QUIET: &str = r#"UPDATE "jobs__daemons" SET drained_at = NULL WHERE worker = $1"#;
 
-const IS_DRAINED: &str = r#"SELECT drained_at IS NOT NULL FROM "jobs__daemons" WHERE worker = $1"#;
+const IS_QUIET: &str = r#"SELECT drained_at IS NOT NULL FROM "jobs__daemons" WHERE worker = $1"#;
 
 const ADD_PLUGINS: &str = r#"
 INSERT INTO "jobs__plugins" (worker, type, file, state, digest, reason, since, attempts)
@@ -85,16 +85,16 @@ pub(crate) async fn retire(db: &Session, worker: &str) -> Result<()> {
 }
 
 /// Asks a daemon to claim no more jobs, or to claim again. Returns whether it has announced itself.
-pub(crate) async fn set_drained(db: &Session, worker: &str, drained: bool) -> Result<bool> {
-    let changed = match drained {
-        true => db.execute(DRAIN, &[&worker, &db.now()]).await?,
-        false => db.execute(UNDO_DRAIN, &[&worker]).await?,
+pub(crate) async fn set_quiet(db: &Session, worker: &str, quiet: bool) -> Result<bool> {
+    let changed = match quiet {
+        true => db.execute(SET_QUIET, &[&worker, &db.now()]).await?,
+        false => db.execute(CLEAR_QUIET, &[&worker]).await?,
     };
     Ok(changed > 0)
 }
 
-pub(crate) async fn is_drained(db: &Session, worker: &str) -> Result<bool> {
-    Ok(db.first(IS_DRAINED, &[&worker], |found| Ok(found.try_get(0)?)).await?.unwrap_or(false))
+pub(crate) async fn is_quiet(db: &Session, worker: &str) -> Result<bool> {
+    Ok(db.first(IS_QUIET, &[&worker], |found| Ok(found.try_get(0)?)).await?.unwrap_or(false))
 }
 
 pub(crate) async fn daemons(db: &Session) -> Result<Vec<Daemon>> {
@@ -112,12 +112,12 @@ pub(crate) async fn daemons(db: &Session) -> Result<Vec<Daemon>> {
 fn read_daemon(found: &Row) -> Result<Daemon> {
     Ok(Daemon {
         worker: found.try_get(0)?,
-        pid: row::small(found, 1)?,
+        pid: row::u32(found, 1)?,
         started_at: row::instant(found, 2)?,
         seen_at: row::instant(found, 3)?,
-        slots: row::small(found, 4)?,
-        busy: row::small(found, 5)?,
-        drained_at: row::optional_instant(found, 6)?,
+        slots: row::u32(found, 4)?,
+        busy: row::u32(found, 5)?,
+        quiet_since: row::optional_instant(found, 6)?,
         plugins: Vec::new(),
     })
 }
@@ -130,7 +130,7 @@ fn read_plugin(found: &Row) -> Result<(String, PluginReport)> {
         digest: row::optional_text(found, 4)?,
         reason: row::optional_text(found, 5)?,
         since: row::instant(found, 6)?,
-        attempts: row::big(found, 7)?,
+        attempts: row::u64(found, 7)?,
     };
     Ok((found.try_get(0)?, report))
 }

@@ -10,7 +10,7 @@ use crate::postgres::db::row;
 use crate::postgres::db::row::AnyText;
 use crate::postgres::db::session::Session;
 use crate::postgres::lifecycle::enqueue;
-use crate::{Digest, HookNews, HookState, Incident, IncidentKind, JobRef, Telling};
+use crate::{Digest, HookAdvance, HookState, Incident, IncidentKind, JobRef, PendingHookEvents};
 
 /// Notes an incident, and takes the lock before its number. Without hooks, nothing is noted.
 macro_rules! note {
@@ -34,7 +34,7 @@ WHERE seq = $1 AND tags ->> 'jobq.hook' IS NULL"#
 
 const VERSION_QUARANTINED: &str = note!("SELECT 'quarantined', $1, $2, $3, left($4, $5) FROM lock");
 
-const FORGET: &str = r#"DELETE FROM "jobs__incidents" WHERE number <= $1"#;
+const PRUNE: &str = r#"DELETE FROM "jobs__incidents" WHERE number <= $1"#;
 
 const STATE: &str = r#"SELECT told, last_at, is_late FROM "jobs__hooks" WHERE name = $1"#;
 
@@ -47,7 +47,7 @@ const ADD: &str = r#"
 INSERT INTO "jobs__hooks" (name, told, last_at, is_late) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#;
 
 /// Changes nothing if another daemon was faster.
-const MOVE_ON: &str = r#"
+const ADVANCE: &str = r#"
 UPDATE "jobs__hooks" SET told = $2, last_at = $3, is_late = $4
 WHERE name = $1 AND told = $5 AND last_at IS NOT DISTINCT FROM $6 AND is_late = $7"#;
 
@@ -56,7 +56,7 @@ const MAX_ERROR: i32 = Incident::MAX_ERROR as i32;
 
 pub(crate) async fn job_died(db: &Session, job: JobRef) -> Result<()> {
     let noted = db.first(JOB_DIED, &[&job.seq(), &db.now(), &MAX_ERROR], |found| Ok(found.try_get(0)?)).await?;
-    forget_old(db, noted).await
+    prune_old(db, noted).await
 }
 
 pub(crate) async fn version_quarantined(db: &Session, job_type: &str, digest: Digest, error: &str) -> Result<()> {
@@ -66,29 +66,29 @@ pub(crate) async fn version_quarantined(db: &Session, job_type: &str, digest: Di
             Ok(found.try_get(0)?)
         })
         .await?;
-    forget_old(db, noted).await
+    prune_old(db, noted).await
 }
 
-async fn forget_old(db: &Session, noted: Option<i64>) -> Result<()> {
+async fn prune_old(db: &Session, noted: Option<i64>) -> Result<()> {
     match noted {
-        Some(number) => db.execute(FORGET, &[&(number - Incident::KEPT)]).await.map(drop),
+        Some(number) => db.execute(PRUNE, &[&(number - Incident::KEPT)]).await.map(drop),
         None => Ok(()),
     }
 }
 
-pub(crate) async fn news(db: &Session, hook: &str) -> Result<HookNews> {
+pub(crate) async fn pending_events(db: &Session, hook: &str) -> Result<PendingHookEvents> {
     let state = db
         .first(STATE, &[&hook], |found| {
-            let (told, is_late) = (found.try_get(0)?, found.try_get(2)?);
-            Ok(HookState { told, last_at: row::optional_instant(found, 1)?, is_late })
+            let (watermark, is_late) = (found.try_get(0)?, found.try_get(2)?);
+            Ok(HookState { watermark, last_at: row::optional_instant(found, 1)?, is_late })
         })
         .await?;
     let incidents = match state {
-        Some(state) => db.all(SINCE, &[&state.told], read).await?,
+        Some(state) => db.all(SINCE, &[&state.watermark], read).await?,
         None => Vec::new(),
     };
     let newest = db.first(NEWEST, &[], |found| Ok(found.try_get(0)?)).await?.unwrap_or_default();
-    Ok(HookNews { now: db.now(), state, incidents, newest })
+    Ok(PendingHookEvents { now: db.now(), state, incidents, newest })
 }
 
 fn read(found: &Row) -> Result<Incident> {
@@ -103,14 +103,14 @@ fn read(found: &Row) -> Result<Incident> {
 }
 
 /// Returns whether the hook was still in the state `before`.
-pub(crate) async fn tell(db: &Session, telling: &Telling) -> Result<bool> {
-    let Telling { hook, before, after, job } = telling;
+pub(crate) async fn advance_hook(db: &Session, advance: &HookAdvance) -> Result<bool> {
+    let HookAdvance { hook, before, after, job } = advance;
     let moved = match before {
-        None => db.execute(ADD, &[hook, &after.told, &after.last_at, &after.is_late]).await?,
+        None => db.execute(ADD, &[hook, &after.watermark, &after.last_at, &after.is_late]).await?,
         Some(before) => {
-            let (told, last_at, is_late) = (after.told, after.last_at, after.is_late);
-            let seen = (before.told, before.last_at, before.is_late);
-            db.execute(MOVE_ON, &[hook, &told, &last_at, &is_late, &seen.0, &seen.1, &seen.2]).await?
+            let (watermark, last_at, is_late) = (after.watermark, after.last_at, after.is_late);
+            let seen = (before.watermark, before.last_at, before.is_late);
+            db.execute(ADVANCE, &[hook, &watermark, &last_at, &is_late, &seen.0, &seen.1, &seen.2]).await?
         }
     };
     if moved > 0 {

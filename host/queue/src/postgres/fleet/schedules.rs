@@ -34,7 +34,7 @@ UPDATE "jobs__schedules" SET next_at = $6, last_at = $7, error = NULL
 WHERE name = $1 AND cron IS NOT DISTINCT FROM $2 AND every_ms IS NOT DISTINCT FROM $3 AND zone = $4
   AND next_at IS NOT DISTINCT FROM $5 AND paused_at IS NULL"#;
 
-const NOTE_ERROR: &str = r#"UPDATE "jobs__schedules" SET error = $2 WHERE name = $1 AND error IS DISTINCT FROM $2"#;
+const RECORD_ERROR: &str = r#"UPDATE "jobs__schedules" SET error = $2 WHERE name = $1 AND error IS DISTINCT FROM $2"#;
 
 const PAUSE: &str = r#"UPDATE "jobs__schedules" SET paused_at = coalesce(paused_at, $2) WHERE name = $1"#;
 
@@ -93,8 +93,8 @@ pub(crate) async fn tick(db: &Session, tick: &Tick) -> Result<Ticked> {
 }
 
 /// Returns whether the schedule did not have this error yet.
-pub(crate) async fn note_error(db: &Session, name: &str, error: &str) -> Result<bool> {
-    Ok(db.execute(NOTE_ERROR, &[&name, &AnyText(error)]).await? > 0)
+pub(crate) async fn record_error(db: &Session, name: &str, error: &str) -> Result<bool> {
+    Ok(db.execute(RECORD_ERROR, &[&name, &AnyText(error)]).await? > 0)
 }
 
 /// Returns whether there is such a schedule.

@@ -5,14 +5,14 @@ use std::collections::HashSet;
 use tokio_postgres::Row;
 
 use super::incidents;
-use crate::policy::trial::{Restore, Spent};
+use crate::policy::trial::{Restore, SpentAttempts};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::row::AnyText;
 use crate::postgres::db::session::Session;
 use crate::postgres::lifecycle::dependencies;
 use crate::{
-    BadAttempt, Digest, GivenBack, JobRef, JobType, Outcome, Receipt, Status, Timestamp, Trial, TrialAttempt,
+    BadAttempt, Digest, JobRef, JobType, Outcome, Receipt, Refund, Status, Timestamp, Trial, TrialAttempt,
     VersionRecord, VersionState,
 };
 
@@ -59,7 +59,7 @@ WHERE type = $1 AND state = 'quarantined'
 RETURNING digest"#;
 
 /// All but the latest versions of a type.
-const FORGET: &str = r#"
+const PRUNE: &str = r#"
 WITH old AS (
   DELETE FROM "jobs__versions" WHERE type = $1 AND digest IN (
     SELECT digest FROM "jobs__versions" WHERE type = $1 ORDER BY activated_at DESC OFFSET $2)
@@ -70,9 +70,9 @@ const SPEND: &str = r#"
 INSERT INTO "jobs__spent" AS spent (type, digest, seq, lease, attempts, scheduled_at) VALUES ($1, $2, $3, $4, 1, $5)
 ON CONFLICT (type, digest, seq) DO UPDATE SET lease = excluded.lease, attempts = spent.attempts + 1"#;
 
-const FORGET_SPENT: &str = r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2"#;
+const DELETE_SPENT: &str = r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2"#;
 
-const FORGET_JOBS: &str = r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2 AND seq = ANY($3)"#;
+const DELETE_SPENT_OF_JOBS: &str = r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2 AND seq = ANY($3)"#;
 
 /// The jobs that a version has spent attempts of, and whether another one holds their key. Those that are being changed are left for
 /// a later call.
@@ -86,11 +86,11 @@ WHERE spent.type = $1 AND spent.digest = $2
 ORDER BY job.seq FOR UPDATE OF job SKIP LOCKED"#;
 
 /// Deleted jobs owe nothing.
-const FORGET_DELETED: &str = r#"
+const PRUNE_DELETED: &str = r#"
 DELETE FROM "jobs__spent" AS spent
 WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = spent.seq)"#;
 
-const OWES: &str = r#"SELECT 1 FROM "jobs__spent" WHERE type = $1 AND digest = $2 LIMIT 1"#;
+const HAS_PENDING_REFUND: &str = r#"SELECT 1 FROM "jobs__spent" WHERE type = $1 AND digest = $2 LIMIT 1"#;
 
 const SET_ATTEMPTS: &str = r#"
 UPDATE "jobs" AS job SET attempts = restored.attempts
@@ -110,7 +110,7 @@ pub(crate) async fn versions(db: &Session) -> Result<Vec<VersionRecord>> {
 /// Notes the newest version of a type, on trial unless it is known. Forgets the oldest versions of the type.
 pub(crate) async fn activate(db: &Session, job_type: &JobType, digest: &Digest) -> Result<()> {
     db.execute(ACTIVATE, &[&job_type.as_str(), &&digest.0[..], &db.now()]).await?;
-    db.execute(FORGET, &[&job_type.as_str(), &row::number(VersionRecord::KEPT)]).await.map(drop)
+    db.execute(PRUNE, &[&job_type.as_str(), &row::number(VersionRecord::KEPT)]).await.map(drop)
 }
 
 /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
@@ -129,7 +129,7 @@ pub(crate) async fn count(
 ) -> Result<()> {
     let (job_type, digest) = (attempt.job_type.as_str(), &attempt.digest.0[..]);
     let Some(version) = db.first(LOCKED, &[&job_type, &digest], read).await? else { return Ok(()) };
-    if version.state != VersionState::Good && attempt.can_be_given_back(outcome) {
+    if version.state != VersionState::Good && attempt.is_refundable(outcome) {
         let (seq, token) = (receipt.lease.job.seq(), receipt.lease.token);
         db.execute(SPEND, &[&job_type, &digest, &seq, &token, &attempt.scheduled_at]).await?;
     }
@@ -165,7 +165,7 @@ pub(crate) async fn count(
     .await?;
     match state {
         VersionState::Trial => Ok(()),
-        VersionState::Good => db.execute(FORGET_SPENT, &[&job_type, &digest]).await.map(drop),
+        VersionState::Good => db.execute(DELETE_SPENT, &[&job_type, &digest]).await.map(drop),
         VersionState::Quarantined => {
             let error = first.map_or("", |first| &first.error);
             incidents::version_quarantined(db, job_type, attempt.digest, error).await
@@ -180,16 +180,16 @@ async fn has_crashed_good_version(db: &Session, job: JobRef, attempt: &TrialAtte
 }
 
 /// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
-pub(crate) async fn give_back(db: &Session, job_type: &JobType, digest: &Digest) -> Result<GivenBack> {
+pub(crate) async fn refund_attempts(db: &Session, job_type: &JobType, digest: &Digest) -> Result<Refund> {
     let (job_type, digest) = (job_type.as_str(), &digest.0[..]);
-    let mut given_back = GivenBack::default();
-    if db.first(OWES, &[&job_type, &digest], |_| Ok(())).await?.is_none() {
-        return Ok(given_back);
+    let mut refund = Refund::default();
+    if db.first(HAS_PENDING_REFUND, &[&job_type, &digest], |_| Ok(())).await?.is_none() {
+        return Ok(refund);
     }
     let (mut restored, mut lowered) = (Changed::default(), Changed::default());
     let mut done = Vec::new();
     let mut taken_keys = HashSet::new();
-    for Owed { spent, job } in db.all(SPENT, &[&job_type, &digest], Owed::read).await? {
+    for PendingRefund { spent, job } in db.all(SPENT, &[&job_type, &digest], PendingRefund::read).await? {
         let attempts = job.attempts.saturating_sub(spent.attempts);
         match spent.restore(job.status, job.token) {
             Restore::Later => continue,
@@ -197,16 +197,16 @@ pub(crate) async fn give_back(db: &Session, job_type: &JobType, digest: &Digest)
                 if job.status == Status::Dead
                     && (job.is_key_taken || job.key.as_ref().is_some_and(|key| !taken_keys.insert(key.clone()))) =>
             {
-                given_back.key_taken += 1;
+                refund.key_taken += 1;
             }
             Restore::Position => {
                 restored.add(&spent, attempts);
-                given_back.attempts += u64::from(spent.attempts);
-                given_back.revived += u64::from(job.status == Status::Dead);
+                refund.attempts += u64::from(spent.attempts);
+                refund.revived += u64::from(job.status == Status::Dead);
             }
             Restore::Count => {
                 lowered.add(&spent, attempts);
-                given_back.attempts += u64::from(spent.attempts);
+                refund.attempts += u64::from(spent.attempts);
             }
             Restore::Nothing => {}
         }
@@ -219,9 +219,9 @@ pub(crate) async fn give_back(db: &Session, job_type: &JobType, digest: &Digest)
     if !lowered.jobs.is_empty() {
         db.execute(SET_ATTEMPTS, &[&lowered.jobs, &lowered.attempts]).await?;
     }
-    db.execute(FORGET_JOBS, &[&job_type, &digest, &done]).await?;
-    db.execute(FORGET_DELETED, &[&job_type, &digest]).await?;
-    Ok(given_back)
+    db.execute(DELETE_SPENT_OF_JOBS, &[&job_type, &digest, &done]).await?;
+    db.execute(PRUNE_DELETED, &[&job_type, &digest]).await?;
+    Ok(refund)
 }
 
 /// Jobs that are changed, and their values.
@@ -233,7 +233,7 @@ struct Changed {
 }
 
 impl Changed {
-    fn add(&mut self, spent: &Spent, attempts: u32) {
+    fn add(&mut self, spent: &SpentAttempts, attempts: u32) {
         self.jobs.push(spent.job.seq());
         self.attempts.push(attempts.into());
         self.due.push(spent.scheduled_at);
@@ -241,8 +241,8 @@ impl Changed {
 }
 
 /// What a version has spent of a job, and what decides how it is given back.
-struct Owed {
-    spent: Spent,
+struct PendingRefund {
+    spent: SpentAttempts,
     job: Job,
 }
 
@@ -254,18 +254,18 @@ struct Job {
     is_key_taken: bool,
 }
 
-impl Owed {
+impl PendingRefund {
     fn read(found: &Row) -> Result<Self> {
-        let spent = Spent {
+        let spent = SpentAttempts {
             job: row::reference(found, 0)?,
             token: found.try_get(1)?,
-            attempts: row::small(found, 2)?,
+            attempts: row::u32(found, 2)?,
             scheduled_at: row::instant(found, 3)?,
         };
         let job = Job {
             status: row::status(found, 4)?,
             token: found.try_get(5)?,
-            attempts: row::small(found, 6)?,
+            attempts: row::u32(found, 6)?,
             key: found.try_get(7)?,
             is_key_taken: found.try_get(8)?,
         };
@@ -288,14 +288,14 @@ fn read(found: &Row) -> Result<VersionRecord> {
         state: row::word(found, 3, VersionState::parse)?,
         since: row::instant(found, 4)?,
         trial: Trial {
-            good: row::small(found, 5)?,
-            bad_in_a_row: row::small(found, 6)?,
+            good: row::u32(found, 5)?,
+            bad_in_a_row: row::u32(found, 6)?,
             first_bad,
             bad_jobs: jobs_from_text(found.try_get(7)?),
-            returned: row::small(found, 11)?,
+            returned: row::u32(found, 11)?,
             all_bad_jobs: jobs_from_text(found.try_get(12)?),
         },
-        owes: found.try_get(13)?,
+        has_pending_refund: found.try_get(13)?,
     })
 }
 

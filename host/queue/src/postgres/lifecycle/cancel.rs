@@ -26,7 +26,7 @@ pub(crate) async fn cancel(db: &Session, id: &Id) -> Result<Cancelled> {
 }
 
 pub(crate) async fn cancel_many(db: &Session, jobs: &[JobRef], from: &[Status]) -> Result<BulkResult> {
-    let mut answer = BulkResult::default();
+    let mut result = BulkResult::default();
     for job in jobs {
         let found = db.first(FIND_BY_SEQ, &[&job.seq()], Found::read).await?;
         let cancelled = match found.filter(|found| from.contains(&found.status)) {
@@ -34,11 +34,11 @@ pub(crate) async fn cancel_many(db: &Session, jobs: &[JobRef], from: &[Status]) 
             None => Cancelled::NotFound,
         };
         match cancelled {
-            Cancelled::From(_) => answer.moved += 1,
-            Cancelled::Forbidden(_) | Cancelled::NotFound => answer.gone += 1,
+            Cancelled::From(_) => result.moved += 1,
+            Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
         }
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// The columns that decide whether a job can be cancelled.
@@ -57,7 +57,7 @@ impl Found {
             job: row::reference(found, 0)?,
             token: found.try_get(1)?,
             status: row::status(found, 2)?,
-            attempts: row::small(found, 3)?,
+            attempts: row::u32(found, 3)?,
             started_at: row::optional_instant(found, 4)?,
             job_type: row::text(found, 5)?,
         })

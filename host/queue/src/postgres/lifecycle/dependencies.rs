@@ -4,7 +4,7 @@
 //! changes, [`parent_changed`] notes it, and the next claim updates the children ([`resolve`]), a limited number at a time.
 //! What happens to a child follows from the stored states alone, so nothing is lost in a crash.
 
-use crate::policy::dependency::{CIRCLE, broken_error};
+use crate::policy::dependency::{CYCLE, broken_error};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::row::AnyText;
@@ -23,7 +23,7 @@ RETURNING 1"#;
 const EXISTS: &str = r#"SELECT 1 FROM "jobs" WHERE id = $1"#;
 
 /// If others depend on them.
-const NOTE_CHANGES: &str = r#"
+const RECORD_CHANGES: &str = r#"
 INSERT INTO "jobs__changed_parents" (parent)
 SELECT parent FROM unnest($1::bigint[]) AS changed (parent)
 WHERE EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = changed.parent)"#;
@@ -82,7 +82,7 @@ FROM child WHERE job.seq = child.seq AND NOT is_broken AND NOT is_waiting
 );
 
 /// A circle has a dependency on a job that is not older. [`ADD`] never adds one.
-const MAY_CLOSE_CIRCLE: &str = r#"SELECT 1 FROM "jobs__after" WHERE parent = $1 AND state = 0 AND seq <= $1 LIMIT 1"#;
+const MAY_CLOSE_CYCLE: &str = r#"SELECT 1 FROM "jobs__after" WHERE parent = $1 AND state = 0 AND seq <= $1 LIMIT 1"#;
 
 const IS_OWN_ANCESTOR: &str = r#"
 WITH RECURSIVE ancestors (seq) AS (
@@ -123,7 +123,7 @@ pub(crate) async fn parent_changed(db: &Session, job: JobRef) -> Result<()> {
 
 /// The same for several jobs.
 pub(crate) async fn parents_changed(db: &Session, jobs: &[i64]) -> Result<()> {
-    db.execute(NOTE_CHANGES, &[&jobs]).await.map(drop)
+    db.execute(RECORD_CHANGES, &[&jobs]).await.map(drop)
 }
 
 /// Releases, cancels or revives the children of parents that have changed. Stops after [`MAX_UPDATED`]; the next
@@ -145,30 +145,30 @@ pub(crate) async fn resolve(db: &Session) -> Result<()> {
     Ok(())
 }
 
-/// Updates at most `most` children of a parent. Returns how many.
-async fn update_children(db: &Session, parent: i64, most: usize) -> Result<usize> {
+/// Updates at most `max_rows` children of a parent. Returns how many.
+async fn update_children(db: &Session, parent: i64, max_rows: usize) -> Result<usize> {
     let found = db.first(PARENT, &[&parent], |found| Ok((row::id(found, 0)?, row::status(found, 1)?))).await?;
     let status = found.as_ref().map(|(_, status)| *status);
     let mut children = Vec::new();
     for state in DependencyState::outdated(status) {
         let [any_end, completed] = [true, false].map(|any_end| to_column(state.after(status, any_end)));
-        let limit = row::number(most - children.len());
+        let limit = row::number(max_rows - children.len());
         let params: [&(dyn tokio_postgres::types::ToSql + Sync); 5] =
             [&parent, &to_column(*state), &any_end, &completed, &limit];
         children.extend(db.all(UPDATE_STATES, &params, |found| Ok(found.try_get::<_, i64>(0)?)).await?);
     }
     if !children.is_empty() {
         let error = broken_error(found.as_ref().map(|(id, status)| (id, *status)));
-        bring_in_line(db, &children, &error).await?;
+        reconcile(db, &children, &error).await?;
     }
     if status.is_some_and(|status| !status.is_terminal()) {
-        cancel_if_in_circle(db, parent).await?;
+        cancel_if_in_cycle(db, parent).await?;
     }
     Ok(children.len())
 }
 
 /// Brings jobs in line with the states of their dependencies.
-async fn bring_in_line(db: &Session, children: &[i64], error: &str) -> Result<()> {
+async fn reconcile(db: &Session, children: &[i64], error: &str) -> Result<()> {
     let (now, read) = (db.now(), |found: &tokio_postgres::Row| Ok(found.try_get::<_, i64>(0)?));
     let mut changed = db.all(CANCEL, &[&children, &now, &AnyText(error)], read).await?;
     changed.extend(db.all(REVIVE, &[&children], read).await?);
@@ -177,10 +177,10 @@ async fn bring_in_line(db: &Session, children: &[i64], error: &str) -> Result<()
 }
 
 /// Jobs that wait for one another would wait forever. Only a foreign program can make such a circle.
-async fn cancel_if_in_circle(db: &Session, job: i64) -> Result<()> {
-    if db.first(MAY_CLOSE_CIRCLE, &[&job], |_| Ok(())).await?.is_some()
+async fn cancel_if_in_cycle(db: &Session, job: i64) -> Result<()> {
+    if db.first(MAY_CLOSE_CYCLE, &[&job], |_| Ok(())).await?.is_some()
         && db.first(IS_OWN_ANCESTOR, &[&job], |_| Ok(())).await?.is_some()
-        && db.execute(CANCEL_ONE, &[&job, &db.now(), &CIRCLE]).await? > 0
+        && db.execute(CANCEL_ONE, &[&job, &db.now(), &CYCLE]).await? > 0
     {
         parents_changed(db, &[job]).await?;
     }

@@ -49,12 +49,12 @@ const SNOOZE: &str = r#"
 UPDATE "jobs" SET status = 'pending', scheduled_at = $4, started_at = $5, lease_until = NULL
 WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#;
 
-const GIVE_BACK: &str = r#"
+const REQUEUE: &str = r#"
 UPDATE "jobs" SET status = 'pending', started_at = $4, lease_until = NULL
 WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#;
 
 /// Restores `started_at` to the last attempt that did start.
-const RELEASE: &str = r#"
+const UNCLAIM: &str = r#"
 UPDATE "jobs" AS job
 SET status = 'pending', lease_until = NULL, worker = NULL,
     started_at = (SELECT started_at FROM "jobs__attempts" WHERE seq = job.seq ORDER BY lease DESC LIMIT 1)
@@ -160,17 +160,17 @@ pub(crate) async fn snooze(db: &Session, receipt: &Receipt, delay: Duration) -> 
 }
 
 /// running → pending at the same position, for a guest that a shutdown interrupted.
-pub(crate) async fn give_back(db: &Session, receipt: &Receipt) -> Result<AttemptWrite> {
+pub(crate) async fn requeue(db: &Session, receipt: &Receipt) -> Result<AttemptWrite> {
     let (seq, token, worker) = row::fence(&receipt.lease);
-    let changed = db.execute(GIVE_BACK, &[&seq, &token, &worker, &attempts::started_at(db, receipt)]).await?;
-    end(db, changed, receipt, Outcome::GivenBack, None).await
+    let changed = db.execute(REQUEUE, &[&seq, &token, &worker, &attempts::started_at(db, receipt)]).await?;
+    end(db, changed, receipt, Outcome::Requeued, None).await
 }
 
 /// running → pending, as if the jobs had not been claimed. For guests that never started.
-pub(crate) async fn release(db: &Session, leases: &[Lease]) -> Result<()> {
+pub(crate) async fn unclaim(db: &Session, leases: &[Lease]) -> Result<()> {
     for lease in leases {
         let (seq, token, worker) = row::fence(lease);
-        db.execute(RELEASE, &[&seq, &token, &worker]).await?;
+        db.execute(UNCLAIM, &[&seq, &token, &worker]).await?;
     }
     Ok(())
 }

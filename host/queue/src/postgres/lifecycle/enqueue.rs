@@ -32,7 +32,7 @@ const COMPLETED_HOLDER: &str = r#"
 SELECT id FROM "jobs"
 WHERE unique_key = $1 AND unique_until > $2 AND unique_until IS NOT NULL AND status = 'completed' LIMIT 1"#;
 
-const TAKE_BACK: &str = r#"DELETE FROM "jobs" WHERE seq = $1"#;
+const UNDO_INSERT: &str = r#"DELETE FROM "jobs" WHERE seq = $1"#;
 
 /// How often the holder of a key may end while a job looks for it.
 const MAX_ROUNDS: usize = 10;
@@ -146,7 +146,7 @@ async fn add(db: &Session, job: &NewJob) -> Result<Added> {
         if let Some(added) = insert(db, job).await? {
             // Its holder may have completed since the first look, and still hold the key.
             let Some(completed) = completed_holder(db, key.as_str()).await? else { return Ok(Added::Job(added)) };
-            db.execute(TAKE_BACK, &[&added.seq()]).await?;
+            db.execute(UNDO_INSERT, &[&added.seq()]).await?;
             return Ok(Added::Nothing(Enqueued::Held(completed)));
         }
         // Without a holder, it has ended since the insert.

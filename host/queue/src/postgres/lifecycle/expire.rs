@@ -48,13 +48,13 @@ pub(crate) async fn expire(
         Ok((row::reference(found, 0)?, Expired { id: row::id(found, 1)?, job_type: row::text(found, 2)? }))
     };
     let now = db.now();
-    let room = |found: &Vec<(JobRef, Expired)>| row::number(limit.saturating_sub(found.len()));
+    let capacity = |found: &Vec<(JobRef, Expired)>| row::number(limit.saturating_sub(found.len()));
     let mut expired = db.all(BY_OWN_LIMIT, &[&now, &Expired::ERROR, &row::number(limit)], read).await?;
     for (job_type, within) in start_within {
         let (name, due_before): (_, Timestamp) = (job_type.as_str(), now.before(*within));
         for sql in [BY_TYPE, BY_TYPE_IN_GROUPS] {
             let params: crate::postgres::db::connection::Params<'_> =
-                &[&now, &Expired::ERROR, &room(&expired), &name, &due_before];
+                &[&now, &Expired::ERROR, &capacity(&expired), &name, &due_before];
             expired.extend(db.all(sql, params, read).await?);
         }
     }

@@ -79,7 +79,7 @@ pub(crate) async fn save_progress(db: &Session, entries: &[Progress]) -> Result<
     for entry in entries {
         let lease = &entry.lease;
         let (seq, token, worker) = row::fence(lease);
-        let read = |found: &tokio_postgres::Row| Ok((row::small(found, 0)?, row::status(found, 1)?));
+        let read = |found: &tokio_postgres::Row| Ok((row::u32(found, 0)?, row::status(found, 1)?));
         let found = db.first(ATTEMPTS, &[&seq, &token, &worker], read).await?;
         let Some((attempts, Status::Running | Status::Cancelled)) = found else { continue };
         logs::append(db, lease, attempts.saturating_add(1), &entry.lines).await?;

@@ -39,15 +39,15 @@ async fn held(db: &Session, lease: &Lease) -> Result<Option<HeldJob>> {
         Ok(Some(HeldJob {
             id: row::id(found, 0)?,
             job_type,
-            attempt: row::small(found, 2)?.saturating_add(1),
-            max_attempts: row::optional_small(found, 3)?,
+            attempt: row::u32(found, 2)?.saturating_add(1),
+            max_attempts: row::optional_u32(found, 3)?,
             timeout: row::optional_duration(found, 4)?,
             scheduled_at: row::instant(found, 5)?,
             started_at: row::optional_instant(found, 6)?.unwrap_or(db.now()),
             has_steps: found.try_get(7)?,
             group: row::optional_text(found, 8)?,
             tags: row::tags(found, 9)?,
-            logged: row::big(found, 10)?,
+            logged: row::u64(found, 10)?,
             trace_parent: row::trace_parent(found, 11)?,
         }))
     };

@@ -77,8 +77,8 @@ pub(crate) async fn rescue(db: &Session, search: &Search) -> Result<Rescue> {
     if !search.stopped.is_empty() {
         let (names, are_dead): (Vec<&str>, Vec<bool>) =
             search.stopped.iter().map(|(name, dead)| (&**name, dead)).unzip();
-        let heard = db.now().before(Daemon::SILENT);
-        finished = db.all(FINISHED, &[&names, &are_dead, &heard], |found| row::text(found, 0)).await?;
+        let seen_since = db.now().before(Daemon::SILENT);
+        finished = db.all(FINISHED, &[&names, &are_dead, &seen_since], |found| row::text(found, 0)).await?;
         for worker in &finished {
             daemons::retire(db, worker).await?;
         }
@@ -103,7 +103,7 @@ async fn end(
     for lost in attempts {
         let status = if notes.exclude(lost.worker.as_deref(), (lost.job.seq(), lost.token)) {
             let worker = WorkerName::new(lost.worker.as_deref().unwrap_or_default());
-            end_attempt::release(db, &[Lease { job: lost.job, token: lost.token, worker }]).await?;
+            end_attempt::unclaim(db, &[Lease { job: lost.job, token: lost.token, worker }]).await?;
             Some(Status::Pending)
         } else {
             fail(db, &search.policies, &lost, cause).await?
@@ -153,8 +153,8 @@ impl Lost {
             id: row::id(found, 2)?,
             job_type: row::text(found, 3)?,
             worker: row::optional_text(found, 4)?,
-            attempts: row::small(found, 5)?,
-            max_attempts: row::optional_small(found, 6)?,
+            attempts: row::u32(found, 5)?,
+            max_attempts: row::optional_u32(found, 6)?,
             started_at: row::optional_instant(found, 7)?,
         })
     }

@@ -34,7 +34,7 @@ pub(crate) async fn retry_many(
     policies: &RetryPolicies,
     steps: &DropSteps,
 ) -> Result<BulkResult> {
-    let mut answer = BulkResult::default();
+    let mut result = BulkResult::default();
     for job in jobs {
         let found = db.first(FIND_BY_SEQ, &[&job.seq()], Found::read).await?;
         let retried = match found.filter(|found| from.contains(&found.status)) {
@@ -42,13 +42,13 @@ pub(crate) async fn retry_many(
             None => Retried::NotFound,
         };
         match retried {
-            Retried::From(_) => answer.moved += 1,
-            Retried::KeyTaken(_) => answer.key_taken += 1,
-            Retried::NoStep(_) => answer.no_step += 1,
-            Retried::Forbidden(_) | Retried::NotFound => answer.gone += 1,
+            Retried::From(_) => result.moved += 1,
+            Retried::KeyTaken(_) => result.key_taken += 1,
+            Retried::NoStep(_) => result.no_step += 1,
+            Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
         }
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// The columns that decide whether a job can run again.
@@ -67,8 +67,8 @@ impl Found {
             job: row::reference(found, 0)?,
             status: row::status(found, 1)?,
             job_type: row::text(found, 2)?,
-            attempts: row::small(found, 3)?,
-            own_limit: row::optional_small(found, 4)?,
+            attempts: row::u32(found, 3)?,
+            own_limit: row::optional_u32(found, 4)?,
             key: row::optional_text(found, 5)?,
         })
     }

@@ -116,8 +116,8 @@ pub(crate) async fn load(db: &Session, lease: &Lease) -> Result<Option<Vec<Store
     let read = |found: &tokio_postgres::Row| {
         Ok(StoredStep {
             name: row::text(found, 0)?,
-            position: row::small(found, 1)?,
-            begun: row::small(found, 2)?,
+            position: row::u32(found, 1)?,
+            begun: row::u32(found, 2)?,
             digest: row::digest(found, 3)?,
             value: found.try_get(4)?,
         })

@@ -101,7 +101,7 @@ async fn missing(db: &Connection, mode: OpenMode) -> Result<&'static [&'static s
     let (version, compatible_with) = match (versions, has(1)) {
         (None, false) if mode == OpenMode::Create => (0, 0),
         (None, false) => return Err(OpenError::NoTable { table: table() }),
-        (None, true) => return Err(OpenError::ForeignTable { table: table() }),
+        (None, true) => return Err(OpenError::UnrelatedTable { table: table() }),
         (Some(_), false) => return Err(OpenError::DroppedTable { table: table() }),
         (Some(versions), true) => versions,
     };

@@ -36,17 +36,18 @@ ORDER BY completed_at, seq LIMIT $5"#;
 const IDS: &str = r#"SELECT seq, id FROM "jobs" WHERE seq = ANY($1)"#;
 
 /// Jobs that are compared with a filter at once.
-const PORTION: usize = 10_000;
+const CHUNK_SIZE: usize = 10_000;
 
 /// The jobs that fit a filter: of each state, those that ended or are due first before the others.
 pub(crate) async fn select(db: &Session, filter: &Filter) -> Result<Selected> {
     let states: Vec<Status> =
         Status::ALL.into_iter().filter(|status| filter.states.is_empty() || filter.states.contains(status)).collect();
     if let Some(few) = search::few(db, filter).await? {
-        let mut places = search::places(db, filter, &states, &few).await?;
-        places
-            .sort_unstable_by_key(|place| (place.status, place.completed_at.unwrap_or(place.scheduled_at), place.job));
-        let jobs = places.into_iter().map(|place| place.job).collect();
+        let mut sort_keys = search::sort_keys(db, filter, &states, &few).await?;
+        sort_keys.sort_unstable_by_key(|sort_key| {
+            (sort_key.status, sort_key.completed_at.unwrap_or(sort_key.scheduled_at), sort_key.job)
+        });
+        let jobs = sort_keys.into_iter().map(|sort_key| sort_key.job).collect();
         return with_first_ids(db, compared(db, filter, jobs, filter.limit).await?).await;
     }
     let (period, rest) = match filter.by {
@@ -59,32 +60,34 @@ pub(crate) async fn select(db: &Session, filter: &Filter) -> Result<Selected> {
     let mut jobs: Vec<JobRef> = Vec::new();
     for status in states {
         for sql in of_state(status) {
-            let room = filter.limit.saturating_sub(jobs.len());
-            let most = row::number(if rest.compares_each() { usize::MAX } else { room });
+            let capacity = filter.limit.saturating_sub(jobs.len());
+            let limit = row::number(if rest.compares_each() { usize::MAX } else { capacity });
             let wanted = db
-                .all(sql, &[&status.as_str(), &filter.job_type, &first, &last, &most], |found| row::reference(found, 0))
+                .all(sql, &[&status.as_str(), &filter.job_type, &first, &last, &limit], |found| {
+                    row::reference(found, 0)
+                })
                 .await?;
-            jobs.extend(compared(db, &rest, wanted, room).await?);
+            jobs.extend(compared(db, &rest, wanted, capacity).await?);
         }
     }
     with_first_ids(db, jobs).await
 }
 
-/// The first `most` of `jobs` that fit what no state and type decide.
-async fn compared(db: &Session, filter: &Filter, mut jobs: Vec<JobRef>, most: usize) -> Result<Vec<JobRef>> {
+/// The first `limit` of `jobs` that fit what no state and type decide.
+async fn compared(db: &Session, filter: &Filter, mut jobs: Vec<JobRef>, limit: usize) -> Result<Vec<JobRef>> {
     if let Some(search) = Search::of(filter, db.now()) {
         let mut fitting = Vec::new();
-        for portion in jobs.chunks(PORTION) {
-            let mut portion = portion.to_vec();
-            search.retain_fitting(db, &mut portion, |job| *job).await?;
-            fitting.append(&mut portion);
-            if fitting.len() >= most {
+        for chunk in jobs.chunks(CHUNK_SIZE) {
+            let mut chunk = chunk.to_vec();
+            search.retain_matching(db, &mut chunk, |job| *job).await?;
+            fitting.append(&mut chunk);
+            if fitting.len() >= limit {
                 break;
             }
         }
         jobs = fitting;
     }
-    jobs.truncate(most);
+    jobs.truncate(limit);
     Ok(jobs)
 }
 

@@ -65,14 +65,14 @@ pub(crate) async fn changes(db: &Session, id: &Id) -> Result<Vec<ManualChange>> 
 
 fn read_attempt(found: &Row) -> Result<AttemptRecord> {
     Ok(AttemptRecord {
-        attempt: row::small(found, 0)?,
+        attempt: row::u32(found, 0)?,
         outcome: row::word(found, 1, Outcome::parse)?,
         error: row::optional_text(found, 2)?,
         lease: found.try_get(3)?,
         started_at: row::instant(found, 4)?,
-        duration: Duration::from_millis(row::big(found, 5)?),
-        fuel: row::optional_big(found, 6)?,
-        peak_memory: row::optional_big(found, 7)?,
+        duration: Duration::from_millis(row::u64(found, 5)?),
+        fuel: row::optional_u64(found, 6)?,
+        peak_memory: row::optional_u64(found, 7)?,
         digest: row::digest(found, 8)?,
     })
 }
@@ -80,7 +80,7 @@ fn read_attempt(found: &Row) -> Result<AttemptRecord> {
 fn read_line(found: &Row) -> Result<LogLine> {
     let level: Option<&str> = found.try_get(4)?;
     Ok(LogLine {
-        attempt: row::small(found, 0)?,
+        attempt: row::u32(found, 0)?,
         lease: found.try_get(1)?,
         time: row::instant(found, 2)?,
         source: row::word(found, 3, LogSource::parse)?,
@@ -92,12 +92,12 @@ fn read_line(found: &Row) -> Result<LogLine> {
 fn read_step(found: &Row) -> Result<StepRecord> {
     Ok(StepRecord {
         name: row::text(found, 0)?,
-        begun: row::small(found, 1)?,
-        attempt: row::small(found, 2)?,
+        begun: row::u32(found, 1)?,
+        attempt: row::u32(found, 2)?,
         lease: found.try_get(3)?,
         begun_at: row::instant(found, 4)?,
         finished_at: row::optional_instant(found, 5)?,
         digest: row::digest(found, 6)?,
-        size: row::optional_big(found, 7)?,
+        size: row::optional_u64(found, 7)?,
     })
 }

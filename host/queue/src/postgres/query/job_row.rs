@@ -4,8 +4,8 @@ use tokio_postgres::Row;
 
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row::{
-    id, instant, optional_duration, optional_instant, optional_small, optional_text, reference, small, status, tags,
-    text, trace_parent,
+    id, instant, optional_duration, optional_instant, optional_text, optional_u32, reference, status, tags, text,
+    trace_parent, u32,
 };
 use crate::{Job, JobSummary, Priority};
 
@@ -27,8 +27,8 @@ pub(crate) fn job(row: &Row) -> Result<Job> {
         payload: row.try_get(3)?,
         status: status(row, 4)?,
         priority: priority(row, 5)?,
-        attempts: small(row, 6)?,
-        max_attempts: optional_small(row, 7)?,
+        attempts: u32(row, 6)?,
+        max_attempts: optional_u32(row, 7)?,
         timeout: optional_duration(row, 8)?,
         scheduled_at: instant(row, 9)?,
         started_at: optional_instant(row, 10)?,
@@ -66,8 +66,8 @@ pub(crate) fn summary(row: &Row) -> Result<JobSummary> {
         job_type: row.try_get(2)?,
         status: status(row, 3)?,
         priority: priority(row, 4)?,
-        attempts: small(row, 5)?,
-        max_attempts: optional_small(row, 6)?,
+        attempts: u32(row, 5)?,
+        max_attempts: optional_u32(row, 6)?,
         scheduled_at: instant(row, 7)?,
         started_at: optional_instant(row, 8)?,
         completed_at: optional_instant(row, 9)?,
@@ -93,7 +93,7 @@ fn priority(row: &Row, column: usize) -> Result<Priority> {
 }
 
 fn progress(row: &Row, column: usize) -> Result<Option<(u8, String)>> {
-    let Some(percent) = optional_small(row, column)? else { return Ok(None) };
+    let Some(percent) = optional_u32(row, column)? else { return Ok(None) };
     let percent = u8::try_from(percent.min(100)).unwrap_or(100);
     Ok(Some((percent, text(row, column + 1)?)))
 }

@@ -14,7 +14,7 @@ use tokio_postgres::Row;
 
 use super::by_state::{ByState, by_state, from_index};
 use super::job_row::{job_columns, summary_columns};
-use super::search::{Place, Search};
+use super::search::{Search, SortKey};
 use super::{job_row, search};
 use crate::liveness::started::StartNotes;
 use crate::model::job::Leased;
@@ -35,10 +35,10 @@ WHERE seq >= $1 AND seq < $2 AND status = ANY($3) AND ($4::text IS NULL OR type 
 ORDER BY seq DESC LIMIT $5"#;
 
 /// Rows that are compared with a filter, and rows that are read, at once.
-const PORTION: usize = 1_000;
+const CHUNK_SIZE: usize = 1_000;
 
 /// Rows that a call compares with a filter, so that its snapshot is short.
-const MOST_COMPARED: usize = 20_000;
+const MAX_COMPARED: usize = 20_000;
 
 /// Rows are numbered in the order of their creation, except after the clock was set back, by no more than this. Those of a
 /// transaction that was open for longer may be missed.
@@ -104,7 +104,7 @@ async fn page<J: Leased>(
     };
     let (mut page, mut rest) = (Page { jobs: Vec::new(), next: None, compared: 0 }, filter.clone());
     loop {
-        rest.limit = if search.is_some() { PORTION } else { filter.limit.saturating_sub(page.jobs.len()) };
+        rest.limit = if search.is_some() { CHUNK_SIZE } else { filter.limit.saturating_sub(page.jobs.len()) };
         let mut positions = match &few {
             Some(few) => few.clone(),
             None => positions(db, &rest).await?,
@@ -113,12 +113,12 @@ async fn page<J: Leased>(
         rest.after = positions.last().copied().filter(|_| !is_last);
         if let Some(search) = &search {
             page.compared += positions.len();
-            search.retain_fitting(db, &mut positions, |position| position.job).await?;
+            search.retain_matching(db, &mut positions, |position| position.job).await?;
         }
         let mut positions = &positions[..];
         while !positions.is_empty() {
-            let room = filter.limit.saturating_sub(page.jobs.len()).clamp(1, PORTION);
-            let (next, others) = positions.split_at(room.min(positions.len()));
+            let capacity = filter.limit.saturating_sub(page.jobs.len()).clamp(1, CHUNK_SIZE);
+            let (next, others) = positions.split_at(capacity.min(positions.len()));
             positions = others;
             let mut found = by_reference(db, sql, read, next).await?;
             for position in next {
@@ -129,7 +129,7 @@ async fn page<J: Leased>(
                 }
             }
         }
-        if rest.after.is_none() || page.compared >= MOST_COMPARED {
+        if rest.after.is_none() || page.compared >= MAX_COMPARED {
             return Ok(Page { next: rest.after, ..page });
         }
     }
@@ -149,15 +149,16 @@ async fn by_reference<J: Leased>(
 /// Those of the given jobs that a list can have, in its order.
 async fn in_order(db: &Session, filter: &Filter, jobs: &[JobRef]) -> Result<Vec<Position>> {
     let states: Vec<Status> = filter.stored_states().collect();
-    let position = |place: Place| {
+    let position = |sort_key: SortKey| {
         let at = match filter.order {
             Order::Created => None,
-            Order::Ended => place.completed_at,
-            Order::Scheduled => Some(place.scheduled_at),
+            Order::Ended => sort_key.completed_at,
+            Order::Scheduled => Some(sort_key.scheduled_at),
         };
-        Position { at, job: place.job }
+        Position { at, job: sort_key.job }
     };
-    let mut found: Vec<Position> = search::places(db, filter, &states, jobs).await?.into_iter().map(position).collect();
+    let mut found: Vec<Position> =
+        search::sort_keys(db, filter, &states, jobs).await?.into_iter().map(position).collect();
     found.retain(|position| filter.after.is_none_or(|after| position.cmp_in(&after, filter.order).is_gt()));
     found.sort_by(|one, other| one.cmp_in(other, filter.order));
     Ok(found)
@@ -237,12 +238,12 @@ async fn by_schedule(db: &Session, filter: &Filter) -> Result<Vec<Position>> {
     Ok(found)
 }
 
-/// The number of jobs that match the filter, at most `most`. Running jobs are few and are read one by one.
-pub(crate) async fn matching(db: &Session, notes: &StartNotes<'_>, filter: &Filter, most: usize) -> Result<usize> {
+/// The number of jobs that match the filter, at most `max_rows`. Running jobs are few and are read one by one.
+pub(crate) async fn matching(db: &Session, notes: &StartNotes<'_>, filter: &Filter, max_rows: usize) -> Result<usize> {
     if filter.compares_each() {
-        return compared(db, notes, filter, most).await;
+        return compared(db, notes, filter, max_rows).await;
     }
-    let limit = row::number(most);
+    let limit = row::number(max_rows);
     if filter.states.is_empty() && filter.order == Order::Created {
         let found = match &filter.job_type {
             Some(job_type) => db.all(MATCHING_OF_TYPE, &[job_type, &limit], |_| Ok(())).await?,
@@ -252,8 +253,8 @@ pub(crate) async fn matching(db: &Session, notes: &StartNotes<'_>, filter: &Filt
     }
     let mut found = 0;
     for (sql, states) in MATCHING.of(filter.stored_states()) {
-        let room = row::number(most.saturating_sub(found));
-        let jobs = db.all(sql, &[&states, &filter.job_type, &room], |found| row::reference(found, 0)).await?;
+        let capacity = row::number(max_rows.saturating_sub(found));
+        let jobs = db.all(sql, &[&states, &filter.job_type, &capacity], |found| row::reference(found, 0)).await?;
         if states != [Status::Running.as_str()] {
             found += jobs.len();
             continue;
@@ -262,14 +263,14 @@ pub(crate) async fn matching(db: &Session, notes: &StartNotes<'_>, filter: &Filt
         let running = db.all(SUMMARIES, &[&seqs], job_row::summary).await?;
         found += running.into_iter().filter(|job| filter.names(notes.show(job.clone()).status)).count();
     }
-    Ok(found.min(most))
+    Ok(found.min(max_rows))
 }
 
 /// The same for a filter that each job is compared with.
-async fn compared(db: &Session, notes: &StartNotes<'_>, filter: &Filter, most: usize) -> Result<usize> {
+async fn compared(db: &Session, notes: &StartNotes<'_>, filter: &Filter, max_rows: usize) -> Result<usize> {
     let (mut found, mut rest) = (0, Filter { after: None, ..filter.clone() });
-    while found < most {
-        rest.limit = most - found;
+    while found < max_rows {
+        rest.limit = max_rows - found;
         let page = summaries(db, notes, &rest).await?;
         found += page.jobs.len();
         rest.after = page.next;

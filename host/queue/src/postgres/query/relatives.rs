@@ -21,10 +21,10 @@ pub(crate) async fn relatives(db: &Session, id: &Id) -> Result<Relatives> {
     let parents = db.all(PARENTS, &[&id.as_str(), &row::number(Relatives::LISTED)], relative).await?;
     let mut relatives = Relatives { parents, children: Vec::new() };
     for state in [DependencyState::Waiting, DependencyState::Broken, DependencyState::Met] {
-        let room = row::number(Relatives::LISTED - relatives.children.len());
+        let capacity = row::number(Relatives::LISTED - relatives.children.len());
         relatives
             .children
-            .extend(db.all(CHILDREN, &[&id.as_str(), &dependencies::to_column(state), &room], relative).await?);
+            .extend(db.all(CHILDREN, &[&id.as_str(), &dependencies::to_column(state), &capacity], relative).await?);
     }
     Ok(relatives)
 }

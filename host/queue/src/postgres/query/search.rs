@@ -14,7 +14,7 @@ use crate::{Filter, JobRef, JobTime, Status, Timestamp};
 const FEW: usize = 10_000;
 
 /// Without its collation, `lower` would change other letters than those of ASCII.
-const FITTING: &str = r#"
+const MATCHING: &str = r#"
 SELECT seq FROM "jobs" AS job
 WHERE seq = ANY($1)
   AND ($2::text IS NULL OR unique_key = $2)
@@ -37,11 +37,11 @@ WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'runn
 
 const TAGGED: &str = r#"SELECT seq FROM "jobs" WHERE tags @> $1::text::jsonb AND tags IS NOT NULL LIMIT $2"#;
 
-const PLACES: &str = r#"
+const SORT_KEYS: &str = r#"
 SELECT seq, status, completed_at, scheduled_at FROM "jobs"
 WHERE seq = ANY($1) AND status = ANY($2) AND ($3::text IS NULL OR type = $3)"#;
 
-/// What jobs are compared with, as parameters of [`FITTING`].
+/// What jobs are compared with, as parameters of [`MATCHING`].
 pub(crate) struct Search<'f> {
     filter: &'f Filter,
     error: Option<String>,
@@ -72,7 +72,7 @@ impl<'f> Search<'f> {
     }
 
     /// Leaves those of `items` whose jobs fit.
-    pub(crate) async fn retain_fitting<T>(
+    pub(crate) async fn retain_matching<T>(
         &self,
         db: &Session,
         items: &mut Vec<T>,
@@ -84,7 +84,7 @@ impl<'f> Search<'f> {
         let [error, key, group, id] = [error, key, group, id].map(|text| text.as_deref().map(AnyText));
         let digest = digest.as_ref().map(|digest| digest.as_str());
         let fitting: HashSet<JobRef> = db
-            .all(FITTING, &[&seqs, &key, &error, tags, &digest, by, first, last, &group, &id], |found| {
+            .all(MATCHING, &[&seqs, &key, &error, tags, &digest, by, first, last, &group, &id], |found| {
                 row::reference(found, 0)
             })
             .await?
@@ -99,19 +99,19 @@ impl<'f> Search<'f> {
 /// They may not fit the other parts of the filter.
 pub(crate) async fn few(db: &Session, filter: &Filter) -> Result<Option<Vec<JobRef>>> {
     let reference = |found: &Row| row::reference(found, 0);
-    let most = row::number(FEW + 1);
+    let limit = row::number(FEW + 1);
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
     if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {
         return db.all(HOLDER, &[&AnyText(key)], reference).await.map(Some);
     }
     if let Some(id) = &filter.id {
-        let found = db.all(BY_ID, &[&AnyText(id), &most], reference).await?;
+        let found = db.all(BY_ID, &[&AnyText(id), &limit], reference).await?;
         if found.len() <= FEW {
             return Ok(Some(found));
         }
     }
     if let Some(tags) = filter.tags.to_json() {
-        let found = db.all(TAGGED, &[&tags, &most], reference).await?;
+        let found = db.all(TAGGED, &[&tags, &limit], reference).await?;
         if found.len() <= FEW {
             return Ok(Some(found));
         }
@@ -120,7 +120,7 @@ pub(crate) async fn few(db: &Session, filter: &Filter) -> Result<Option<Vec<JobR
 }
 
 /// What puts a job in order among others.
-pub(crate) struct Place {
+pub(crate) struct SortKey {
     pub(crate) job: JobRef,
     pub(crate) status: Status,
     pub(crate) completed_at: Option<Timestamp>,
@@ -128,16 +128,21 @@ pub(crate) struct Place {
 }
 
 /// The places of those jobs that are in one of the states and of the type of the filter.
-pub(crate) async fn places(db: &Session, filter: &Filter, states: &[Status], jobs: &[JobRef]) -> Result<Vec<Place>> {
+pub(crate) async fn sort_keys(
+    db: &Session,
+    filter: &Filter,
+    states: &[Status],
+    jobs: &[JobRef],
+) -> Result<Vec<SortKey>> {
     let seqs: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
     let states: Vec<&str> = states.iter().map(|status| status.as_str()).collect();
-    let place = |found: &Row| {
-        Ok(Place {
+    let sort_key = |found: &Row| {
+        Ok(SortKey {
             job: row::reference(found, 0)?,
             status: row::status(found, 1)?,
             completed_at: row::optional_instant(found, 2)?,
             scheduled_at: row::instant(found, 3)?,
         })
     };
-    db.all(PLACES, &[&seqs, &states, &filter.job_type], place).await
+    db.all(SORT_KEYS, &[&seqs, &states, &filter.job_type], sort_key).await
 }

@@ -60,20 +60,20 @@ pub(crate) async fn prune(
 ) -> Result<(Pruned, PruneCursor)> {
     let mut pruned = Pruned::default();
     while let Some((status, kept)) = states(retention).get(cursor.state).copied() {
-        let room = limit.saturating_sub(pruned.deleted);
+        let capacity = limit.saturating_sub(pruned.deleted);
         let found = match kept {
-            Some(kept) => old(db, OLD_AND_FREE, status, kept, cursor.last, room.saturating_add(1)).await?,
+            Some(kept) => old(db, OLD_AND_FREE, status, kept, cursor.last, capacity.saturating_add(1)).await?,
             None => Vec::new(),
         };
-        let is_last = found.len() <= room;
-        let jobs: Vec<JobRef> = found.iter().take(room).map(|(_, job)| *job).collect();
+        let is_last = found.len() <= capacity;
+        let jobs: Vec<JobRef> = found.iter().take(capacity).map(|(_, job)| *job).collect();
         let deletion = delete(db, &jobs).await?;
         pruned.deleted += deletion.deleted.len();
         pruned.obstacles.extend(deletion.obstacles);
         if is_last {
             cursor = PruneCursor { state: cursor.state + 1, last: None };
         } else {
-            cursor.last = found.into_iter().take(room).next_back().or(cursor.last);
+            cursor.last = found.into_iter().take(capacity).next_back().or(cursor.last);
             pruned.more = true;
             return Ok((pruned, cursor));
         }
@@ -97,11 +97,11 @@ async fn old(
     status: Status,
     kept: Duration,
     after: Option<(Timestamp, JobRef)>,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<(Timestamp, JobRef)>> {
     let (instant, seq) = after.map_or((Timestamp::from_millis(i64::MIN), i64::MIN), |(at, job)| (at, job.seq()));
     let read = |found: &Row| Ok((row::instant(found, 0)?, row::reference(found, 1)?));
-    db.all(sql, &[&status.as_str(), &db.now().before(kept), &instant, &seq, &row::number(most)], read).await
+    db.all(sql, &[&status.as_str(), &db.now().before(kept), &instant, &seq, &row::number(limit)], read).await
 }
 
 /// What became of jobs that were to be deleted.

@@ -19,13 +19,13 @@ const LEAVE: &str = r#"
 INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL
 RETURNING pg_current_xact_id()::text"#;
 
-const FORGET: &str = r#"DELETE FROM "jobs__commits" WHERE mark < $1"#;
+const PRUNE: &str = r#"DELETE FROM "jobs__commits" WHERE mark < $1"#;
 
 /// How long marks are kept: longer than any daemon looks for one.
 const KEPT: Duration = Duration::from_secs(3600);
 
 /// How long a call waits for a server that was lost while it committed. It cannot fail earlier, because nobody knows what was written.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -44,7 +44,7 @@ pub(crate) async fn commit(db: &Session, link: &mut Link) -> Result<bool> {
     match committed {
         Err(error) if error.is_connection_lost() => {
             link.drop_connection(&error);
-            if find_out(link, &Mark { number, mark }).await? { Ok(true) } else { Err(error) }
+            if was_committed(link, &Mark { number, mark }).await? { Ok(true) } else { Err(error) }
         }
         committed => committed.map(|()| true),
     }
@@ -56,17 +56,17 @@ fn mark_at(time: Timestamp) -> i64 {
 }
 
 /// Whether the transaction was committed.
-async fn find_out(link: &mut Link, mark: &Mark) -> Result<bool> {
+async fn was_committed(link: &mut Link, mark: &Mark) -> Result<bool> {
     let lost = Instant::now();
     loop {
         let found = match link.connection().await {
-            Ok(connection) => look(&connection, mark).await,
+            Ok(connection) => check_mark(&connection, mark).await,
             Err(error) => Err(error),
         };
         match found {
             Ok(Some(is_committed)) => return Ok(is_committed),
             Ok(None) => {}
-            Err(error) if error.is_connection_lost() && lost.elapsed() < PATIENCE => link.drop_connection(&error),
+            Err(error) if error.is_connection_lost() && lost.elapsed() < TIMEOUT => link.drop_connection(&error),
             Err(error) => return Err(error),
         }
         sleep(PAUSE).await;
@@ -74,9 +74,9 @@ async fn find_out(link: &mut Link, mark: &Mark) -> Result<bool> {
 }
 
 /// `None` if the server is still at it.
-async fn look(connection: &Connection, Mark { number, mark }: &Mark) -> Result<Option<bool>> {
+async fn check_mark(connection: &Connection, Mark { number, mark }: &Mark) -> Result<Option<bool>> {
     let is_under_way = match connection.text(&format!("SELECT pg_xact_status('{number}') = 'in progress'")).await {
-        Ok(answer) => is_true(answer),
+        Ok(reply) => is_true(reply),
         // After a crash, a number that was lost lies in the future.
         Err(Error::Database(error)) if error.code() == Some(&SqlState::INVALID_PARAMETER_VALUE) => false,
         Err(error) => return Err(error),
@@ -88,11 +88,11 @@ async fn look(connection: &Connection, Mark { number, mark }: &Mark) -> Result<O
     Ok(Some(is_true(connection.text(&is_there).await?)))
 }
 
-fn is_true(answer: Option<String>) -> bool {
-    answer.as_deref() == Some("t")
+fn is_true(reply: Option<String>) -> bool {
+    reply.as_deref() == Some("t")
 }
 
 /// Deletes old marks.
-pub(crate) async fn forget(db: &Session) -> Result<()> {
-    db.execute(FORGET, &[&mark_at(db.now().before(KEPT))]).await.map(drop)
+pub(crate) async fn prune(db: &Session) -> Result<()> {
+    db.execute(PRUNE, &[&mark_at(db.now().before(KEPT))]).await.map(drop)
 }

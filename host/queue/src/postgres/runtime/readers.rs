@@ -71,7 +71,7 @@ impl Readers {
         F: AsyncFn(&Session) -> Result<T> + Send + 'static,
         T: Send + 'static,
     {
-        let (reply, answer) = oneshot::channel();
+        let (reply, reply_rx) = oneshot::channel();
         let call: Call = Box::new(move |reader| {
             Box::pin(async move {
                 if !reply.is_closed() {
@@ -84,7 +84,7 @@ impl Readers {
             Some(Ok(())) => {}
             _ => return Err(StoreError::Closed),
         }
-        answer.await.unwrap_or(Err(StoreError::Closed))
+        reply_rx.await.unwrap_or(Err(StoreError::Closed))
     }
 
     /// Ends the tasks after the reads that wait.
@@ -108,7 +108,7 @@ impl Reader {
     pub(crate) async fn run(mut self, calls: Calls) {
         loop {
             if Instant::now() >= self.next_upkeep {
-                self.keep_up().await;
+                self.run_upkeep().await;
             }
             match timeout_at(self.next_upkeep, async { calls.lock().await.recv().await }).await {
                 Ok(Some(call)) => call(&mut self).await,
@@ -119,9 +119,9 @@ impl Reader {
     }
 
     /// If this store has written since the last time. The other daemons do the same.
-    async fn keep_up(&mut self) {
+    async fn run_upkeep(&mut self) {
         self.next_upkeep = Instant::now() + UPKEEP_INTERVAL;
-        if self.changes.take_unkept()
+        if self.changes.take_dirty()
             && let Err(error) = self.transact(WRITE, upkeep::run).await
         {
             tracing::debug!(%error, "the counts of the queue are not up to date");
@@ -132,7 +132,7 @@ impl Reader {
         let mut retries = Retries::default();
         loop {
             match self.try_to_transact(mode, &run).await {
-                Ok(answer) => return Ok(answer),
+                Ok(reply_rx) => return Ok(reply_rx),
                 Err(error) => retries.pause(&mut self.link, error).await?,
             }
         }
@@ -141,8 +141,8 @@ impl Reader {
     async fn try_to_transact<T>(&mut self, mode: Mode, run: impl AsyncFn(&Session) -> Result<T>) -> Result<T> {
         let connection = self.link.connection().await?;
         let db = Session::begin(connection, mode.begin, Rc::<Shared>::default(), "".into()).await?;
-        let answer = run(&db).await;
-        db.connection().batch(if answer.is_ok() { mode.end } else { "ROLLBACK" }).await?;
-        answer
+        let reply_rx = run(&db).await;
+        db.connection().batch(if reply_rx.is_ok() { mode.end } else { "ROLLBACK" }).await?;
+        reply_rx
     }
 }

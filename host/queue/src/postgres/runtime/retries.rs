@@ -8,7 +8,7 @@ use crate::postgres::db::error::Error;
 use crate::postgres::db::link::Link;
 
 /// How often a transaction is repeated that met another one, or whose connection was lost.
-const MOST: u32 = 20;
+const MAX_RETRIES: u32 = 20;
 
 /// How often one transaction was repeated.
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ impl Retries {
         } else {
             return Err(error);
         };
-        if *count >= MOST {
+        if *count >= MAX_RETRIES {
             return Err(error);
         }
         *count += 1;

@@ -24,7 +24,7 @@ use crate::postgres::options::PostgresOptions;
 const READERS: usize = 2;
 
 /// Bytes of the longest table name: PostgreSQL allows 63 for the names of its indexes and constraints.
-const LONGEST_TABLE: usize = 40;
+const MAX_TABLE_NAME_LEN: usize = 40;
 
 /// A handle to the thread.
 pub(crate) struct Thread(Mutex<Option<JoinHandle<()>>>);
@@ -39,8 +39,8 @@ impl Thread {
         calls: tokio::sync::mpsc::UnboundedReceiver<super::readers::Call>,
         changes: Changes,
     ) -> Result<Self, OpenError> {
-        if options.table.as_str().len() > LONGEST_TABLE {
-            return Err(OpenError::LongName { table: options.table, max: LONGEST_TABLE });
+        if options.table.as_str().len() > MAX_TABLE_NAME_LEN {
+            return Err(OpenError::LongName { table: options.table, max: MAX_TABLE_NAME_LEN });
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (report, opened) = mpsc::sync_channel(1);

@@ -23,7 +23,7 @@ use crate::{ChangeCursor, StoreError};
 const PACE: Duration = Duration::from_millis(100);
 
 /// A number is taken from the sequence before its row is committed, so there are more looks after it has moved.
-const LATER_LOOKS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
+const REPOLL_DELAYS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
 
 const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 
@@ -31,22 +31,27 @@ const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
     /// Asks for a look.
-    look: Arc<Notify>,
+    poll_requested: Arc<Notify>,
     /// When somebody last did. Callers may give up their waits long before the next one.
-    looked: parking_lot::Mutex<Instant>,
+    polled_at: parking_lot::Mutex<Instant>,
 }
 
 impl ChangeWatcher {
     /// The watcher, and what tells it of changes.
     pub(crate) fn new() -> (Self, Changes) {
         let (sender, cursor) = watch::channel(ChangeCursor::default().next());
-        let look = Arc::<Notify>::default();
-        let watcher = Self { cursor, look: look.clone(), looked: parking_lot::Mutex::new(Instant::now()) };
-        (watcher, Changes { sender, look, own: Arc::default(), is_unkept: Cell::default() })
+        let poll_requested = Arc::<Notify>::default();
+        let watcher =
+            Self { cursor, poll_requested: poll_requested.clone(), polled_at: parking_lot::Mutex::new(Instant::now()) };
+        (watcher, Changes { sender, poll_requested, own: Arc::default(), is_dirty: Cell::default() })
     }
 
     /// Waits for a change after `since`. Looks for writes of other programs every `poll`.
-    pub(crate) async fn change(&self, since: ChangeCursor, poll: Duration) -> Result<ChangeCursor, StoreError> {
+    pub(crate) async fn wait_for_change(
+        &self,
+        since: ChangeCursor,
+        poll: Duration,
+    ) -> Result<ChangeCursor, StoreError> {
         let mut cursor = self.cursor.clone();
         loop {
             let newest = *cursor.borrow_and_update();
@@ -56,12 +61,12 @@ impl ChangeWatcher {
             if newest > since {
                 return Ok(newest);
             }
-            let next_look = *self.looked.lock() + poll;
-            match timeout_at(next_look, cursor.changed()).await {
+            let next_poll = *self.polled_at.lock() + poll;
+            match timeout_at(next_poll, cursor.changed()).await {
                 Ok(changed) => changed.map_err(|_| StoreError::Closed)?,
                 Err(_) => {
-                    *self.looked.lock() = Instant::now();
-                    self.look.notify_one();
+                    *self.polled_at.lock() = Instant::now();
+                    self.poll_requested.notify_one();
                 }
             }
         }
@@ -71,24 +76,24 @@ impl ChangeWatcher {
 /// Tells of changes.
 pub(crate) struct Changes {
     sender: watch::Sender<ChangeCursor>,
-    look: Arc<Notify>,
+    poll_requested: Arc<Notify>,
     /// A write of this store.
     own: Arc<Notify>,
     /// Whether this store has written since the last upkeep.
-    is_unkept: Cell<bool>,
+    is_dirty: Cell<bool>,
 }
 
 impl Changes {
     /// This store has written.
     pub(crate) fn written(&self) {
-        self.is_unkept.set(true);
+        self.is_dirty.set(true);
         self.changed();
         self.own.notify_one();
     }
 
     /// Whether this store has written since the last call.
-    pub(crate) fn take_unkept(&self) -> bool {
-        self.is_unkept.take()
+    pub(crate) fn take_dirty(&self) -> bool {
+        self.is_dirty.take()
     }
 
     fn changed(&self) {
@@ -105,18 +110,19 @@ impl Changes {
         let (changes, me) = (Rc::downgrade(&self), session_key.number().to_string());
         let notify =
             format!("BEGIN; SET LOCAL synchronous_commit = off; NOTIFY \"{{schema}}.{{jobs}}\", '{me}'; COMMIT");
-        let heard = move |from: &str| {
+        let on_notification = move |from: &str| {
             if let Some(changes) = changes.upgrade().filter(|_| from != me) {
                 changes.changed();
             }
         };
         // A session that is lost is replaced at once, because others see by it that this process lives.
         let is_deaf = options.url.is_pooled();
-        let listener = Listener { heard: Box::new(heard), ended: self.look.clone(), session_key };
+        let listener =
+            Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
         let mut link = Link::listening(options, outage, Rc::new(listener));
         let mut last = last(&*link.connection().await?).await?;
         let link = Rc::new(Mutex::new(link));
-        let tell = {
+        let send_notification = {
             let (changes, link) = (self.clone(), link.clone());
             async move {
                 loop {
@@ -130,9 +136,9 @@ impl Changes {
                 }
             }
         };
-        let look = async move {
+        let poll_requested = async move {
             loop {
-                self.look.notified().await;
+                self.poll_requested.notified().await;
                 let found = match link.lock().await.connection().await {
                     Ok(connection) => self::last(&connection).await,
                     Err(error) => Err(error),
@@ -143,7 +149,7 @@ impl Changes {
                 }
                 if found.is_ok_and(|found| std::mem::replace(&mut last, found) != found) {
                     self.changed();
-                    for pause in LATER_LOOKS {
+                    for pause in REPOLL_DELAYS {
                         sleep(pause).await;
                         self.changed();
                     }
@@ -151,7 +157,7 @@ impl Changes {
             }
         };
         Ok(async move {
-            futures_util::future::join(tell, look).await;
+            futures_util::future::join(send_notification, poll_requested).await;
         })
     }
 }

@@ -116,7 +116,7 @@ enum Mode {
     /// One that fails fails all.
     Together,
     /// Each on a savepoint, so that only those fail whose rows the table refuses.
-    Apart,
+    Isolated,
 }
 
 impl WriterTask {
@@ -173,7 +173,7 @@ impl WriterTask {
             match done {
                 Ok(()) => return Ok(()),
                 Err(error) if error.is_about_the_rows() && mode == Mode::Together => {
-                    mode = Mode::Apart;
+                    mode = Mode::Isolated;
                     *batch = std::mem::take(batch).into_iter().flat_map(Step::split).collect();
                 }
                 Err(error) => retries.pause(&mut self.link, error).await?,
@@ -187,7 +187,7 @@ impl WriterTask {
         let run = async {
             match mode {
                 Mode::Together => run_together(&db, batch).await?,
-                Mode::Apart => run_apart(&db, batch).await?,
+                Mode::Isolated => run_isolated(&db, batch).await?,
             }
             activity::write(&db).await
         };
@@ -228,7 +228,7 @@ async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
     Ok(())
 }
 
-async fn run_apart(db: &Session, batch: &mut Batch) -> Result<()> {
+async fn run_isolated(db: &Session, batch: &mut Batch) -> Result<()> {
     for step in batch {
         db.connection().batch("SAVEPOINT one").await?;
         let done = async {

@@ -33,7 +33,7 @@ DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, 
 const KNOWN_TYPES: &str = r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#;
 
 /// Types that were idle for a week.
-const FORGET_TYPES: &str = r#"
+const PRUNE_TYPES: &str = r#"
 DELETE FROM "jobs__activity"
 WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
 
@@ -53,8 +53,8 @@ pub(crate) async fn write(db: &Session) -> Result<()> {
 }
 
 /// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
-pub(crate) fn note_oldest_due(db: &Session, ages: &[(String, Duration)]) {
-    ages.iter().for_each(|(job_type, age)| db.tally().note_oldest_due(job_type, *age, db.now()));
+pub(crate) fn record_oldest_due(db: &Session, ages: &[(String, Duration)]) {
+    ages.iter().for_each(|(job_type, age)| db.tally().record_oldest_due(job_type, *age, db.now()));
 }
 
 pub(crate) async fn read(db: &Session, last: Duration) -> Result<Activities> {
@@ -76,7 +76,7 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
         add(db, &sums(periods)).await?;
     }
     let mut known = known_types(db).await?;
-    if known.len() as u64 >= Activity::MAX_TYPES && db.execute(FORGET_TYPES, &[]).await? > 0 {
+    if known.len() as u64 >= Activity::MAX_TYPES && db.execute(PRUNE_TYPES, &[]).await? > 0 {
         known = known_types(db).await?;
     }
     let known_list: Vec<&str> = known.iter().map(String::as_str).chain([Activity::OTHER_TYPES]).collect();
@@ -125,7 +125,7 @@ async fn add(db: &Session, periods: &[(Duration, ActivityPeriod)]) -> Result<()>
 
 fn read_row(found: &Row) -> Result<(Duration, ActivityPeriod)> {
     let mut activity = activity_bytes::decode(found.try_get(4)?);
-    activity.enqueued = activity.enqueued.saturating_add(row::big(found, 3)?);
+    activity.enqueued = activity.enqueued.saturating_add(row::u64(found, 3)?);
     let period = ActivityPeriod { start: row::instant(found, 1)?, job_type: found.try_get(2)?, activity };
-    Ok((Duration::from_millis(row::big(found, 0)?), period))
+    Ok((Duration::from_millis(row::u64(found, 0)?), period))
 }

@@ -12,7 +12,7 @@ use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
 
 /// Completed jobs after the place, in the order of the index.
-macro_rules! after_place {
+macro_rules! after_watermark {
     ($select:literal, $which:literal) => {
         concat!(
             "SELECT ",
@@ -27,14 +27,14 @@ macro_rules! after_place {
 
 const COMPLETED: &str = concat!(
     r#"SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + ("#,
-    after_place!("count(*)", ""),
+    after_watermark!("count(*)", ""),
     ")"
 );
 
 /// Moves the place on to the last job that completed before `$1`, and adds the rows up.
-const MOVE_ON: &str = concat!(
+const ADVANCE_WATERMARK: &str = concat!(
     "WITH next AS MATERIALIZED (",
-    after_place!("completed_at, seq", "AND completed_at < $1"),
+    after_watermark!("completed_at, seq", "AND completed_at < $1"),
     r#"),
 last AS (SELECT completed_at, seq FROM next ORDER BY completed_at DESC, seq DESC LIMIT 1),
 old AS (DELETE FROM "jobs__counted" RETURNING completed, completed_at, seq, recounted_at)
@@ -63,11 +63,11 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The number of completed jobs.
 pub(crate) async fn completed(db: &Session) -> Result<u64> {
-    Ok(db.first(COMPLETED, &[], |found| row::big(found, 0)).await?.unwrap_or_default())
+    Ok(db.first(COMPLETED, &[], |found| row::u64(found, 0)).await?.unwrap_or_default())
 }
 
 /// Moves the place on. Only one daemon may do so at a time.
 pub(crate) async fn count(db: &Session) -> Result<()> {
-    db.execute(MOVE_ON, &[&db.now().before(MARGIN)]).await?;
+    db.execute(ADVANCE_WATERMARK, &[&db.now().before(MARGIN)]).await?;
     db.execute(RECOUNT, &[&db.now().before(RECOUNT_INTERVAL), &db.now()]).await.map(drop)
 }

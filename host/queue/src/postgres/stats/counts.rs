@@ -47,7 +47,7 @@ const CANCELLED: &str = r#"
 SELECT count(*) FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'cancelled'"#;
 
 pub(crate) async fn due_within(db: &Session, within: Duration) -> Result<u64> {
-    let counts = db.all(DUE, &[&db.now(), &db.now().after(within)], |found| row::big(found, 0)).await?;
+    let counts = db.all(DUE, &[&db.now(), &db.now().after(within)], |found| row::u64(found, 0)).await?;
     Ok(counts.into_iter().sum())
 }
 
@@ -64,7 +64,7 @@ pub(crate) async fn overview(db: &Session, notes: Option<&StartNotes<'_>>) -> Re
     let types = backlog(db, notes).await?;
     let sum = |status| types.iter().filter_map(|found| found.counts.get(&status)).sum();
     let by_type = [Status::Pending, Status::Running, Status::Failed, Status::Dead].map(|status| (status, sum(status)));
-    let cancelled = db.first(CANCELLED, &[], |found| row::big(found, 0)).await?.unwrap_or_default();
+    let cancelled = db.first(CANCELLED, &[], |found| row::u64(found, 0)).await?.unwrap_or_default();
     let others = [(Status::Completed, completed::completed(db).await?), (Status::Cancelled, cancelled)];
     let mut counts: Counts = by_type.into_iter().chain(others).collect();
     counts.retain(|_, count| *count > 0);
@@ -75,13 +75,13 @@ pub(crate) async fn backlog(db: &Session, notes: Option<&StartNotes<'_>>) -> Res
     let mut types = Types::default();
     let read = |found: &Row| {
         let oldest_due = row::optional_instant(found, 3)?;
-        Ok((found.try_get::<_, String>(0)?, row::big(found, 1)?, row::big(found, 2)?, oldest_due))
+        Ok((found.try_get::<_, String>(0)?, row::u64(found, 1)?, row::u64(found, 2)?, oldest_due))
     };
     for (job_type, pending, failed, due) in db.all(WAITING_BY_TYPE, &[&db.now()], read).await? {
         types.add(&job_type, Status::Pending, pending, due);
         types.add(&job_type, Status::Failed, failed, None);
     }
-    let read = |found: &Row| Ok((found.try_get::<_, String>(0)?, row::big(found, 1)?));
+    let read = |found: &Row| Ok((found.try_get::<_, String>(0)?, row::u64(found, 1)?));
     for (job_type, dead) in db.all(DEAD_BY_TYPE, &[], read).await? {
         types.add(&job_type, Status::Dead, dead, None);
     }

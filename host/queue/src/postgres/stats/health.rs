@@ -45,7 +45,7 @@ const LARGE_OFFSET: Duration = Duration::from_secs(10);
 pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
     let offset = offset(Timestamp::now(), db.now());
     let holder = db.first(HOLDER, &[], |found| Ok((found.try_get(0)?, row::instant(found, 1)?))).await?;
-    let dead = db.first(ROWS, &[], |found: &Row| Ok((row::big(found, 0)?, row::big(found, 1)?))).await?;
+    let dead = db.first(ROWS, &[], |found: &Row| Ok((row::u64(found, 0)?, row::u64(found, 1)?))).await?;
     let holder = holder.map(|(who, since)| Holder { who, age: db.now().since(since) });
     Ok(warning(&Facts { holder, rows: dead.unwrap_or_default(), offset }))
 }
@@ -93,7 +93,7 @@ fn offset(here: Timestamp, there: Timestamp) -> Duration {
 }
 
 pub(crate) async fn storage(db: &Session, writes: &WriteTimes) -> Result<Storage> {
-    let database = db.first(SIZE, &[], |found| row::big(found, 0)).await?.unwrap_or_default();
+    let database = db.first(SIZE, &[], |found| row::u64(found, 0)).await?.unwrap_or_default();
     Ok(Storage { database, writes: writes.clone(), ..Storage::default() })
 }
 

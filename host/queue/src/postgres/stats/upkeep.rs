@@ -13,7 +13,7 @@ pub(crate) async fn run(db: &Session) -> Result<()> {
     if is_first == Some(true) {
         activity::fold(db).await?;
         completed::count(db).await?;
-        commit::forget(db).await?;
+        commit::prune(db).await?;
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use super::error;
 const SQLITE_WAIT: Duration = Duration::from_secs(1);
 
 /// The time between two log lines.
-const REMINDER: Duration = Duration::from_secs(5);
+const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Retries while another process holds the lock.
 pub(crate) struct LockWait {
@@ -32,7 +32,7 @@ pub(crate) enum LockWaitError {
 impl LockWait {
     /// For a write. Short waits are normal there.
     pub(crate) const fn to_write(limit: Option<Duration>) -> Self {
-        Self { limit, first_notice: REMINDER }
+        Self { limit, first_notice: LOG_INTERVAL }
     }
 
     /// For opening: a user may be waiting for the command to start.
@@ -64,7 +64,7 @@ impl LockWait {
             if waited >= reminder {
                 let seconds = waited.as_secs();
                 tracing::warn!(seconds, "waiting for another process that holds the database's lock");
-                reminder = waited + REMINDER;
+                reminder = waited + LOG_INTERVAL;
             }
             // Some statements return "busy" at once, whatever the busy handler.
             thread::sleep(pause());

@@ -12,7 +12,7 @@ use rustix::fs::{Access, access};
 
 use super::error::is_full;
 use super::lock_wait::LockWait;
-use crate::ForeignFile;
+use crate::UnownedFile;
 use crate::sqlite::migrations;
 use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::{Durability, OpenMode, QueueOptions};
@@ -153,8 +153,8 @@ where
 
 /// Why this user can't write the database: because of the file itself, or of its directory.
 fn not_writable(database: &Path) -> OpenError {
-    match ForeignFile::at(database) {
-        Some(file) => OpenError::Foreign { file },
+    match UnownedFile::at(database) {
+        Some(file) => OpenError::WrongOwner { file },
         None => OpenError::ReadOnly { database: database.to_owned() },
     }
 }

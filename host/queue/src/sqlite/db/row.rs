@@ -25,8 +25,8 @@ pub(crate) fn job(row: &Row<'_>) -> Result<Job> {
         payload: text(row, 3)?,
         status: status(row, 4)?,
         priority: row.get(5)?,
-        attempts: small(row, 6)?,
-        max_attempts: optional_small(row, 7)?,
+        attempts: u32(row, 6)?,
+        max_attempts: optional_u32(row, 7)?,
         timeout: optional_duration(row, 8)?,
         scheduled_at: instant(row, 9)?,
         started_at: optional_instant(row, 10)?,
@@ -64,8 +64,8 @@ pub(crate) fn summary(row: &Row<'_>) -> Result<JobSummary> {
         job_type: text(row, 2)?,
         status: status(row, 3)?,
         priority: row.get(4)?,
-        attempts: small(row, 5)?,
-        max_attempts: optional_small(row, 6)?,
+        attempts: u32(row, 5)?,
+        max_attempts: optional_u32(row, 6)?,
         scheduled_at: instant(row, 7)?,
         started_at: optional_instant(row, 8)?,
         completed_at: optional_instant(row, 9)?,
@@ -123,20 +123,20 @@ pub(crate) fn word<T>(row: &Row<'_>, column: usize, parse: fn(&str) -> Option<T>
 }
 
 /// A count, clamped to 32 bits.
-pub(crate) fn small(row: &Row<'_>, column: usize) -> Result<u32> {
+pub(crate) fn u32(row: &Row<'_>, column: usize) -> Result<u32> {
     row.get(column).map(clamp)
 }
 
-pub(crate) fn optional_small(row: &Row<'_>, column: usize) -> Result<Option<u32>> {
+pub(crate) fn optional_u32(row: &Row<'_>, column: usize) -> Result<Option<u32>> {
     Ok(row.get::<_, Option<i64>>(column)?.map(clamp))
 }
 
 /// A number; negative ones read as 0.
-pub(crate) fn big(row: &Row<'_>, column: usize) -> Result<u64> {
+pub(crate) fn u64(row: &Row<'_>, column: usize) -> Result<u64> {
     row.get(column).map(unsigned)
 }
 
-pub(crate) fn optional_big(row: &Row<'_>, column: usize) -> Result<Option<u64>> {
+pub(crate) fn optional_u64(row: &Row<'_>, column: usize) -> Result<Option<u64>> {
     Ok(row.get::<_, Option<i64>>(column)?.map(unsigned))
 }
 
@@ -157,7 +157,7 @@ pub(crate) fn optional_instant(row: &Row<'_>, column: usize) -> Result<Option<Ti
 }
 
 pub(crate) fn optional_duration(row: &Row<'_>, column: usize) -> Result<Option<Duration>> {
-    Ok(optional_big(row, column)?.map(Duration::from_millis))
+    Ok(optional_u64(row, column)?.map(Duration::from_millis))
 }
 
 pub(crate) fn tags(row: &Row<'_>, column: usize) -> Result<Tags> {

@@ -23,7 +23,7 @@ pub(crate) struct Session<'c> {
     /// Who has sent the command that runs.
     author: RefCell<Arc<str>>,
     /// By type, a job of the group that had its turn last. Only a hint: it is lost with the connection.
-    turns: RefCell<HashMap<JobType, JobRef>>,
+    round_robin_positions: RefCell<HashMap<JobType, JobRef>>,
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
     /// When to bring the activity table up to date again.
@@ -44,7 +44,7 @@ impl<'c> Session<'c> {
             now: Cell::new(now),
             statements: RefCell::default(),
             author: RefCell::new(author()),
-            turns: RefCell::default(),
+            round_robin_positions: RefCell::default(),
             tally: RefCell::default(),
             next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),
         }
@@ -94,12 +94,12 @@ impl<'c> Session<'c> {
     }
 
     /// A job of the group of `job_type` that had its turn last.
-    pub(crate) fn turn(&self, job_type: &JobType) -> Option<JobRef> {
-        self.turns.borrow().get(job_type).copied()
+    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Option<JobRef> {
+        self.round_robin_positions.borrow().get(job_type).copied()
     }
 
-    pub(crate) fn set_turn(&self, job_type: JobType, job: JobRef) {
-        self.turns.borrow_mut().insert(job_type, job);
+    pub(crate) fn set_round_robin_position(&self, job_type: JobType, job: JobRef) {
+        self.round_robin_positions.borrow_mut().insert(job_type, job);
     }
 
     pub(crate) fn connection(&self) -> &'c Connection {

@@ -7,7 +7,7 @@
 //! now. A foreign program can't defer what it adds for later, so a scan meets such jobs, at most one for each priority. If a
 //! scan meets many, the claim defers them.
 //!
-//! Jobs with a group have an index of their own, in which their groups take [`Turns`]. Pauses and limits are looked at in the
+//! Jobs with a group have an index of their own, in which their groups take [`RoundRobin`]. Pauses and limits are looked at in the
 //! transaction of the claim ([`Gates`]), so that they hold exactly, whoever claims.
 
 use std::collections::VecDeque;
@@ -16,7 +16,7 @@ use rusqlite::{Result, Row, params};
 
 use super::gates::{Access, Gates, GroupsOfType, Limited, Present};
 use crate::policy::limits::{Gate, Usage};
-use crate::policy::round_robin::{Head, Turns};
+use crate::policy::round_robin::{Head, RoundRobin};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::lifecycle::dependencies;
@@ -93,7 +93,7 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     }
     defer_not_due(db, &types.open)?;
     types.open.iter().try_for_each(|found| found.store_usage(db))?;
-    let mut claims = types.answer(db, jobs, present)?;
+    let mut claims = types.reply(db, jobs, present)?;
     if present.changed_parents {
         claims.exhausted.clear();
     }
@@ -101,7 +101,7 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
 }
 
 /// The result if nothing is due and nothing is to be promoted or deferred. Stops at the first type for which that isn't so.
-pub(crate) fn look(db: &Session<'_>, claim: &Claim) -> Result<Option<Claims>> {
+pub(crate) fn precheck(db: &Session<'_>, claim: &Claim) -> Result<Option<Claims>> {
     let present = Present::read(db)?;
     if present.changed_parents {
         return Ok(None);
@@ -118,7 +118,7 @@ pub(crate) fn look(db: &Session<'_>, claim: &Claim) -> Result<Option<Claims>> {
         }
         types.open.push(found);
     }
-    types.answer(db, Vec::new(), present).map(Some)
+    types.reply(db, Vec::new(), present).map(Some)
 }
 
 /// The wanted types: those that can take a job, in the form `T`, and what is known about the others.
@@ -168,7 +168,7 @@ impl Wanted<Opening> {
         present: Present,
     ) -> Result<()> {
         self.limited.push(want.job_type.clone());
-        let want = Want { slots: want.slots.min(limited.room(db.now())), ahead: 0, ..want.clone() };
+        let want = Want { slots: want.slots.min(limited.capacity(db.now())), ahead: 0, ..want.clone() };
         if want.is_open(free) {
             self.open.push(Opening::new(db, want, Some(limited))?);
         } else if let Gate::Closed(until) = limited.gate(db.now()) {
@@ -180,12 +180,12 @@ impl Wanted<Opening> {
 
 impl Wanted<TypeClaim> {
     /// The result of the claim. Remembers whose turn is next.
-    fn answer(self, db: &Session<'_>, jobs: Vec<Claimed>, present: Present) -> Result<Claims> {
+    fn reply(self, db: &Session<'_>, jobs: Vec<Claimed>, present: Present) -> Result<Claims> {
         let mut exhausted = self.closed;
         for found in self.open {
             exhausted.extend(found.exhausted(db, present)?);
-            if let Some(job) = found.turns.as_ref().and_then(Turns::end) {
-                db.set_turn(found.want.job_type, job);
+            if let Some(job) = found.round_robin.as_ref().and_then(RoundRobin::end) {
+                db.set_round_robin_position(found.want.job_type, job);
             }
         }
         Ok(Claims { jobs, exhausted, limited: self.limited })
@@ -213,11 +213,11 @@ fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestam
 
 /// Makes deferred jobs of the wanted types that are due now ready to be claimed. Returns whether there were any.
 fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
-    let most = i64::try_from(MAX_MOVED.div_ceil(wanted.len().max(1))).unwrap_or(i64::MAX);
+    let limit = i64::try_from(MAX_MOVED.div_ceil(wanted.len().max(1))).unwrap_or(i64::MAX);
     let mut is_any_due = false;
     for opening in wanted.iter_mut().filter(|it| it.next_deferred.is_some_and(|instant| instant <= db.now())) {
         let (name, now) = (opening.want.job_type.as_str(), db.now().as_millis());
-        for seq in db.all(DEFERRED_DUE, params![name, now, most], |row| row.get::<_, i64>(0))? {
+        for seq in db.all(DEFERRED_DUE, params![name, now, limit], |row| row.get::<_, i64>(0))? {
             db.execute(SET_DEFERRED, (seq, false))?;
         }
         opening.next_deferred = next_deferred(db, &opening.want.job_type)?;
@@ -249,7 +249,7 @@ struct TypeClaim {
     /// Its jobs without a group.
     scan: TypeScan,
     /// Its jobs with a group; `None` if no type has any.
-    turns: Option<Turns>,
+    round_robin: Option<RoundRobin>,
     /// Whether any group is held.
     has_holds: bool,
 }
@@ -259,16 +259,17 @@ impl TypeClaim {
     fn open(db: &Session<'_>, opening: &Opening, free: usize, present: Present) -> Result<Self> {
         let Opening { want, limited, next_deferred } = opening;
         let scan = TypeScan::open(db, want, free, *next_deferred)?;
-        let mut found = Self { want: want.clone(), limited: *limited, scan, turns: None, has_holds: present.holds };
+        let mut found =
+            Self { want: want.clone(), limited: *limited, scan, round_robin: None, has_holds: present.holds };
         if present.groups {
-            let last = db.turn(&found.want.job_type);
-            found.turns = Some(Turns::begin(&found.groups(db), last, want.most(free), db.now())?);
+            let last = db.round_robin_position(&found.want.job_type);
+            found.round_robin = Some(RoundRobin::begin(&found.groups(db), last, want.limit(free), db.now())?);
         }
         Ok(found)
     }
 
     fn groups<'a, 'c>(&'a self, db: &'a Session<'c>) -> GroupsOfType<'a, 'c> {
-        let quota = self.limited.map_or_else(Quota::default, |limited| limited.limits.per_key);
+        let quota = self.limited.map_or_else(Quota::default, |limited| limited.limits.per_group);
         GroupsOfType { db, job_type: &self.want.job_type, quota, has_holds: self.has_holds }
     }
 
@@ -277,19 +278,22 @@ impl TypeClaim {
     }
 
     fn first_of_groups(&self) -> Option<ClaimPosition> {
-        self.turns.as_ref().and_then(Turns::first).map(ClaimPosition::of)
+        self.round_robin.as_ref().and_then(RoundRobin::first).map(ClaimPosition::of)
     }
 
     /// Jobs that were met although they are not due.
     fn not_due(&self) -> impl Iterator<Item = i64> {
-        let grouped = self.turns.iter().flat_map(|turns| &turns.not_due).map(|head| head.job.seq());
+        let grouped = self.round_robin.iter().flat_map(|round_robin| &round_robin.not_due).map(|head| head.job.seq());
         self.scan.not_due.iter().copied().chain(grouped)
     }
 
     /// Leases the first job; `None` if it can never be leased.
     fn lease_first(&mut self, db: &Session<'_>, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
-        let group =
-            if self.first() == self.first_of_groups() { self.turns.as_mut().and_then(Turns::take) } else { None };
+        let group = if self.first() == self.first_of_groups() {
+            self.round_robin.as_mut().and_then(RoundRobin::take)
+        } else {
+            None
+        };
         let first = match group {
             Some((head, _)) => Some(head.job.seq()),
             None => self.scan.ready.pop_front().map(|position| position.seq),
@@ -301,7 +305,7 @@ impl TypeClaim {
             None => _ = db.execute(CANCEL_EXHAUSTED, params![seq, db.now().as_millis()])?,
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
-            self.read_on(db, *free, group.is_some())?;
+            self.read_next(db, *free, group.is_some())?;
         }
         Ok(job)
     }
@@ -315,13 +319,13 @@ impl TypeClaim {
         group.map_or(Ok(()), |(head, usage)| self.groups(db).start(head.job, usage))
     }
 
-    fn read_on(&mut self, db: &Session<'_>, free: usize, is_grouped: bool) -> Result<()> {
+    fn read_next(&mut self, db: &Session<'_>, free: usize, is_grouped: bool) -> Result<()> {
         if !is_grouped {
-            return self.scan.read_on(db, &self.want, free);
+            return self.scan.read_next(db, &self.want, free);
         }
-        let Some(mut turns) = self.turns.take() else { return Ok(()) };
-        turns.advance(&self.groups(db), self.want.most(free))?;
-        self.turns = Some(turns);
+        let Some(mut round_robin) = self.round_robin.take() else { return Ok(()) };
+        round_robin.advance(&self.groups(db), self.want.limit(free))?;
+        self.round_robin = Some(round_robin);
         Ok(())
     }
 
@@ -336,11 +340,11 @@ impl TypeClaim {
         if let Some(Gate::Closed(until)) = self.limited.map(|limited| limited.gate(db.now())) {
             return limited_until(db, job_type, until, present).map(Some);
         }
-        let groups = self.turns.as_ref().map_or(Gate::Closed(None), Turns::gate);
+        let groups = self.round_robin.as_ref().map_or(Gate::Closed(None), RoundRobin::gate);
         let Gate::Closed(next_of_groups) = groups else { return Ok(None) };
         let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
         let has_none_now = self.scan.is_exhausted && next.is_none_or(|instant| instant > db.now());
-        let is_held = self.turns.as_ref().is_some_and(Turns::is_held);
+        let is_held = self.round_robin.as_ref().is_some_and(RoundRobin::is_held);
         Ok(has_none_now.then(|| closed_until(db, job_type, next, is_held)))
     }
 }
@@ -396,7 +400,7 @@ impl TypeScan {
             not_due: Vec::new(),
             is_exhausted: false,
         };
-        scan.read_on(db, want, free)?;
+        scan.read_next(db, want, free)?;
         Ok(scan)
     }
 
@@ -405,11 +409,11 @@ impl TypeScan {
     }
 
     /// Reads the next due jobs. Those read before are leased by now, and out of the index.
-    fn read_on(&mut self, db: &Session<'_>, want: &Want, free: usize) -> Result<()> {
+    fn read_next(&mut self, db: &Session<'_>, want: &Want, free: usize) -> Result<()> {
         while self.ready.is_empty() {
             let job_type = want.job_type.as_str();
             let found = if self.open {
-                self.stride = (self.stride * 2).min(want.most(free)).max(1);
+                self.stride = (self.stride * 2).min(want.limit(free)).max(1);
                 let limit = i64::try_from(self.stride).unwrap_or(i64::MAX);
                 db.all(OF_PRIORITY, params![job_type, self.priority, limit], ClaimPosition::read)?
             } else {
@@ -450,8 +454,8 @@ fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Optio
             id: row::id(row, 1)?,
             job_type: want.job_type.clone(),
             payload: std::str::from_utf8(row.get_ref(2)?.as_bytes()?).map(str::to_owned),
-            attempt: row::small(row, 3)?.saturating_add(1),
-            max_attempts: row::optional_small(row, 4)?,
+            attempt: row::u32(row, 3)?.saturating_add(1),
+            max_attempts: row::optional_u32(row, 4)?,
             timeout: row::optional_duration(row, 5)?,
             created_at: Timestamp::from_millis(row.get(6)?),
             scheduled_at: Timestamp::from_millis(row.get(7)?),

@@ -8,7 +8,7 @@ use rusqlite::{Result, Row, params};
 
 use super::types;
 use crate::policy::limits::{Gate, Usage};
-use crate::policy::retry::LONGEST_DELAY;
+use crate::policy::retry::MAX_DELAY;
 use crate::policy::round_robin::{Groups, Head};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
@@ -32,7 +32,7 @@ INSERT INTO "jobs__rates" (type, group_key, arrival) VALUES (?1, '', ?2)
 ON CONFLICT (type, group_key) DO UPDATE SET arrival = excluded.arrival"#;
 
 /// Rates that are not in use any more. Whoever adds one deletes two, so the table stays as small as what is in use.
-const FORGET_IDLE: &str = r#"
+const PRUNE_IDLE: &str = r#"
 DELETE FROM "jobs__rates" WHERE (type, group_key) IN (
   SELECT type, group_key FROM "jobs__rates" INDEXED BY "jobs__rate_arrival" WHERE arrival < ?1 ORDER BY arrival LIMIT 2)"#;
 
@@ -82,7 +82,7 @@ SELECT type, group_key, ?2 FROM "jobs" WHERE seq = ?1 AND group_key IS NOT NULL
 ON CONFLICT (type, group_key) DO UPDATE SET held_until = max(held_until, excluded.held_until)"#;
 
 /// Whoever adds a hold deletes two that are over.
-const FORGET_HOLDS: &str = r#"
+const PRUNE_HOLDS: &str = r#"
 DELETE FROM "jobs__holds" WHERE (type, group_key) IN (
   SELECT type, group_key FROM "jobs__holds" INDEXED BY "jobs__hold_end" WHERE held_until <= ?1 ORDER BY held_until LIMIT 2)"#;
 
@@ -188,8 +188,8 @@ impl<'s, 'c> Gates<'s, 'c> {
 
 impl Limited {
     /// How many more jobs of the type may start.
-    pub(crate) fn room(&self, now: Timestamp) -> usize {
-        self.limits.total.room(self.usage, now)
+    pub(crate) fn capacity(&self, now: Timestamp) -> usize {
+        self.limits.total.capacity(self.usage, now)
     }
 
     pub(crate) fn gate(&self, now: Timestamp) -> Gate {
@@ -208,13 +208,13 @@ impl Limited {
             return Ok(());
         }
         db.execute(SET_ARRIVAL, params![job_type.as_str(), self.usage.arrival])?;
-        forget_idle(db, self.was_idle)
+        prune_idle(db, self.was_idle)
     }
 }
 
-fn forget_idle(db: &Session<'_>, is_new: bool) -> Result<()> {
+fn prune_idle(db: &Session<'_>, is_new: bool) -> Result<()> {
     if is_new {
-        db.execute(FORGET_IDLE, [db.now().as_millis().saturating_mul(1_000)])?;
+        db.execute(PRUNE_IDLE, [db.now().as_millis().saturating_mul(1_000)])?;
     }
     Ok(())
 }
@@ -232,7 +232,7 @@ pub(crate) fn states(db: &Session<'_>) -> Result<TypeStates> {
         state.running = usage.running;
         state.starts_left = state.limits.total.rate.map(|_| {
             let rate = Quota { max_running: None, ..state.limits.total };
-            rate.room(usage, db.now())
+            rate.capacity(usage, db.now())
         });
     }
     Ok(states)
@@ -248,28 +248,28 @@ pub(crate) fn obstacle(db: &Session<'_>, id: &Id) -> Result<Option<Obstacle>> {
         return Ok(Some(Obstacle::Paused(pause.clone())));
     }
     let Ok(job_type) = JobType::parse(&name) else { return Ok(None) };
-    let mut per_key = Quota::default();
+    let mut per_group = Quota::default();
     if let Access::Limited(limited) = Gates::read(db, true)?.of(&job_type)? {
         if let Gate::Closed(until) = limited.gate(db.now()) {
             return Ok(Some(Obstacle::TypeLimit(limited.limits.total, until)));
         }
-        per_key = limited.limits.per_key;
+        per_group = limited.limits.per_group;
     }
     let read = |row: &Row<'_>| usage(row, 0);
     let usage = if has_group { db.first(USAGE_OF_GROUP, params![name, job.seq()], read)? } else { None };
     if let Some(until) = usage.and_then(|usage| usage.hold(db.now())) {
         return Ok(Some(Obstacle::GroupHeld(until)));
     }
-    Ok(match usage.map_or(Gate::Open, |usage| per_key.gate(usage, db.now())) {
-        Gate::Closed(until) => Some(Obstacle::GroupLimit(per_key, until)),
+    Ok(match usage.map_or(Gate::Open, |usage| per_group.gate(usage, db.now())) {
+        Gate::Closed(until) => Some(Obstacle::GroupLimit(per_group, until)),
         Gate::Open => None,
     })
 }
 
 /// Lets no job of this one's group start for a while.
 pub(crate) fn hold_group(db: &Session<'_>, job: JobRef, length: Duration) -> Result<()> {
-    db.execute(HOLD, (job.seq(), db.now().after(length.min(LONGEST_DELAY)).as_millis()))?;
-    db.execute(FORGET_HOLDS, [db.now().as_millis()]).map(drop)
+    db.execute(HOLD, (job.seq(), db.now().after(length.min(MAX_DELAY)).as_millis()))?;
+    db.execute(PRUNE_HOLDS, [db.now().as_millis()]).map(drop)
 }
 
 /// The waiting jobs of one type that have a group.
@@ -291,7 +291,7 @@ impl GroupsOfType<'_, '_> {
         let was_idle = usage.arrival.is_none();
         self.quota.start(&mut usage, self.db.now());
         self.db.execute(SET_ARRIVAL_OF_GROUP, params![self.job_type.as_str(), job.seq(), usage.arrival])?;
-        forget_idle(self.db, was_idle)
+        prune_idle(self.db, was_idle)
     }
 }
 
@@ -319,9 +319,9 @@ impl Groups for GroupsOfType<'_, '_> {
         self.db.first(NEXT_GROUP, behind, |row| Ok((head(row)?, usage(row, 3)?)))
     }
 
-    fn first_of_group(&self, priority: i64, job: JobRef, most: usize) -> Result<Vec<Head>> {
-        let most = i64::try_from(most).unwrap_or(i64::MAX);
-        self.db.all(FIRST_OF_GROUP, params![self.job_type.as_str(), priority, job.seq(), most], head)
+    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>> {
+        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+        self.db.all(FIRST_OF_GROUP, params![self.job_type.as_str(), priority, job.seq(), limit], head)
     }
 }
 
@@ -331,6 +331,6 @@ fn head(row: &Row<'_>) -> Result<Head> {
 
 /// What a group uses, in three columns.
 fn usage(row: &Row<'_>, column: usize) -> Result<Usage> {
-    let running = usize::try_from(row::big(row, column)?).unwrap_or(usize::MAX);
+    let running = usize::try_from(row::u64(row, column)?).unwrap_or(usize::MAX);
     Ok(Usage { running, arrival: row.get(column + 1)?, held_until: row::optional_instant(row, column + 2)? })
 }

@@ -26,7 +26,7 @@ SET max_running = ?2, rate_starts = ?3, rate_ms = ?4, rate_burst = ?5,
     key_max_running = ?6, key_rate_starts = ?7, key_rate_ms = ?8, key_rate_burst = ?9"#;
 
 /// A row that says nothing would cost every claim of the type a look.
-const FORGET: &str = r#"
+const PRUNE: &str = r#"
 DELETE FROM "jobs__types"
 WHERE type = ?1 AND paused_at IS NULL
   AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NULL"#;
@@ -65,7 +65,7 @@ pub(crate) fn pause(
 pub(crate) fn resume(db: &Session<'_>, scope: &PauseScope) -> Result<Option<Pause>> {
     let found = state(db, scope.as_str())?;
     db.execute(RESUME, [scope.as_str()])?;
-    db.execute(FORGET, [scope.as_str()])?;
+    db.execute(PRUNE, [scope.as_str()])?;
     if found.pause.is_some() {
         changes::add_without_job(db, "resumed", format!("type {}", scope.as_str()))?;
     }
@@ -74,24 +74,24 @@ pub(crate) fn resume(db: &Session<'_>, scope: &PauseScope) -> Result<Option<Paus
 
 /// Replaces the limits of these types.
 pub(crate) fn set_limits(db: &Session<'_>, limits: &[(JobType, TypeLimits)]) -> Result<()> {
-    for (job_type, TypeLimits { total, per_key }) in limits {
-        let most = |quota: &Quota| quota.max_running.map(NonZeroU32::get);
+    for (job_type, TypeLimits { total, per_group }) in limits {
+        let max = |quota: &Quota| quota.max_running.map(NonZeroU32::get);
         let starts = |quota: &Quota| quota.rate.map(|rate| rate.starts.get());
         let period = |quota: &Quota| quota.rate.map(|rate| row::millis(rate.period));
         let burst = |quota: &Quota| quota.rate.map(|rate| rate.burst.get());
         let values = params![
             job_type.as_str(),
-            most(total),
+            max(total),
             starts(total),
             period(total),
             burst(total),
-            most(per_key),
-            starts(per_key),
-            period(per_key),
-            burst(per_key),
+            max(per_group),
+            starts(per_group),
+            period(per_group),
+            burst(per_group),
         ];
         db.execute(SET_LIMITS, values)?;
-        db.execute(FORGET, [job_type.as_str()])?;
+        db.execute(PRUNE, [job_type.as_str()])?;
     }
     Ok(())
 }
@@ -114,13 +114,13 @@ fn read(row: &Row<'_>, now: Timestamp) -> Result<TypeState> {
         }
         None => None,
     };
-    let limits = TypeLimits { total: quota(row, 2)?, per_key: quota(row, 6)? };
+    let limits = TypeLimits { total: quota(row, 2)?, per_group: quota(row, 6)? };
     Ok(TypeState { pause: pause.filter(|pause| pause.holds(now)), limits, ..TypeState::default() })
 }
 
 /// The limits in four columns.
 fn quota(row: &Row<'_>, column: usize) -> Result<Quota> {
-    let number = |column| Ok::<_, rusqlite::Error>(row::optional_small(row, column)?.and_then(NonZeroU32::new));
+    let number = |column| Ok::<_, rusqlite::Error>(row::optional_u32(row, column)?.and_then(NonZeroU32::new));
     let starts = number(column + 1)?;
     let period = row::optional_duration(row, column + 2)?;
     let burst = number(column + 3)?;

@@ -12,7 +12,7 @@ use bytesize::ByteSize;
 use rusqlite::Connection;
 use rustix::fs::statvfs;
 
-use super::file_change::{FileLook, FileStamp};
+use super::file_change::{FileSnapshot, FileStamp};
 use super::wal::{LogState, MEASURE, WalSize};
 use crate::{Storage, StoreError};
 
@@ -92,7 +92,7 @@ impl DbFiles {
         let files = [(&self.named, &self.database), (&self.log.path, &self.log), (&self.index.path, &self.index)];
         for (path, file) in files {
             if path.metadata().ok().is_none_or(|found| identity(&found) != file.identity) {
-                return Err(self.note_error(StoreError::Gone(file.path.display().to_string())));
+                return Err(self.record_error(StoreError::Gone(file.path.display().to_string())));
             }
         }
         Ok(())
@@ -113,14 +113,14 @@ impl DbFiles {
     }
 
     /// The database file, and the log before and after. `None` if the file is missing.
-    pub(crate) fn look(&self, connection: &Connection) -> rusqlite::Result<Option<FileLook>> {
+    pub(crate) fn inspect(&self, connection: &Connection) -> rusqlite::Result<Option<FileSnapshot>> {
         let before = self.log_state(connection)?;
         let Some(file) = self.stamp() else { return Ok(None) };
-        Ok(Some(FileLook { before, file, after: self.log_state(connection)? }))
+        Ok(Some(FileSnapshot { before, file, after: self.log_state(connection)? }))
     }
 
     /// Keeps a fatal error, after which nothing is written, and returns the first one. Names the database if its disk is full.
-    pub(crate) fn note_error(&self, error: StoreError) -> StoreError {
+    pub(crate) fn record_error(&self, error: StoreError) -> StoreError {
         match error {
             StoreError::Full(_) => StoreError::Full(format!("`{}`", self.database.path.display())),
             error if error.is_fatal() => self.fatal.get_or_init(|| error).clone(),

@@ -17,7 +17,7 @@ pub(crate) struct FileStamp {
 /// The order matters. A checkpoint that wrote to the file before this look and after an earlier one ended either before
 /// `after` was read, and shows, or is still running.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct FileLook {
+pub(crate) struct FileSnapshot {
     pub(crate) before: LogState,
     pub(crate) file: FileStamp,
     pub(crate) after: LogState,
@@ -26,15 +26,15 @@ pub(crate) struct FileLook {
 /// Compares each look with the one before.
 #[derive(Debug, Default)]
 pub(crate) struct FileChangeDetector {
-    last: Option<FileLook>,
+    last: Option<FileSnapshot>,
 }
 
 impl FileChangeDetector {
     /// Whether the file has changed since the last look, and no checkpoint that has ended explains it.
-    pub(crate) fn is_unexplained(&mut self, look: FileLook) -> bool {
+    pub(crate) fn is_unexplained(&mut self, snapshot: FileSnapshot) -> bool {
         self.last
-            .replace(look)
-            .is_some_and(|last| last.file != look.file && !look.after.shows_a_checkpoint_since(last.before))
+            .replace(snapshot)
+            .is_some_and(|last| last.file != snapshot.file && !snapshot.after.shows_a_checkpoint_since(last.before))
     }
 }
 
@@ -54,7 +54,7 @@ mod tests {
     struct Setup {
         directory: tempfile::TempDir,
         ours: Connection,
-        foreign: Connection,
+        external: Connection,
         files: DbFiles,
         detector: FileChangeDetector,
     }
@@ -64,12 +64,12 @@ mod tests {
             let directory = tempfile::tempdir().unwrap();
             let options = QueueOptions::new(directory.path().join("queue.db"));
             let ours = open::writer(&options, OpenMode::Create).unwrap();
-            let foreign = Connection::open(&options.database).unwrap();
-            foreign.execute_batch("PRAGMA wal_autocheckpoint = 0; PRAGMA synchronous = off").unwrap();
+            let external = Connection::open(&options.database).unwrap();
+            external.execute_batch("PRAGMA wal_autocheckpoint = 0; PRAGMA synchronous = off").unwrap();
             ours.execute_batch("PRAGMA synchronous = off; CREATE TABLE ours (text); CREATE TABLE theirs (text)")
                 .unwrap();
             let files = DbFiles::of(&options.database).unwrap();
-            Self { directory, ours, foreign, files, detector: FileChangeDetector::default() }
+            Self { directory, ours, external, files, detector: FileChangeDetector::default() }
         }
 
         fn database(&self) -> PathBuf {
@@ -77,18 +77,18 @@ mod tests {
         }
 
         /// A commit of ours that writes `pages` pages, and the look after it.
-        fn commit_and_look(&mut self, pages: i64) -> bool {
+        fn commit_and_poll(&mut self, pages: i64) -> bool {
             let row = "x".repeat(4000);
             self.ours.execute("DELETE FROM ours", []).unwrap();
             let insert = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
                 INSERT INTO ours SELECT ?2 FROM n";
             self.ours.execute(insert, (pages, row)).unwrap();
-            self.look()
+            self.poll()
         }
 
-        fn look(&mut self) -> bool {
-            let look = self.files.look(&self.ours).unwrap().unwrap();
-            self.detector.is_unexplained(look)
+        fn poll(&mut self) -> bool {
+            let snapshot = self.files.inspect(&self.ours).unwrap().unwrap();
+            self.detector.is_unexplained(snapshot)
         }
     }
 
@@ -98,7 +98,7 @@ mod tests {
     }
 
     /// What another program may do between two looks: write, give pages back, checkpoint in every way.
-    const FOREIGN: [&str; 9] = [
+    const EXTERNAL_WRITES: [&str; 9] = [
         "PRAGMA wal_checkpoint(PASSIVE)",
         "PRAGMA wal_checkpoint(FULL)",
         "PRAGMA wal_checkpoint(RESTART)",
@@ -113,18 +113,18 @@ mod tests {
     #[test]
     fn checkpoints_by_another_program_explain_every_change() {
         let mut setup = Setup::new();
-        setup.look();
+        setup.poll();
         // Each pair, with few and with many pages of ours behind it: the log may be longer than before, and not checkpointed.
-        for (first, second) in FOREIGN.iter().flat_map(|first| FOREIGN.map(|second| (first, second))) {
+        for (first, second) in EXTERNAL_WRITES.iter().flat_map(|first| EXTERNAL_WRITES.map(|second| (first, second))) {
             for pages in [1, 40] {
-                assert!(!setup.commit_and_look(pages), "{first}");
+                assert!(!setup.commit_and_poll(pages), "{first}");
                 let size = setup.files.stamp();
-                setup.foreign.execute_batch(first).unwrap();
-                assert!(!setup.look(), "{first}");
-                assert!(!setup.commit_and_look(2 * pages), "{first}: {size:?}");
-                setup.foreign.execute_batch(first).unwrap();
-                setup.foreign.execute_batch(second).unwrap();
-                assert!(!setup.commit_and_look(3 * pages), "{first}, {second}: {size:?}");
+                setup.external.execute_batch(first).unwrap();
+                assert!(!setup.poll(), "{first}");
+                assert!(!setup.commit_and_poll(2 * pages), "{first}: {size:?}");
+                setup.external.execute_batch(first).unwrap();
+                setup.external.execute_batch(second).unwrap();
+                assert!(!setup.commit_and_poll(3 * pages), "{first}, {second}: {size:?}");
             }
         }
     }
@@ -137,10 +137,10 @@ mod tests {
         for checkpoint in ["", "PRAGMA wal_checkpoint(PASSIVE)", "PRAGMA wal_checkpoint(TRUNCATE)"] {
             setup.ours.execute_batch("INSERT INTO ours VALUES (1)").unwrap();
             setup.ours.execute_batch(checkpoint).unwrap();
-            setup.look();
+            setup.poll();
             overwrite(&setup.database(), &backup);
-            assert!(setup.look(), "after `{checkpoint}`");
-            assert!(!setup.look(), "reported once");
+            assert!(setup.poll(), "after `{checkpoint}`");
+            assert!(!setup.poll(), "reported once");
         }
     }
 
@@ -151,9 +151,9 @@ mod tests {
         fs::write(&backup, [0; 4096]).unwrap();
         setup.ours.execute_batch("PRAGMA wal_checkpoint(RESTART); INSERT INTO ours VALUES (1)").unwrap();
         setup.ours.execute_batch("PRAGMA wal_checkpoint(PASSIVE)").unwrap();
-        setup.look();
+        setup.poll();
         overwrite(&setup.database(), &backup);
         setup.ours.execute_batch("INSERT INTO ours VALUES (1)").unwrap();
-        assert!(setup.look());
+        assert!(setup.poll());
     }
 }

@@ -9,13 +9,13 @@ use rustix::process::geteuid;
 
 /// A file that another user owns and this user can't write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ForeignFile {
+pub struct UnownedFile {
     path: PathBuf,
     owner: String,
     user: String,
 }
 
-impl ForeignFile {
+impl UnownedFile {
     /// `None` if the file is missing, belongs to this user, or can be written.
     pub fn at(path: &Path) -> Option<Self> {
         let (owner, user) = (path.metadata().ok()?.uid(), geteuid().as_raw());
@@ -27,7 +27,7 @@ impl ForeignFile {
     }
 
     /// What to do about it.
-    pub fn cure(&self) -> String {
+    pub fn hint(&self) -> String {
         let Self { path, owner, user } = self;
         match owner.as_str() {
             "root" => {
@@ -41,7 +41,7 @@ impl ForeignFile {
     }
 }
 
-impl fmt::Display for ForeignFile {
+impl fmt::Display for UnownedFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{}` belongs to {}, and {} may not write it", self.path.display(), self.owner, self.user)
     }
@@ -68,9 +68,9 @@ mod tests {
     }
 
     #[test]
-    fn the_cure_depends_on_who_owns_the_file() {
-        let file = |owner: &str| ForeignFile { path: "/q/jobq.db".into(), owner: owner.into(), user: "jobq".into() };
-        assert!(file("root").cure().contains("`chown jobq /q/jobq.db*`"));
-        assert!(file("ana").cure().starts_with("run this as ana"));
+    fn the_hint_depends_on_who_owns_the_file() {
+        let file = |owner: &str| UnownedFile { path: "/q/jobq.db".into(), owner: owner.into(), user: "jobq".into() };
+        assert!(file("root").hint().contains("`chown jobq /q/jobq.db*`"));
+        assert!(file("ana").hint().starts_with("run this as ana"));
     }
 }

@@ -14,13 +14,13 @@ pub(crate) const CHECKPOINT: &str = "PRAGMA wal_checkpoint(PASSIVE)";
 pub(crate) const TRUNCATE: &str = "PRAGMA wal_checkpoint(TRUNCATE)";
 
 /// A checkpoint pays from here on: 4 MB, SQLite's default.
-const WORTH_IT: u32 = 1000;
+const CHECKPOINT_THRESHOLD: u32 = 1000;
 
 /// A log of this length has not been reset for a while. A smaller checkpoint pays then, because it allows the reset.
-const OVERDUE: u32 = 4 * WORTH_IT;
+const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
 /// The writer leaves more than this to the checkpoint thread: 16 MB take a busy disk a tenth of a second.
-const LARGE: u32 = 4 * WORTH_IT;
+const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
 /// The size of the log, in pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +78,7 @@ impl WalSize {
 
     /// What to do after a commit.
     pub(crate) const fn advice(self) -> CheckpointAdvice {
-        let worth_it = if self.length >= OVERDUE { WORTH_IT / 10 } else { WORTH_IT };
+        let worth_it = if self.length >= OVERDUE { CHECKPOINT_THRESHOLD / 10 } else { CHECKPOINT_THRESHOLD };
         match self.left() {
             left if left > LARGE => CheckpointAdvice::Delegate,
             left if left >= worth_it => CheckpointAdvice::Checkpoint,

@@ -14,11 +14,11 @@ INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy) VALU
 ON CONFLICT (worker) DO UPDATE SET
   pid = excluded.pid, started_at = excluded.started_at, seen_at = excluded.seen_at, slots = excluded.slots, busy = excluded.busy"#;
 
-const DRAIN: &str = r#"UPDATE "jobs__daemons" SET drained_at = ifnull(drained_at, ?2) WHERE worker = ?1"#;
+const SET_QUIET: &str = r#"UPDATE "jobs__daemons" SET drained_at = ifnull(drained_at, ?2) WHERE worker = ?1"#;
 
-const UNDO_DRAIN: &str = r#"UPDATE "jobs__daemons" SET drained_at = NULL WHERE worker = ?1"#;
+const CLEAR_QUIET: &str = r#"UPDATE "jobs__daemons" SET drained_at = NULL WHERE worker = ?1"#;
 
-const IS_DRAINED: &str = r#"SELECT drained_at IS NOT NULL FROM "jobs__daemons" WHERE worker = ?1"#;
+const IS_QUIET: &str = r#"SELECT drained_at IS NOT NULL FROM "jobs__daemons" WHERE worker = ?1"#;
 
 const ADD_PLUGIN: &str = r#"
 INSERT OR REPLACE INTO "jobs__plugins" (worker, type, file, state, digest, reason, since, attempts)
@@ -60,16 +60,16 @@ pub(crate) fn retire(db: &Session<'_>, worker: &str) -> Result<()> {
 }
 
 /// Asks a daemon to claim no more jobs, or to claim again. Returns whether it has announced itself.
-pub(crate) fn set_drained(db: &Session<'_>, worker: &str, drained: bool) -> Result<bool> {
-    let changed = match drained {
-        true => db.execute(DRAIN, params![worker, db.now().as_millis()])?,
-        false => db.execute(UNDO_DRAIN, [worker])?,
+pub(crate) fn set_quiet(db: &Session<'_>, worker: &str, quiet: bool) -> Result<bool> {
+    let changed = match quiet {
+        true => db.execute(SET_QUIET, params![worker, db.now().as_millis()])?,
+        false => db.execute(CLEAR_QUIET, [worker])?,
     };
     Ok(changed > 0)
 }
 
-pub(crate) fn is_drained(db: &Session<'_>, worker: &str) -> Result<bool> {
-    Ok(db.first(IS_DRAINED, [worker], |row| row.get(0))?.unwrap_or(false))
+pub(crate) fn is_quiet(db: &Session<'_>, worker: &str) -> Result<bool> {
+    Ok(db.first(IS_QUIET, [worker], |row| row.get(0))?.unwrap_or(false))
 }
 
 /// When a daemon last announced itself; `None` where it never did or has been retired.
@@ -94,12 +94,12 @@ pub(crate) fn daemons(db: &Session<'_>, workers: &Workers) -> Result<Vec<Daemon>
 fn read_daemon(row: &Row<'_>) -> Result<Daemon> {
     Ok(Daemon {
         worker: row::text(row, 0)?,
-        pid: row::small(row, 1)?,
+        pid: row::u32(row, 1)?,
         started_at: row::instant(row, 2)?,
         seen_at: row::instant(row, 3)?,
-        slots: row::small(row, 4)?,
-        busy: row::small(row, 5)?,
-        drained_at: row::optional_instant(row, 6)?,
+        slots: row::u32(row, 4)?,
+        busy: row::u32(row, 5)?,
+        quiet_since: row::optional_instant(row, 6)?,
         plugins: Vec::new(),
     })
 }
@@ -112,7 +112,7 @@ fn read_plugin(row: &Row<'_>) -> Result<(String, PluginReport)> {
         digest: row::optional_text(row, 4)?,
         reason: row::optional_text(row, 5)?,
         since: row::instant(row, 6)?,
-        attempts: row::big(row, 7)?,
+        attempts: row::u64(row, 7)?,
     };
     Ok((row::text(row, 0)?, report))
 }

@@ -5,7 +5,7 @@ use rusqlite::{Result, Row, params};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::lifecycle::enqueue;
-use crate::{Digest, HookNews, HookState, Incident, IncidentKind, JobRef, Telling, Timestamp};
+use crate::{Digest, HookAdvance, HookState, Incident, IncidentKind, JobRef, PendingHookEvents, Timestamp};
 
 /// Without hooks, nothing is noted. The job of a hook has its tag.
 const JOB_DIED: &str = r#"
@@ -17,7 +17,7 @@ const VERSION_QUARANTINED: &str = r#"
 INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
 SELECT 'quarantined', ?1, ?2, ?3, substr(?4, 1, ?5) WHERE EXISTS (SELECT 1 FROM "jobs__hooks")"#;
 
-const FORGET: &str = r#"DELETE FROM "jobs__incidents" WHERE number <= ?1"#;
+const PRUNE: &str = r#"DELETE FROM "jobs__incidents" WHERE number <= ?1"#;
 
 const STATE: &str = r#"SELECT told, last_at, is_late FROM "jobs__hooks" WHERE name = ?1"#;
 
@@ -30,35 +30,35 @@ const ADD: &str = r#"
 INSERT INTO "jobs__hooks" (name, told, last_at, is_late) VALUES (?1, ?2, ?3, ?4) ON CONFLICT (name) DO NOTHING"#;
 
 /// Changes nothing if another daemon was faster.
-const MOVE_ON: &str = r#"
+const ADVANCE: &str = r#"
 UPDATE "jobs__hooks" SET told = ?2, last_at = ?3, is_late = ?4
 WHERE name = ?1 AND (told, last_at, is_late) IS (?5, ?6, ?7)"#;
 
 pub(crate) fn job_died(db: &Session<'_>, job: JobRef) -> Result<()> {
     let noted = db.execute(JOB_DIED, params![job.seq(), db.now().as_millis(), Incident::MAX_ERROR as i64])?;
-    forget_old(db, noted)
+    prune_old(db, noted)
 }
 
 pub(crate) fn version_quarantined(db: &Session<'_>, job_type: &str, digest: Digest, error: &str) -> Result<()> {
-    let (now, most) = (db.now().as_millis(), Incident::MAX_ERROR as i64);
-    let noted = db.execute(VERSION_QUARANTINED, params![now, job_type, digest.to_string(), error, most])?;
-    forget_old(db, noted)
+    let (now, limit) = (db.now().as_millis(), Incident::MAX_ERROR as i64);
+    let noted = db.execute(VERSION_QUARANTINED, params![now, job_type, digest.to_string(), error, limit])?;
+    prune_old(db, noted)
 }
 
-fn forget_old(db: &Session<'_>, noted: usize) -> Result<()> {
+fn prune_old(db: &Session<'_>, noted: usize) -> Result<()> {
     if noted > 0 {
-        db.execute(FORGET, [db.connection().last_insert_rowid() - Incident::KEPT])?;
+        db.execute(PRUNE, [db.connection().last_insert_rowid() - Incident::KEPT])?;
     }
     Ok(())
 }
 
-pub(crate) fn news(db: &Session<'_>, hook: &str) -> Result<HookNews> {
+pub(crate) fn pending_events(db: &Session<'_>, hook: &str) -> Result<PendingHookEvents> {
     let state = db.first(STATE, [hook], |row| {
-        Ok(HookState { told: row.get(0)?, last_at: row::optional_instant(row, 1)?, is_late: row.get(2)? })
+        Ok(HookState { watermark: row.get(0)?, last_at: row::optional_instant(row, 1)?, is_late: row.get(2)? })
     })?;
-    let incidents = state.map_or(Ok(Vec::new()), |state| db.all(SINCE, [state.told], read))?;
+    let incidents = state.map_or(Ok(Vec::new()), |state| db.all(SINCE, [state.watermark], read))?;
     let newest = db.first(NEWEST, [], |row| row.get(0))?.unwrap_or_default();
-    Ok(HookNews { now: db.now(), state, incidents, newest })
+    Ok(PendingHookEvents { now: db.now(), state, incidents, newest })
 }
 
 fn read(row: &Row<'_>) -> Result<Incident> {
@@ -73,14 +73,22 @@ fn read(row: &Row<'_>) -> Result<Incident> {
 }
 
 /// Returns whether the hook was still in the state `before`.
-pub(crate) fn tell(db: &Session<'_>, telling: &Telling) -> Result<bool> {
-    let Telling { hook, before, after, job } = telling;
+pub(crate) fn advance_hook(db: &Session<'_>, advance: &HookAdvance) -> Result<bool> {
+    let HookAdvance { hook, before, after, job } = advance;
     let last_at = |state: &HookState| state.last_at.map(Timestamp::as_millis);
     let moved = match before {
-        None => db.execute(ADD, params![hook, after.told, last_at(after), after.is_late])?,
+        None => db.execute(ADD, params![hook, after.watermark, last_at(after), after.is_late])?,
         Some(before) => db.execute(
-            MOVE_ON,
-            params![hook, after.told, last_at(after), after.is_late, before.told, last_at(before), before.is_late],
+            ADVANCE,
+            params![
+                hook,
+                after.watermark,
+                last_at(after),
+                after.is_late,
+                before.watermark,
+                last_at(before),
+                before.is_late
+            ],
         )?,
     };
     if moved > 0 {

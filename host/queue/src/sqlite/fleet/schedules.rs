@@ -27,7 +27,7 @@ const TICK: &str = r#"
 UPDATE "jobs__schedules" SET next_at = ?6, last_at = ?7, error = NULL
 WHERE name = ?1 AND (cron, every_ms, zone, next_at) IS (?2, ?3, ?4, ?5) AND paused_at IS NULL"#;
 
-const NOTE_ERROR: &str = r#"UPDATE "jobs__schedules" SET error = ?2 WHERE name = ?1 AND error IS NOT ?2"#;
+const RECORD_ERROR: &str = r#"UPDATE "jobs__schedules" SET error = ?2 WHERE name = ?1 AND error IS NOT ?2"#;
 
 const PAUSE: &str = r#"UPDATE "jobs__schedules" SET paused_at = ifnull(paused_at, ?2) WHERE name = ?1"#;
 
@@ -59,7 +59,7 @@ fn schedule(row: &Row<'_>) -> Result<Schedule> {
 }
 
 /// The answer if the queue has exactly these schedules.
-pub(crate) fn look(db: &Session<'_>, specs: &[ScheduleSpec]) -> Result<Option<ScheduleChanges>> {
+pub(crate) fn precheck(db: &Session<'_>, specs: &[ScheduleSpec]) -> Result<Option<ScheduleChanges>> {
     let changes = ScheduleChanges::between(&db.all(ALL, [], schedule)?, specs);
     Ok(changes.is_empty().then_some(changes))
 }
@@ -86,8 +86,8 @@ pub(crate) fn tick(db: &Session<'_>, tick: &Tick) -> Result<Ticked> {
 }
 
 /// Returns whether the schedule did not have this error yet.
-pub(crate) fn note_error(db: &Session<'_>, name: &str, error: &str) -> Result<bool> {
-    Ok(db.execute(NOTE_ERROR, [name, error])? > 0)
+pub(crate) fn record_error(db: &Session<'_>, name: &str, error: &str) -> Result<bool> {
+    Ok(db.execute(RECORD_ERROR, [name, error])? > 0)
 }
 
 /// Returns whether there is such a schedule.

@@ -3,12 +3,12 @@
 use rusqlite::{Result, Row, params};
 
 use super::incidents;
-use crate::policy::trial::{Restore, Spent};
+use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::lifecycle::{dependencies, enqueue};
 use crate::{
-    BadAttempt, Digest, GivenBack, JobRef, JobType, Outcome, Receipt, Status, Trial, TrialAttempt, VersionRecord,
+    BadAttempt, Digest, JobRef, JobType, Outcome, Receipt, Refund, Status, Trial, TrialAttempt, VersionRecord,
     VersionState,
 };
 
@@ -48,7 +48,7 @@ UPDATE "jobs__versions"
 SET state = 'trial', since = ?3, good = 0, bad_in_a_row = 0, bad_jobs = '', returned = 0, all_bad_jobs = ''
 WHERE type = ?1 AND digest = ?2"#;
 
-const FORGET: &str = r#"DELETE FROM "jobs__versions" WHERE type = ?1 AND digest = ?2"#;
+const PRUNE: &str = r#"DELETE FROM "jobs__versions" WHERE type = ?1 AND digest = ?2"#;
 
 const SPEND: &str = r#"
 INSERT INTO "jobs__spent" (type, digest, seq, lease, attempts, scheduled_at) VALUES (?1, ?2, ?3, ?4, 1, ?5)
@@ -56,16 +56,16 @@ ON CONFLICT (type, digest, seq) DO UPDATE SET lease = excluded.lease, attempts =
 
 const SPENT: &str = r#"SELECT seq, lease, attempts, scheduled_at FROM "jobs__spent" WHERE type = ?1 AND digest = ?2"#;
 
-const OWES: &str = r#"SELECT 1 FROM "jobs__spent" WHERE type = ?1 AND digest = ?2 LIMIT 1"#;
+const HAS_PENDING_REFUND: &str = r#"SELECT 1 FROM "jobs__spent" WHERE type = ?1 AND digest = ?2 LIMIT 1"#;
 
-const OWES_NOW: &str = r#"
+const HAS_DUE_REFUND: &str = r#"
 SELECT 1 FROM "jobs__spent" AS spent
 WHERE type = ?1 AND digest = ?2 AND 'running' IS NOT (SELECT status FROM "jobs" WHERE seq = spent.seq)
 LIMIT 1"#;
 
-const FORGET_SPENT: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND digest = ?2"#;
+const DELETE_SPENT: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND digest = ?2"#;
 
-const FORGET_JOB: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND digest = ?2 AND seq = ?3"#;
+const DELETE_SPENT_OF_JOB: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND digest = ?2 AND seq = ?3"#;
 
 const JOB: &str = r#"SELECT status, lease, attempts, unique_key FROM "jobs" WHERE seq = ?1"#;
 
@@ -80,7 +80,8 @@ WHERE seq = ?1"#;
 pub(crate) fn versions(db: &Session<'_>) -> Result<Vec<VersionRecord>> {
     let mut versions = db.all(ALL, [], read)?;
     for version in versions.iter_mut().filter(|version| version.state == VersionState::Quarantined) {
-        version.owes = db.first(OWES, (&version.job_type, version.digest.0), |_| Ok(()))?.is_some();
+        version.has_pending_refund =
+            db.first(HAS_PENDING_REFUND, (&version.job_type, version.digest.0), |_| Ok(()))?.is_some();
     }
     Ok(versions)
 }
@@ -91,8 +92,8 @@ pub(crate) fn activate(db: &Session<'_>, (job_type, digest): &(JobType, Digest))
     let mut versions = db.all(OF_TYPE, [job_type.as_str()], read)?;
     versions.sort_by_key(|version| std::cmp::Reverse(version.activated_at));
     for old in versions.iter().skip(VersionRecord::KEPT) {
-        db.execute(FORGET, (&old.job_type, old.digest.0))?;
-        db.execute(FORGET_SPENT, (&old.job_type, old.digest.0))?;
+        db.execute(PRUNE, (&old.job_type, old.digest.0))?;
+        db.execute(DELETE_SPENT, (&old.job_type, old.digest.0))?;
     }
     Ok(())
 }
@@ -116,7 +117,7 @@ pub(crate) fn count(
 ) -> Result<()> {
     let key = (attempt.job_type.as_str(), attempt.digest.0);
     let Some(version) = db.first(FIND, key, read)? else { return Ok(()) };
-    if version.state != VersionState::Good && attempt.can_be_given_back(outcome) {
+    if version.state != VersionState::Good && attempt.is_refundable(outcome) {
         let (seq, token) = (receipt.lease.job.seq(), receipt.lease.token);
         db.execute(SPEND, params![key.0, key.1, seq, token, attempt.scheduled_at.as_millis()])?;
     }
@@ -149,7 +150,7 @@ pub(crate) fn count(
     )?;
     match state {
         VersionState::Trial => {}
-        VersionState::Good => _ = db.execute(FORGET_SPENT, key)?,
+        VersionState::Good => _ = db.execute(DELETE_SPENT, key)?,
         VersionState::Quarantined => {
             incidents::version_quarantined(db, key.0, attempt.digest, first.map_or("", |first| &first.error))?;
         }
@@ -163,40 +164,40 @@ fn has_crashed_good_version(db: &Session<'_>, job: JobRef, attempt: &TrialAttemp
 }
 
 /// Returns at once if there is nothing that can be given back now.
-pub(crate) fn look(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<Option<GivenBack>> {
-    let owes_now = db.first(OWES_NOW, (job_type.as_str(), digest.0), |_| Ok(()))?;
-    Ok(owes_now.is_none().then(GivenBack::default))
+pub(crate) fn precheck(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<Option<Refund>> {
+    let has_due_refund = db.first(HAS_DUE_REFUND, (job_type.as_str(), digest.0), |_| Ok(()))?;
+    Ok(has_due_refund.is_none().then(Refund::default))
 }
 
 /// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
-pub(crate) fn give_back(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<GivenBack> {
+pub(crate) fn refund_attempts(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<Refund> {
     let key = (job_type.as_str(), digest.0);
-    let mut given_back = GivenBack::default();
+    let mut refund = Refund::default();
     for spent in db.all(SPENT, key, read_spent)? {
         let seq = spent.job.seq();
         if let Some(job) = db.first(JOB, [seq], Job::read)? {
             match spent.restore(job.status, job.token) {
                 Restore::Later => continue,
                 Restore::Position if job.status == Status::Dead && holds(db, job.key.as_deref())? => {
-                    given_back.key_taken += 1;
+                    refund.key_taken += 1;
                 }
                 Restore::Position => {
                     let (due, now) = (spent.scheduled_at.as_millis(), db.now().as_millis());
                     db.execute(RESTORE, (seq, job.attempts.saturating_sub(spent.attempts), due, now))?;
                     dependencies::parent_changed(db, spent.job)?;
-                    given_back.attempts += u64::from(spent.attempts);
-                    given_back.revived += u64::from(job.status == Status::Dead);
+                    refund.attempts += u64::from(spent.attempts);
+                    refund.revived += u64::from(job.status == Status::Dead);
                 }
                 Restore::Count => {
                     db.execute(SET_ATTEMPTS, (seq, job.attempts.saturating_sub(spent.attempts)))?;
-                    given_back.attempts += u64::from(spent.attempts);
+                    refund.attempts += u64::from(spent.attempts);
                 }
                 Restore::Nothing => {}
             }
         }
-        db.execute(FORGET_JOB, (key.0, key.1, seq))?;
+        db.execute(DELETE_SPENT_OF_JOB, (key.0, key.1, seq))?;
     }
-    Ok(given_back)
+    Ok(refund)
 }
 
 /// What decides how the attempts of a job are given back.
@@ -212,15 +213,15 @@ impl Job {
         Ok(Self {
             status: row::status(row, 0)?,
             token: row.get(1)?,
-            attempts: row::small(row, 2)?,
+            attempts: row::u32(row, 2)?,
             key: row::optional_text(row, 3)?,
         })
     }
 }
 
-fn read_spent(row: &Row<'_>) -> Result<Spent> {
+fn read_spent(row: &Row<'_>) -> Result<SpentAttempts> {
     let (job, token) = (row::reference(row, 0)?, row.get(1)?);
-    Ok(Spent { job, token, attempts: row::small(row, 2)?, scheduled_at: row::instant(row, 3)? })
+    Ok(SpentAttempts { job, token, attempts: row::u32(row, 2)?, scheduled_at: row::instant(row, 3)? })
 }
 
 /// Whether an unfinished job holds this key.
@@ -246,14 +247,14 @@ fn read(row: &Row<'_>) -> Result<VersionRecord> {
         state: row::word(row, 3, VersionState::parse)?,
         since: row::instant(row, 4)?,
         trial: Trial {
-            good: row::small(row, 5)?,
-            bad_in_a_row: row::small(row, 6)?,
+            good: row::u32(row, 5)?,
+            bad_in_a_row: row::u32(row, 6)?,
             first_bad,
             bad_jobs: jobs_from_text(&row::text(row, 7)?),
-            returned: row::small(row, 11)?,
+            returned: row::u32(row, 11)?,
             all_bad_jobs: jobs_from_text(&row::text(row, 12)?),
         },
-        owes: false,
+        has_pending_refund: false,
     })
 }
 

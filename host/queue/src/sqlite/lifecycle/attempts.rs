@@ -154,14 +154,14 @@ pub(crate) fn history(db: &Session<'_>, id: &Id) -> Result<Option<(Job, Vec<Atte
 
 fn read(row: &Row<'_>) -> Result<AttemptRecord> {
     Ok(AttemptRecord {
-        attempt: row::small(row, 0)?,
+        attempt: row::u32(row, 0)?,
         outcome: row::word(row, 1, Outcome::parse)?,
         error: row::optional_text(row, 2)?,
         lease: row.get(3)?,
         started_at: row::instant(row, 4)?,
-        duration: Duration::from_millis(row::big(row, 5)?),
-        fuel: row::optional_big(row, 6)?,
-        peak_memory: row::optional_big(row, 7)?,
+        duration: Duration::from_millis(row::u64(row, 5)?),
+        fuel: row::optional_u64(row, 6)?,
+        peak_memory: row::optional_u64(row, 7)?,
         digest: row.get::<_, Option<[u8; 32]>>(8)?.map(Digest),
     })
 }

@@ -22,15 +22,15 @@ pub(crate) fn cancel(db: &Session<'_>, id: &Id) -> Result<Cancelled> {
 }
 
 pub(crate) fn cancel_many(db: &Session<'_>, jobs: &[JobRef], from: &[Status]) -> Result<BulkResult> {
-    let mut answer = BulkResult::default();
+    let mut result = BulkResult::default();
     for job in jobs {
         let found = db.first(FIND_BY_SEQ, [job.seq()], Found::read)?.filter(|found| from.contains(&found.status));
         match found.map(|found| found.cancel(db)).transpose()? {
-            Some(Cancelled::From(_)) => answer.moved += 1,
-            Some(Cancelled::Forbidden(_) | Cancelled::NotFound) | None => answer.gone += 1,
+            Some(Cancelled::From(_)) => result.moved += 1,
+            Some(Cancelled::Forbidden(_) | Cancelled::NotFound) | None => result.gone += 1,
         }
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// The columns that decide whether a job can be cancelled.
@@ -49,7 +49,7 @@ impl Found {
             job: row::reference(row, 0)?,
             token: row.get(1)?,
             status: row::status(row, 2)?,
-            attempts: row::small(row, 3)?,
+            attempts: row::u32(row, 3)?,
             started_at: row::optional_instant(row, 4)?,
             job_type: row::text(row, 5)?,
         })

@@ -6,7 +6,7 @@
 
 use rusqlite::{Result, params};
 
-use crate::policy::dependency::{CIRCLE, broken_error};
+use crate::policy::dependency::{CYCLE, broken_error};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::{Dependency, DependencyState, Id, JobRef, Relative, Relatives, Timestamp};
@@ -24,7 +24,7 @@ const HAS_CHILDREN: &str = r#"SELECT 1 FROM "jobs__after" INDEXED BY "jobs__chil
 const HAS_WAITING_CHILDREN: &str =
     r#"SELECT 1 FROM "jobs__after" INDEXED BY "jobs__children" WHERE parent = ?1 AND state = 0 LIMIT 1"#;
 
-const NOTE_CHANGE: &str = r#"INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (?1)"#;
+const RECORD_CHANGE: &str = r#"INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (?1)"#;
 
 const NEXT_CHANGED: &str = r#"SELECT min(parent) FROM "jobs__changed_parents""#;
 
@@ -54,7 +54,7 @@ UPDATE "jobs" SET scheduled_at = max(?2, ?3), deferred = ?2 > ?3
 WHERE seq = ?1 AND status IN ('pending', 'failed') AND scheduled_at = 99999999999999"#;
 
 /// A circle has a dependency on a job that is not older. [`ADD`] never adds one.
-const MAY_CLOSE_CIRCLE: &str = r#"
+const MAY_CLOSE_CYCLE: &str = r#"
 SELECT 1 FROM "jobs__after" INDEXED BY "jobs__children" WHERE parent = ?1 AND state = 0 AND seq <= ?1 LIMIT 1"#;
 
 const IS_OWN_ANCESTOR: &str = r#"
@@ -96,7 +96,7 @@ pub(crate) fn add(db: &Session<'_>, job: JobRef, dependency: &Dependency) -> Res
 /// Notes that the state of a job has changed, if others depend on it.
 pub(crate) fn parent_changed(db: &Session<'_>, job: JobRef) -> Result<()> {
     if db.first(HAS_CHILDREN, [job.seq()], |_| Ok(()))?.is_some() {
-        db.execute(NOTE_CHANGE, [job.seq()])?;
+        db.execute(RECORD_CHANGE, [job.seq()])?;
     }
     Ok(())
 }
@@ -117,21 +117,21 @@ pub(crate) fn resolve(db: &Session<'_>) -> Result<()> {
         db.execute(CHANGE_DONE, [parent])?;
         let updated = update_children(db, parent, left)?;
         if updated == left {
-            db.execute(NOTE_CHANGE, [parent])?;
+            db.execute(RECORD_CHANGE, [parent])?;
         }
         left -= updated;
     }
     Ok(())
 }
 
-/// Updates at most `most` children of a parent. Returns how many.
-fn update_children(db: &Session<'_>, parent: i64, most: usize) -> Result<usize> {
+/// Updates at most `max_rows` children of a parent. Returns how many.
+fn update_children(db: &Session<'_>, parent: i64, max_rows: usize) -> Result<usize> {
     let found = db.first(PARENT, [parent], |row| Ok((row::id(row, 0)?, row::status(row, 1)?)))?;
     let status = found.as_ref().map(|(_, status)| *status);
     let error = broken_error(found.as_ref().map(|(id, status)| (id, *status)));
     let mut updated = 0;
     for state in DependencyState::outdated(status) {
-        let limit = i64::try_from(most - updated).unwrap_or(i64::MAX);
+        let limit = i64::try_from(max_rows - updated).unwrap_or(i64::MAX);
         let children = db.all(OUTDATED, params![parent, to_column(*state), limit], |row| {
             Ok((row.get::<_, i64>(0)?, row.get::<_, bool>(1)?))
         })?;
@@ -142,7 +142,7 @@ fn update_children(db: &Session<'_>, parent: i64, most: usize) -> Result<usize> 
         }
     }
     if status.is_some_and(|status| !status.is_terminal()) {
-        cancel_if_in_circle(db, parent)?;
+        cancel_if_in_cycle(db, parent)?;
     }
     Ok(updated)
 }
@@ -166,10 +166,10 @@ fn update_child(db: &Session<'_>, child: i64, error: &str) -> Result<()> {
 }
 
 /// Jobs that wait for one another would wait forever. Only a foreign program can make such a circle.
-fn cancel_if_in_circle(db: &Session<'_>, job: i64) -> Result<()> {
-    if db.first(MAY_CLOSE_CIRCLE, [job], |_| Ok(()))?.is_some()
+fn cancel_if_in_cycle(db: &Session<'_>, job: i64) -> Result<()> {
+    if db.first(MAY_CLOSE_CYCLE, [job], |_| Ok(()))?.is_some()
         && db.first(IS_OWN_ANCESTOR, [job], |_| Ok(()))?.is_some()
-        && db.execute(CANCEL, params![job, db.now().as_millis(), CIRCLE])? > 0
+        && db.execute(CANCEL, params![job, db.now().as_millis(), CYCLE])? > 0
     {
         parent_changed(db, JobRef::from_seq(job))?;
     }
@@ -191,11 +191,11 @@ pub(crate) fn set_due(db: &Session<'_>, job: JobRef, due: Timestamp) -> Result<b
 
 /// The parents and children of a job.
 pub(crate) fn relatives(db: &Session<'_>, id: &Id) -> Result<Relatives> {
-    let most = Relatives::LISTED;
+    let max_rows = Relatives::LISTED;
     let mut relatives =
-        Relatives { parents: db.all(PARENTS, params![id.as_str(), most as i64], relative)?, children: Vec::new() };
+        Relatives { parents: db.all(PARENTS, params![id.as_str(), max_rows as i64], relative)?, children: Vec::new() };
     for state in [DependencyState::Waiting, DependencyState::Broken, DependencyState::Met] {
-        let limit = (most - relatives.children.len()) as i64;
+        let limit = (max_rows - relatives.children.len()) as i64;
         relatives.children.extend(db.all(CHILDREN, params![id.as_str(), to_column(state), limit], relative)?);
     }
     Ok(relatives)

@@ -30,12 +30,12 @@ UPDATE "jobs"
 SET status = 'pending', scheduled_at = ?3, deferred = 1, started_at = ?4, lease_until = NULL
 WHERE seq = ?1 AND lease = ?2 AND worker = ?5 AND status = 'running'"#;
 
-const GIVE_BACK: &str = r#"
+const REQUEUE: &str = r#"
 UPDATE "jobs" SET status = 'pending', started_at = ?3, lease_until = NULL
 WHERE seq = ?1 AND lease = ?2 AND worker = ?4 AND status = 'running'"#;
 
 /// Restores `started_at` to the last attempt that did start.
-const RELEASE: &str = r#"
+const UNCLAIM: &str = r#"
 UPDATE "jobs"
 SET status = 'pending', lease_until = NULL, worker = NULL,
     started_at = (SELECT started_at FROM "jobs__attempts" WHERE seq = ?1 ORDER BY lease DESC LIMIT 1)
@@ -91,16 +91,16 @@ pub(crate) fn snooze(db: &Session<'_>, receipt: &Receipt, delay: Duration) -> Re
 }
 
 /// running → pending at the same position, for a guest that a shutdown interrupted.
-pub(crate) fn give_back(db: &Session<'_>, receipt: &Receipt) -> Result<AttemptWrite> {
+pub(crate) fn requeue(db: &Session<'_>, receipt: &Receipt) -> Result<AttemptWrite> {
     let (seq, token, worker) = row::fence(&receipt.lease);
     let started_at = attempts::started_at(db, receipt).as_millis();
-    let changed = db.execute(GIVE_BACK, params![seq, token, started_at, worker])?;
-    end(db, changed, receipt, Outcome::GivenBack, None)
+    let changed = db.execute(REQUEUE, params![seq, token, started_at, worker])?;
+    end(db, changed, receipt, Outcome::Requeued, None)
 }
 
 /// running → pending, as if the jobs had not been claimed. For guests that never started.
-pub(crate) fn release(db: &Session<'_>, leases: &[Lease]) -> Result<()> {
-    leases.iter().try_for_each(|lease| db.execute(RELEASE, row::fence(lease)).map(drop))
+pub(crate) fn unclaim(db: &Session<'_>, leases: &[Lease]) -> Result<()> {
+    leases.iter().try_for_each(|lease| db.execute(UNCLAIM, row::fence(lease)).map(drop))
 }
 
 /// Adds the attempt to the attempts table and to the trial of its version, unless its lease was lost. If the job was

@@ -63,7 +63,7 @@ pub(crate) struct Overdue {
 }
 
 /// The result if there is nothing to expire.
-pub(crate) fn look(db: &Session<'_>, overdue: &Overdue) -> Result<Option<Vec<Expired>>> {
+pub(crate) fn precheck(db: &Session<'_>, overdue: &Overdue) -> Result<Option<Vec<Expired>>> {
     Ok(overdue.find(db)?.is_empty().then(Vec::new))
 }
 
@@ -92,7 +92,7 @@ pub(crate) fn expire_claimed(db: &Session<'_>, lease: &Lease) -> Result<AttemptW
 
 impl Overdue {
     fn find(&self, db: &Session<'_>) -> Result<Vec<JobRef>> {
-        let mut found = db.all(BY_OWN_LIMIT, params![db.now().as_millis(), self.room(&[])], read)?;
+        let mut found = db.all(BY_OWN_LIMIT, params![db.now().as_millis(), self.capacity(&[])], read)?;
         for (job_type, within) in &self.start_within {
             let (name, due_before) = (job_type.as_str(), db.now().before(*within).as_millis());
             let mut priority = i64::from(i16::MAX) + 1;
@@ -100,16 +100,16 @@ impl Overdue {
                 && let Some(next) = db.first(NEXT_PRIORITY, params![name, priority], |row| row.get(0))?
             {
                 priority = next;
-                found.extend(db.all(OF_PRIORITY, params![name, priority, due_before, self.room(&found)], read)?);
+                found.extend(db.all(OF_PRIORITY, params![name, priority, due_before, self.capacity(&found)], read)?);
             }
             for sql in [GROUPED, DEFERRED] {
-                found.extend(db.all(sql, params![name, due_before, self.room(&found)], read)?);
+                found.extend(db.all(sql, params![name, due_before, self.capacity(&found)], read)?);
             }
         }
         Ok(found)
     }
 
-    fn room(&self, found: &[JobRef]) -> i64 {
+    fn capacity(&self, found: &[JobRef]) -> i64 {
         i64::try_from(self.limit.saturating_sub(found.len())).unwrap_or(i64::MAX)
     }
 }

@@ -51,7 +51,7 @@ pub(crate) fn save_progress(db: &Session<'_>, entries: &[Progress]) -> Result<()
     for entry in entries {
         let lease = &entry.lease;
         let (seq, token, worker) = row::fence(lease);
-        let found = db.first(ATTEMPTS, (seq, token, worker), |row| Ok((row::small(row, 0)?, row::status(row, 1)?)))?;
+        let found = db.first(ATTEMPTS, (seq, token, worker), |row| Ok((row::u32(row, 0)?, row::status(row, 1)?)))?;
         let Some((attempts, Status::Running | Status::Cancelled)) = found else { continue };
         logs::append(db, lease, attempts.saturating_add(1), &entry.lines)?;
         if let Some((percent, message)) = &entry.progress {

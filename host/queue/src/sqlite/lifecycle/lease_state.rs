@@ -34,8 +34,8 @@ fn held(db: &Session<'_>, lease: &Lease) -> Result<Option<HeldJob>> {
         Ok(Some(HeldJob {
             id: row::id(row, 0)?,
             job_type,
-            attempt: row::small(row, 2)?.saturating_add(1),
-            max_attempts: row::optional_small(row, 3)?,
+            attempt: row::u32(row, 2)?.saturating_add(1),
+            max_attempts: row::optional_u32(row, 3)?,
             timeout: row::optional_duration(row, 4)?,
             scheduled_at: row::instant(row, 5)?,
             started_at: row::optional_instant(row, 6)?.unwrap_or(db.now()),
@@ -48,6 +48,6 @@ fn held(db: &Session<'_>, lease: &Lease) -> Result<Option<HeldJob>> {
     })?;
     let Some(mut job) = found.flatten() else { return Ok(None) };
     let min_line = i64::try_from(HeldJob::MIN_LINE).unwrap_or(i64::MAX);
-    job.logged = db.first(LOGGED, (lease.job.seq(), lease.token, min_line), |row| row::big(row, 0))?.unwrap_or(0);
+    job.logged = db.first(LOGGED, (lease.job.seq(), lease.token, min_line), |row| row::u64(row, 0))?.unwrap_or(0);
     Ok(Some(job))
 }

@@ -51,7 +51,7 @@ pub(crate) fn logs(db: &Session<'_>, id: &Id, skip: usize) -> Result<Vec<LogLine
 
 fn read(row: &Row<'_>) -> Result<LogLine> {
     Ok(LogLine {
-        attempt: row::small(row, 0)?,
+        attempt: row::u32(row, 0)?,
         lease: row.get(1)?,
         time: row::instant(row, 2)?,
         source: row::word(row, 3, LogSource::parse)?,

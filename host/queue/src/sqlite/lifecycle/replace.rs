@@ -54,7 +54,7 @@ pub(crate) fn find(db: &Session<'_>, key: &Key) -> Result<Holder> {
 /// Makes a waiting job the new one. It is due at the latest `max_wait` after it was first enqueued.
 pub(crate) fn replace(db: &Session<'_>, job: &NewJob, holder: &Holder, max_wait: Option<Duration>) -> Result<()> {
     let now = db.now();
-    let latest = max_wait.map_or(Timestamp::LATEST_DUE, |most| holder.created_at.after(most));
+    let latest = max_wait.map_or(Timestamp::LATEST_DUE, |wait| holder.created_at.after(wait));
     let due = job.due.instant(now).min(latest);
     let waits_for_parents = dependencies::set_due(db, holder.job, due)?;
     db.execute(

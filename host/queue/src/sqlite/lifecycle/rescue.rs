@@ -1,7 +1,7 @@
 //! The reaper's verb: ends the attempts of dead workers and expired leases. running → failed, or dead; → pending if the
 //! guest is proved not to have started.
 //!
-//! [`look`] reads the table and the worker files, without the write lock. [`rescue`] writes.
+//! [`precheck`] reads the table and the worker files, without the write lock. [`rescue`] writes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -94,7 +94,7 @@ impl Rescue {
 /// What there may be to rescue, and the workers whose locks are held for it; `None` if there is nothing.
 ///
 /// Takes the locks before it reads, so that it sees a dead worker's last write.
-pub(crate) fn look(
+pub(crate) fn precheck(
     db: &Session<'_>,
     workers: &Workers,
     expiry: Option<Expiry>,
@@ -181,7 +181,7 @@ fn end(db: &Session<'_>, policies: &RetryPolicies, evidence: &Evidence, lost: Lo
         fail(db, policies, &lost, if is_dead { LossCause::WorkerDied } else { LossCause::LeaseExpired })?
     } else {
         let lease = Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) };
-        end_attempt::release(db, &[lease])?;
+        end_attempt::unclaim(db, &[lease])?;
         Some(Status::Pending)
     };
     Ok(status.map(|status| Rescued { id: lost.id, job_type: lost.job_type, worker: lost.worker, status }))
@@ -242,8 +242,8 @@ fn read(row: &Row<'_>) -> Result<Lost> {
         id: row::id(row, 2)?,
         job_type: row::text(row, 3)?,
         worker: row::optional_text(row, 4)?,
-        attempts: row::small(row, 5)?,
-        max_attempts: row::optional_small(row, 6)?,
+        attempts: row::u32(row, 5)?,
+        max_attempts: row::optional_u32(row, 6)?,
         started_at: row::optional_instant(row, 7)?,
     })
 }

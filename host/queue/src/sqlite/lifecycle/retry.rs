@@ -30,17 +30,17 @@ pub(crate) fn retry_many(
     policies: &RetryPolicies,
     steps: &DropSteps,
 ) -> Result<BulkResult> {
-    let mut answer = BulkResult::default();
+    let mut result = BulkResult::default();
     for job in jobs {
         let found = db.first(FIND_BY_SEQ, [job.seq()], Found::read)?.filter(|found| from.contains(&found.status));
         match found.map(|found| found.retry(db, policies, steps)).transpose()? {
-            Some(Retried::From(_)) => answer.moved += 1,
-            Some(Retried::KeyTaken(_)) => answer.key_taken += 1,
-            Some(Retried::NoStep(_)) => answer.no_step += 1,
-            Some(Retried::Forbidden(_) | Retried::NotFound) | None => answer.gone += 1,
+            Some(Retried::From(_)) => result.moved += 1,
+            Some(Retried::KeyTaken(_)) => result.key_taken += 1,
+            Some(Retried::NoStep(_)) => result.no_step += 1,
+            Some(Retried::Forbidden(_) | Retried::NotFound) | None => result.gone += 1,
         }
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// The columns that decide whether a job can run again.
@@ -59,8 +59,8 @@ impl Found {
             seq: row.get(0)?,
             status: row::status(row, 1)?,
             job_type: row::text(row, 2)?,
-            attempts: row::small(row, 3)?,
-            own_limit: row::optional_small(row, 4)?,
+            attempts: row::u32(row, 3)?,
+            own_limit: row::optional_u32(row, 4)?,
             key: row::optional_text(row, 5)?,
         })
     }

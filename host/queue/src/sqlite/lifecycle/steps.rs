@@ -118,8 +118,8 @@ pub(crate) fn load(db: &Session<'_>, lease: &Lease) -> Result<Option<Vec<StoredS
     let mut steps = db.all(LOAD, [lease.job.seq()], |row| {
         Ok(StoredStep {
             name: row::text(row, 0)?,
-            position: row::small(row, 1)?,
-            begun: row::small(row, 2)?,
+            position: row::u32(row, 1)?,
+            begun: row::u32(row, 2)?,
             digest: digest(row, 3)?,
             value: row.get(4)?,
         })
@@ -138,13 +138,13 @@ pub(crate) fn steps(db: &Session<'_>, id: &Id) -> Result<Vec<StepRecord>> {
 fn read(row: &Row<'_>) -> Result<StepRecord> {
     Ok(StepRecord {
         name: row::text(row, 1)?,
-        begun: row::small(row, 2)?,
-        attempt: row::small(row, 3)?,
+        begun: row::u32(row, 2)?,
+        attempt: row::u32(row, 3)?,
         lease: row.get(4)?,
         begun_at: row::instant(row, 5)?,
         finished_at: row::optional_instant(row, 6)?,
         digest: digest(row, 7)?,
-        size: row::optional_big(row, 8)?,
+        size: row::optional_u64(row, 8)?,
     })
 }
 

@@ -45,7 +45,7 @@ ON CONFLICT (table_name) DO UPDATE SET version = excluded.version";
 enum TableState {
     Missing,
     /// A table, view or index that jobq did not create.
-    Foreign,
+    Unrelated,
     /// The queue is registered, but its table was dropped.
     Dropped,
     /// The queue, with its schema version.
@@ -92,7 +92,7 @@ fn missing(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
         (TableState::Missing, OpenMode::Existing | OpenMode::ReadOnly) => {
             return Err(OpenError::NoTable { table: table.clone() });
         }
-        (TableState::Foreign, _) => return Err(OpenError::ForeignTable { table: table.clone() }),
+        (TableState::Unrelated, _) => return Err(OpenError::UnrelatedTable { table: table.clone() }),
         (TableState::Dropped, _) => return Err(OpenError::DroppedTable { table: table.clone() }),
         (TableState::Queue(version), _) => version,
     };
@@ -111,7 +111,7 @@ fn table_state(connection: &Connection, table: &TableName) -> Result<TableState>
     };
     Ok(match (version, exists(table.as_str())?) {
         (None, false) => TableState::Missing,
-        (None, true) => TableState::Foreign,
+        (None, true) => TableState::Unrelated,
         (Some(_), false) => TableState::Dropped,
         (Some(version), true) => TableState::Queue(version),
     })

@@ -45,9 +45,11 @@ const ID: &str = r#"SELECT id FROM "jobs" WHERE seq = ?1"#;
 pub(crate) fn select(db: &Session<'_>, filter: &Filter) -> Result<Selected> {
     let states = || Status::ALL.into_iter().filter(|status| filter.states.is_empty() || filter.states.contains(status));
     if let Some(few) = search::few(db, filter)? {
-        let mut places = search::places(db, filter, &states().collect::<Vec<_>>(), few)?;
-        places.sort_unstable_by_key(|place| (place.status, place.completed_at.or(place.scheduled_at), place.job));
-        let jobs = places.into_iter().map(|place| place.job).collect();
+        let mut sort_keys = search::sort_keys(db, filter, &states().collect::<Vec<_>>(), few)?;
+        sort_keys.sort_unstable_by_key(|sort_key| {
+            (sort_key.status, sort_key.completed_at.or(sort_key.scheduled_at), sort_key.job)
+        });
+        let jobs = sort_keys.into_iter().map(|sort_key| sort_key.job).collect();
         return with_first_ids(db, compared(db, filter, jobs, filter.limit)?);
     }
     let (period, rest) = match filter.by {
@@ -60,24 +62,24 @@ pub(crate) fn select(db: &Session<'_>, filter: &Filter) -> Result<Selected> {
     let mut jobs: Vec<JobRef> = Vec::new();
     for status in states() {
         for sql in of_state(status) {
-            let room = filter.limit.saturating_sub(jobs.len());
-            let most = i64::try_from(if rest.compares_each() { usize::MAX } else { room }).unwrap_or(i64::MAX);
-            let wanted = params![status.as_str(), filter.job_type, first, last, most];
+            let capacity = filter.limit.saturating_sub(jobs.len());
+            let limit = i64::try_from(if rest.compares_each() { usize::MAX } else { capacity }).unwrap_or(i64::MAX);
+            let wanted = params![status.as_str(), filter.job_type, first, last, limit];
             let found = db.all(sql, wanted, |row| row::reference(row, 0))?;
-            jobs.extend(compared(db, &rest, found, room)?);
+            jobs.extend(compared(db, &rest, found, capacity)?);
         }
     }
     with_first_ids(db, jobs)
 }
 
-/// The first `most` of `jobs` that fit what no state and type decide.
-fn compared(db: &Session<'_>, filter: &Filter, mut jobs: Vec<JobRef>, most: usize) -> Result<Vec<JobRef>> {
+/// The first `limit` of `jobs` that fit what no state and type decide.
+fn compared(db: &Session<'_>, filter: &Filter, mut jobs: Vec<JobRef>, limit: usize) -> Result<Vec<JobRef>> {
     let Some(search) = Search::of(db, filter) else {
-        jobs.truncate(most);
+        jobs.truncate(limit);
         return Ok(jobs);
     };
     let fits = |job: JobRef| search.fits(db, job).map(|fits| fits.then_some(job)).transpose();
-    jobs.into_iter().filter_map(fits).take(most).collect()
+    jobs.into_iter().filter_map(fits).take(limit).collect()
 }
 
 /// Adds the ids of the first few.

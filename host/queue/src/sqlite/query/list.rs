@@ -12,7 +12,7 @@ use std::time::Duration;
 use rusqlite::{Params, Result, Row, params};
 
 use super::search;
-use super::search::{Place, Search};
+use super::search::{Search, SortKey};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::model::job::Leased;
@@ -32,10 +32,10 @@ WHERE seq >= ?1 AND seq < ?2 AND instr(?3, ' ' || status || ' ') AND (?4 IS NULL
 ORDER BY seq DESC LIMIT ?5"#;
 
 /// Rows that are compared with a filter at once.
-const PORTION: usize = 1_000;
+const CHUNK_SIZE: usize = 1_000;
 
 /// Rows that a call compares with a filter, so that its snapshot is short.
-const MOST_COMPARED: usize = 20_000;
+const MAX_COMPARED: usize = 20_000;
 
 /// Rows are numbered in the order of their creation, except after the clock was set back, by no more than this.
 const CLOCK_CHANGE: Duration = Duration::from_secs(3600);
@@ -160,7 +160,7 @@ fn page<J: Leased>(
     let few = search::few(db, filter)?.map(|few| in_order(db, filter, few)).transpose()?;
     let (mut page, mut rest) = (Page { jobs: Vec::new(), next: None, compared: 0 }, filter.clone());
     loop {
-        rest.limit = if search.is_some() { PORTION } else { filter.limit.saturating_sub(page.jobs.len()) };
+        rest.limit = if search.is_some() { CHUNK_SIZE } else { filter.limit.saturating_sub(page.jobs.len()) };
         let positions = few.clone().map_or_else(|| positions(db, &rest), Ok)?;
         let is_last = few.is_some() || positions.len() < rest.limit;
         rest.after = positions.last().copied().filter(|_| !is_last);
@@ -177,7 +177,7 @@ fn page<J: Leased>(
                 return Ok(Page { next: Some(position), ..page });
             }
         }
-        if rest.after.is_none() || page.compared >= MOST_COMPARED {
+        if rest.after.is_none() || page.compared >= MAX_COMPARED {
             return Ok(Page { next: rest.after, ..page });
         }
     }
@@ -186,15 +186,15 @@ fn page<J: Leased>(
 /// Those of the given jobs that a list can have, in its order.
 fn in_order(db: &Session<'_>, filter: &Filter, jobs: Vec<JobRef>) -> Result<Vec<Position>> {
     let states: Vec<Status> = filter.stored_states().collect();
-    let position = |place: Place| {
+    let position = |sort_key: SortKey| {
         let at = match filter.order {
             Order::Created => None,
-            Order::Ended => place.completed_at,
-            Order::Scheduled => place.scheduled_at,
+            Order::Ended => sort_key.completed_at,
+            Order::Scheduled => sort_key.scheduled_at,
         };
-        Position { at, job: place.job }
+        Position { at, job: sort_key.job }
     };
-    let mut found: Vec<Position> = search::places(db, filter, &states, jobs)?.into_iter().map(position).collect();
+    let mut found: Vec<Position> = search::sort_keys(db, filter, &states, jobs)?.into_iter().map(position).collect();
     found.retain(|position| filter.after.is_none_or(|after| position.cmp_in(&after, filter.order).is_gt()));
     found.sort_by(|one, other| one.cmp_in(other, filter.order));
     Ok(found)
@@ -270,10 +270,10 @@ fn by_end(db: &Session<'_>, filter: &Filter) -> Result<Vec<Position>> {
             let wanted = params![status.as_str(), filter.job_type, at, before, limit(filter.limit), first];
             of_state = read(db, ENDED, wanted)?;
         }
-        let room = filter.limit.saturating_sub(of_state.len());
-        if room > 0 && !has_period {
+        let capacity = filter.limit.saturating_sub(of_state.len());
+        if capacity > 0 && !has_period {
             let before = if at.is_some() { i64::MAX } else { before };
-            let wanted = params![status.as_str(), filter.job_type, before, limit(room)];
+            let wanted = params![status.as_str(), filter.job_type, before, limit(capacity)];
             of_state.extend(read(db, ENDED_AT_NO_TIME, wanted)?);
         }
         found.extend(of_state);
@@ -300,25 +300,26 @@ fn by_schedule(db: &Session<'_>, filter: &Filter) -> Result<Vec<Position>> {
     Ok(found)
 }
 
-/// The number of jobs that match the filter, at most `most`. Running jobs are few and are read one by one.
-pub(crate) fn matching(db: &Session<'_>, workers: &Workers, filter: &Filter, most: usize) -> Result<usize> {
+/// The number of jobs that match the filter, at most `max_rows`. Running jobs are few and are read one by one.
+pub(crate) fn matching(db: &Session<'_>, workers: &Workers, filter: &Filter, max_rows: usize) -> Result<usize> {
     if filter.compares_each() {
-        return compared(db, workers, filter, most);
+        return compared(db, workers, filter, max_rows);
     }
     if filter.states.is_empty() && filter.order == Order::Created {
         let Some(job_type) = &filter.job_type else {
             return Ok(db
                 .first(ALL, [], |row| row.get(0))?
-                .map_or(0, |all: i64| usize::try_from(all).unwrap_or(0).min(most)));
+                .map_or(0, |all: i64| usize::try_from(all).unwrap_or(0).min(max_rows)));
         };
-        return Ok(db.all(MATCHING_OF_TYPE, params![job_type, limit(most)], |_| Ok(()))?.len());
+        return Ok(db.all(MATCHING_OF_TYPE, params![job_type, limit(max_rows)], |_| Ok(()))?.len());
     }
     let notes = StartNotes::of(workers);
     let mut found = 0;
     for status in filter.stored_states() {
         for sql in MATCHING.of(status) {
-            let room = limit(most.saturating_sub(found));
-            let jobs = db.all(sql, params![status.as_str(), filter.job_type, room], |row| row::reference(row, 0))?;
+            let capacity = limit(max_rows.saturating_sub(found));
+            let jobs =
+                db.all(sql, params![status.as_str(), filter.job_type, capacity], |row| row::reference(row, 0))?;
             if status != Status::Running {
                 found += jobs.len();
                 continue;
@@ -329,14 +330,14 @@ pub(crate) fn matching(db: &Session<'_>, workers: &Workers, filter: &Filter, mos
             }
         }
     }
-    Ok(found.min(most))
+    Ok(found.min(max_rows))
 }
 
 /// The same for a filter that each job is compared with.
-fn compared(db: &Session<'_>, workers: &Workers, filter: &Filter, most: usize) -> Result<usize> {
+fn compared(db: &Session<'_>, workers: &Workers, filter: &Filter, max_rows: usize) -> Result<usize> {
     let (mut found, mut rest) = (0, Filter { after: None, ..filter.clone() });
-    while found < most {
-        rest.limit = most - found;
+    while found < max_rows {
+        rest.limit = max_rows - found;
         let page = summaries(db, workers, &rest)?;
         found += page.jobs.len();
         rest.after = page.next;

@@ -34,7 +34,7 @@ const HOLDER: &str = r#"
 SELECT seq FROM "jobs" INDEXED BY "jobs__key"
 WHERE unique_key = ?1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
 
-const PLACE: &str = r#"SELECT status, type, completed_at, scheduled_at FROM "jobs" WHERE seq = ?1"#;
+const SORT_KEY: &str = r#"SELECT status, type, completed_at, scheduled_at FROM "jobs" WHERE seq = ?1"#;
 
 /// What each job is compared with, as parameters of [`FITS`].
 pub(crate) struct Search {
@@ -103,7 +103,7 @@ pub(crate) fn few(db: &Session<'_>, filter: &Filter) -> Result<Option<Vec<JobRef
 }
 
 /// What puts a job in order among others.
-pub(crate) struct Place {
+pub(crate) struct SortKey {
     pub(crate) job: JobRef,
     pub(crate) status: Status,
     pub(crate) completed_at: Option<Timestamp>,
@@ -111,17 +111,22 @@ pub(crate) struct Place {
 }
 
 /// The places of those jobs that are in one of the states and of the type of the filter.
-pub(crate) fn places(db: &Session<'_>, filter: &Filter, states: &[Status], jobs: Vec<JobRef>) -> Result<Vec<Place>> {
-    let mut places = Vec::new();
+pub(crate) fn sort_keys(
+    db: &Session<'_>,
+    filter: &Filter,
+    states: &[Status],
+    jobs: Vec<JobRef>,
+) -> Result<Vec<SortKey>> {
+    let mut sort_keys = Vec::new();
     for job in jobs {
         let read = |row: &Row<'_>| {
             let (completed_at, scheduled_at) = (row::optional_instant(row, 2)?, row::optional_instant(row, 3)?);
-            Ok((Place { job, status: row::status(row, 0)?, completed_at, scheduled_at }, row::text(row, 1)?))
+            Ok((SortKey { job, status: row::status(row, 0)?, completed_at, scheduled_at }, row::text(row, 1)?))
         };
-        let Some((place, job_type)) = db.first(PLACE, [job.seq()], read)? else { continue };
-        if states.contains(&place.status) && filter.job_type.as_ref().is_none_or(|name| *name == job_type) {
-            places.push(place);
+        let Some((sort_key, job_type)) = db.first(SORT_KEY, [job.seq()], read)? else { continue };
+        if states.contains(&sort_key.status) && filter.job_type.as_ref().is_none_or(|name| *name == job_type) {
+            sort_keys.push(sort_key);
         }
     }
-    Ok(places)
+    Ok(sort_keys)
 }

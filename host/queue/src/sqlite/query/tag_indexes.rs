@@ -28,7 +28,7 @@ fn indexed(db: &Session<'_>) -> Result<Vec<String>> {
 }
 
 /// The result if exactly these tags have an index.
-pub(crate) fn look(db: &Session<'_>, tags: &[String]) -> Result<Option<()>> {
+pub(crate) fn precheck(db: &Session<'_>, tags: &[String]) -> Result<Option<()>> {
     let indexed = indexed(db)?;
     let are_same = indexed.len() == tags.len() && tags.iter().all(|tag| indexed.contains(tag));
     Ok(are_same.then_some(()))
@@ -49,8 +49,8 @@ pub(crate) fn set(db: &Session<'_>, tags: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// At most `most` jobs with this tag, newest first; `None` if it has no index.
-pub(crate) fn find(db: &Session<'_>, tag: &str, value: &str, most: usize) -> Result<Option<Vec<JobRef>>> {
+/// At most `limit` jobs with this tag, newest first; `None` if it has no index.
+pub(crate) fn find(db: &Session<'_>, tag: &str, value: &str, limit: usize) -> Result<Option<Vec<JobRef>>> {
     if db.first(EXISTS, [prefix(db) + tag], |_| Ok(()))?.is_none() {
         return Ok(None);
     }
@@ -59,6 +59,6 @@ pub(crate) fn find(db: &Session<'_>, tag: &str, value: &str, most: usize) -> Res
         WHERE json_extract(tags, '$."{tag}"') IS NOT NULL AND json_extract(tags, '$."{tag}"') = ?1
         ORDER BY seq DESC LIMIT ?2"#;
     let mut select = db.connection().prepare_cached(&sql(db, select, tag))?;
-    let most = i64::try_from(most).unwrap_or(i64::MAX);
-    select.query_map(params![value, most], |row| row::reference(row, 0))?.collect::<Result<_>>().map(Some)
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    select.query_map(params![value, limit], |row| row::reference(row, 0))?.collect::<Result<_>>().map(Some)
 }

@@ -64,9 +64,9 @@ impl Prune {
     }
 
     /// The next jobs that are old enough. Moves the cursor to the next state at the end of one; none after the last.
-    fn next(&self, db: &Session<'_>, cursor: &mut PruneCursor, most: usize) -> Result<Vec<(Timestamp, JobRef)>> {
+    fn next(&self, db: &Session<'_>, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
         while let Some((status, kept)) = self.states().get(cursor.state).copied() {
-            let rows = kept.map(|kept| old(db, status, kept, cursor.last, most)).transpose()?.unwrap_or_default();
+            let rows = kept.map(|kept| old(db, status, kept, cursor.last, limit)).transpose()?.unwrap_or_default();
             if !rows.is_empty() {
                 return Ok(rows);
             }
@@ -101,7 +101,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
 }
 
 /// The result if nothing is old enough.
-pub(crate) fn look(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
+pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
     let nothing = prune.next(db, &mut cursor, 1)?.is_empty();
     Ok(nothing.then(|| (Pruned::default(), PruneCursor::default())))
@@ -140,12 +140,12 @@ fn old(
     status: Status,
     kept: Duration,
     after: Option<(Timestamp, JobRef)>,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<(Timestamp, JobRef)>> {
     let horizon = db.now().before(kept).as_millis();
     let (instant, seq) = after.map_or((i64::MIN, i64::MIN), |(instant, job)| (instant.as_millis(), job.seq()));
-    let most = i64::try_from(most).unwrap_or(i64::MAX);
-    db.all(OLD, params![status.as_str(), horizon, instant, seq, most], |row| {
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    db.all(OLD, params![status.as_str(), horizon, instant, seq, limit], |row| {
         Ok((row::instant(row, 0)?, row::reference(row, 1)?))
     })
 }

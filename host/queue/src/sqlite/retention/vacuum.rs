@@ -17,7 +17,7 @@ const KEPT: i64 = 1000;
 const INCREMENTAL: i64 = 2;
 
 /// Whether more pages are free than should be kept: 4 MB, or a tenth of the file.
-pub(crate) fn is_worth_it(db: &Session<'_>) -> Result<bool> {
+pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
     let pages = db.first(PAGES, [], |row| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)?, row.get::<_, i64>(2)?)))?;
     Ok(pages.is_some_and(|(mode, free, all)| mode == INCREMENTAL && free > KEPT.max(all / 10)))
 }

@@ -26,7 +26,7 @@ const DELETE: &str = r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start
 const KNOWN_TYPES: &str = r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#;
 
 /// Types that were idle for a week.
-const FORGET_TYPES: &str = r#"
+const PRUNE_TYPES: &str = r#"
 DELETE FROM "jobs__activity"
 WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
 
@@ -47,8 +47,8 @@ pub(crate) fn write(db: &Session<'_>) -> Result<()> {
 }
 
 /// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
-pub(crate) fn note_oldest_due(db: &Session<'_>, ages: &[(String, Duration)]) -> Result<()> {
-    ages.iter().for_each(|(job_type, age)| db.tally().note_oldest_due(job_type, *age, db.now()));
+pub(crate) fn record_oldest_due(db: &Session<'_>, ages: &[(String, Duration)]) -> Result<()> {
+    ages.iter().for_each(|(job_type, age)| db.tally().record_oldest_due(job_type, *age, db.now()));
     Ok(())
 }
 
@@ -108,7 +108,7 @@ fn has_counts(db: &Session<'_>, job_type: &str) -> Result<bool> {
 }
 
 fn known_types(db: &Session<'_>) -> Result<u64> {
-    Ok(db.first(KNOWN_TYPES, [], |row| row::big(row, 0))?.unwrap_or_default())
+    Ok(db.first(KNOWN_TYPES, [], |row| row::u64(row, 0))?.unwrap_or_default())
 }
 
 /// Adds some of the old periods to the longer ones that follow them.
@@ -127,7 +127,7 @@ pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
             add_to_row(db, longer, ActivityPeriod { start, ..period })?;
         }
         if longer.is_zero() && has_folded && known_types(db)? >= Activity::MAX_TYPES {
-            db.execute(FORGET_TYPES, [])?;
+            db.execute(PRUNE_TYPES, [])?;
         }
     }
     Ok(())

@@ -39,7 +39,7 @@ const ALL: &str = completed!("count(*)", "");
 const UP_TO: &str =
     completed!("count(*)", r#"AND (completed_at, seq) <= (?1, ?2) AND seq <= (SELECT seq FROM "jobs__counted")"#);
 
-const MOVE_ON: &str = r#"
+const ADVANCE_WATERMARK: &str = r#"
 UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, completed_seq = ?3"#;
 
 const CORRECT: &str = r#"
@@ -52,21 +52,21 @@ const MARGIN: Duration = Duration::from_secs(10);
 const MAX_COUNTED: i64 = 20_000;
 
 /// A place in the index: `completed_at` and `seq`.
-type Place = (i64, i64);
+type Watermark = (i64, i64);
 
 /// Moves the place on. Returns whether there is more to count.
 pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
-    let jobs = next(db, counted(db)?.place, MAX_COUNTED)?;
+    let jobs = next(db, counted(db)?.watermark, MAX_COUNTED)?;
     if let Some((_, (completed_at, seq))) = jobs.last() {
         let counted = jobs.iter().filter(|(is_counted, _)| *is_counted).count() as i64;
-        db.execute(MOVE_ON, [counted, *completed_at, *seq])?;
+        db.execute(ADVANCE_WATERMARK, [counted, *completed_at, *seq])?;
     }
     Ok(jobs.len() as i64 == MAX_COUNTED)
 }
 
 /// Whether the place can move on.
 pub(crate) fn is_behind(db: &Session<'_>) -> Result<bool> {
-    Ok(!next(db, counted(db)?.place, 1)?.is_empty())
+    Ok(!next(db, counted(db)?.watermark, 1)?.is_empty())
 }
 
 /// The number of completed jobs.
@@ -76,7 +76,7 @@ pub(crate) fn completed(db: &Session<'_>) -> Result<u64> {
         number(db, ALL, [])?
     } else {
         let counted = counted(db)?;
-        counted.completed + number(db, AFTER, counted.place)? + new.completed
+        counted.completed + number(db, AFTER, counted.watermark)? + new.completed
     };
     Ok(u64::try_from(completed).unwrap_or_default())
 }
@@ -90,8 +90,8 @@ pub(crate) struct Correction {
 
 /// Counts every completed job, and returns how to correct the number if it is wrong.
 pub(crate) fn recount(db: &Session<'_>) -> Result<Option<Correction>> {
-    let Counted { completed, place, corrections } = counted(db)?;
-    let difference = number(db, UP_TO, place)? - completed;
+    let Counted { completed, watermark, corrections } = counted(db)?;
+    let difference = number(db, UP_TO, watermark)? - completed;
     Ok((difference != 0).then_some(Correction { difference, earlier: corrections }))
 }
 
@@ -104,24 +104,24 @@ pub(crate) fn correct(db: &Session<'_>, correction: &Correction) -> Result<()> {
 #[derive(Default)]
 struct Counted {
     completed: i64,
-    place: Place,
+    watermark: Watermark,
     corrections: i64,
 }
 
 fn counted(db: &Session<'_>) -> Result<Counted> {
     let read = |row: &Row<'_>| {
-        Ok(Counted { completed: row.get(0)?, place: (row.get(1)?, row.get(2)?), corrections: row.get(3)? })
+        Ok(Counted { completed: row.get(0)?, watermark: (row.get(1)?, row.get(2)?), corrections: row.get(3)? })
     };
     Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
 }
 
 /// The jobs after a place, and whether each is counted as enqueued.
-fn next(db: &Session<'_>, (completed_at, seq): Place, most: i64) -> Result<Vec<(bool, Place)>> {
+fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<Vec<(bool, Watermark)>> {
     let until = db.now().before(MARGIN).as_millis();
     let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));
-    db.all(NEXT, [completed_at, seq, until, most], read)
+    db.all(NEXT, [completed_at, seq, until, limit], read)
 }
 
-fn number(db: &Session<'_>, sql: &'static str, place: impl rusqlite::Params) -> Result<i64> {
-    Ok(db.first(sql, place, |row| row.get(0))?.unwrap_or_default())
+fn number(db: &Session<'_>, sql: &'static str, watermark: impl rusqlite::Params) -> Result<i64> {
+    Ok(db.first(sql, watermark, |row| row.get(0))?.unwrap_or_default())
 }

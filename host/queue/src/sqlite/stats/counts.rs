@@ -59,7 +59,7 @@ const DUE: [&str; 3] =
 
 pub(crate) fn due_within(db: &Session<'_>, within: Duration) -> Result<u64> {
     let between = [db.now().as_millis(), db.now().after(within).as_millis()];
-    DUE.iter().try_fold(0, |sum, due| Ok(sum + db.first(due, between, |row| row::big(row, 0))?.unwrap_or_default()))
+    DUE.iter().try_fold(0, |sum, due| Ok(sum + db.first(due, between, |row| row::u64(row, 0))?.unwrap_or_default()))
 }
 
 pub(crate) fn has_running(db: &Session<'_>) -> Result<bool> {
@@ -106,14 +106,14 @@ pub(crate) fn backlog(db: &Session<'_>, workers: &Workers) -> Result<Vec<TypeOve
     let mut types = Types::default();
     for waiting in WAITING_BY_TYPE {
         let read = |row: &Row<'_>| {
-            Ok((row::text(row, 0)?, row::big(row, 1)?, row::big(row, 2)?, row::optional_instant(row, 3)?))
+            Ok((row::text(row, 0)?, row::u64(row, 1)?, row::u64(row, 2)?, row::optional_instant(row, 3)?))
         };
         for (job_type, pending, failed, due) in db.all(waiting, [db.now().as_millis()], read)? {
             types.add(&job_type, Status::Pending, pending, due);
             types.add(&job_type, Status::Failed, failed, None);
         }
     }
-    for (job_type, dead) in db.all(DEAD_BY_TYPE, [], |row| Ok((row::text(row, 0)?, row::big(row, 1)?)))? {
+    for (job_type, dead) in db.all(DEAD_BY_TYPE, [], |row| Ok((row::text(row, 0)?, row::u64(row, 1)?)))? {
         types.add(&job_type, Status::Dead, dead, None);
     }
     let leased = db.all(LEASED, [], |row| {
@@ -148,7 +148,7 @@ impl Types {
 pub(crate) fn counts(db: &Session<'_>) -> Result<Counts> {
     let (mut pending, mut failed) = (0, 0);
     for waiting in WAITING {
-        let counted = db.first(waiting, [], |row| Ok((row::big(row, 0)?, row::big(row, 1)?)))?;
+        let counted = db.first(waiting, [], |row| Ok((row::u64(row, 0)?, row::u64(row, 1)?)))?;
         let (more_pending, more_failed) = counted.unwrap_or_default();
         (pending, failed) = (pending + more_pending, failed + more_failed);
     }
@@ -165,5 +165,5 @@ pub(crate) fn counts(db: &Session<'_>) -> Result<Counts> {
 }
 
 fn number(db: &Session<'_>, sql: &'static str) -> Result<u64> {
-    Ok(db.first(sql, [], |row| row::big(row, 0))?.unwrap_or_default())
+    Ok(db.first(sql, [], |row| row::u64(row, 0))?.unwrap_or_default())
 }

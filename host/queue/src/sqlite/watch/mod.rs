@@ -28,8 +28,8 @@ use crate::{ChangeCursor, StoreError};
 const DATA_VERSION: &str = "PRAGMA data_version";
 
 /// The pause after a failed look; doubled after each further one.
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The handle to the thread.
 pub(super) struct ChangeWatcher {
@@ -66,7 +66,7 @@ impl ChangeWatcher {
             connection: None,
             waiting: Vec::new(),
             newest: ChangeCursor::default(),
-            trouble: None,
+            last_error: None,
         };
         let thread = thread::Builder::new().name("jobq-watch".to_owned()).spawn(move || watcher.run())?;
         Ok(Self { requests: Mutex::new(Some(requests)), wake, thread: Mutex::new(Some(thread)) })
@@ -76,7 +76,7 @@ impl ChangeWatcher {
     ///
     /// # Errors
     /// Only fatal ones. It retries after all others.
-    pub(super) async fn change(
+    pub(super) async fn wait_for_change(
         &self,
         since: ChangeCursor,
         intervals: PollIntervals,
@@ -124,23 +124,23 @@ struct WatchLoop {
     waiting: Vec<WaitRequest>,
     /// The last change noticed.
     newest: ChangeCursor,
-    trouble: Option<Trouble>,
+    last_error: Option<PersistentError>,
 }
 
 /// An error that lasts.
 #[derive(Debug)]
-struct Trouble {
+struct PersistentError {
     text: String,
     /// The pause before the next look.
     pause: Duration,
 }
 
-impl Trouble {
+impl PersistentError {
     /// The trouble after another look has failed, and whether it is news.
     fn after(last: Option<Self>, text: String) -> (Self, bool) {
         match last {
-            Some(last) if last.text == text => (Self { text, pause: (last.pause * 2).min(LONGEST_PAUSE) }, false),
-            _ => (Self { text, pause: FIRST_PAUSE }, true),
+            Some(last) if last.text == text => (Self { text, pause: (last.pause * 2).min(MAX_BACKOFF) }, false),
+            _ => (Self { text, pause: INITIAL_BACKOFF }, true),
         }
     }
 }
@@ -156,7 +156,7 @@ impl WatchLoop {
             let now = Instant::now();
             let left = self.timer.due(intervals, now).saturating_duration_since(now);
             if left.is_zero() {
-                self.look();
+                self.poll();
             } else if self.sleep(Some(left), self.timer.waits_for_writes()) {
                 self.timer.written(Instant::now());
             }
@@ -206,14 +206,14 @@ impl WatchLoop {
         ready.get(1).is_some_and(|ready| *ready)
     }
 
-    fn look(&mut self) {
+    fn poll(&mut self) {
         let written = self.events.as_ref().is_some_and(FileEvents::drain);
         match self.changed() {
             Ok(changed) => {
-                if self.trouble.take().is_some() {
+                if self.last_error.take().is_some() {
                     tracing::info!("watching the queue for changes again");
                 }
-                let events = self.timer.looked(Instant::now(), written, changed);
+                let events = self.timer.polled(Instant::now(), written, changed);
                 if events == WriteEvents::Unreliable {
                     tracing::warn!(
                         "the system does not report all writes to the database files, so jobq polls for them from now on"
@@ -221,11 +221,11 @@ impl WatchLoop {
                 }
                 if changed {
                     self.newest = self.newest.next();
-                    self.answer(&Ok(self.newest));
+                    self.reply(&Ok(self.newest));
                 }
             }
-            Err(error) if error.is_fatal() => self.answer(&Err(error)),
-            Err(error) => self.trouble(&error),
+            Err(error) if error.is_fatal() => self.reply(&Err(error)),
+            Err(error) => self.on_error(&error),
         }
     }
 
@@ -235,30 +235,30 @@ impl WatchLoop {
         let (connection, seen) = match self.connection.take() {
             Some(open) => open,
             None => {
-                (open::read_only(self.files.database()).map_err(|error| self.files.note_error(error.into()))?, None)
+                (open::read_only(self.files.database()).map_err(|error| self.files.record_error(error.into()))?, None)
             }
         };
         let version =
             connection.prepare_cached(DATA_VERSION).and_then(|mut version| version.query_row([], |row| row.get(0)));
-        let version: i64 = version.map_err(|error| self.files.note_error(error.into()))?;
+        let version: i64 = version.map_err(|error| self.files.record_error(error.into()))?;
         self.connection = Some((connection, Some(version)));
         Ok(seen != Some(version))
     }
 
     /// Logs a new error once, and schedules the next look.
-    fn trouble(&mut self, error: &StoreError) {
-        let (trouble, is_new) = Trouble::after(self.trouble.take(), error.to_string());
+    fn on_error(&mut self, error: &StoreError) {
+        let (last_error, is_new) = PersistentError::after(self.last_error.take(), error.to_string());
         if is_new {
-            tracing::warn!("cannot check whether the queue has changed, retrying: {}", trouble.text);
+            tracing::warn!("cannot check whether the queue has changed, retrying: {}", last_error.text);
         }
-        self.timer.failed(Instant::now(), trouble.pause);
-        self.trouble = Some(trouble);
+        self.timer.failed(Instant::now(), last_error.pause);
+        self.last_error = Some(last_error);
     }
 
-    fn answer(&mut self, answer: &Result<ChangeCursor, StoreError>) {
+    fn reply(&mut self, reply: &Result<ChangeCursor, StoreError>) {
         for request in self.waiting.drain(..) {
             // Receiver dropped.
-            let _ = request.reply.send(answer.clone());
+            let _ = request.reply.send(reply.clone());
         }
     }
 }
@@ -270,14 +270,14 @@ mod tests {
     #[test]
     fn an_error_that_lasts_is_logged_once_and_costs_less_and_less() {
         let (mut last, mut pauses) = (None, Vec::new());
-        for look in 0..12 {
-            let (trouble, is_new) = Trouble::after(last, "too many open files".to_owned());
-            assert_eq!(is_new, look == 0);
-            pauses.push(trouble.pause);
-            last = Some(trouble);
+        for poll in 0..12 {
+            let (last_error, is_new) = PersistentError::after(last, "too many open files".to_owned());
+            assert_eq!(is_new, poll == 0);
+            pauses.push(last_error.pause);
+            last = Some(last_error);
         }
-        assert_eq!((pauses[0], pauses[1], pauses[11]), (FIRST_PAUSE, 2 * FIRST_PAUSE, LONGEST_PAUSE));
-        let (other, is_new) = Trouble::after(last, "the disk failed".to_owned());
-        assert_eq!((other.pause, is_new), (FIRST_PAUSE, true));
+        assert_eq!((pauses[0], pauses[1], pauses[11]), (INITIAL_BACKOFF, 2 * INITIAL_BACKOFF, MAX_BACKOFF));
+        let (other, is_new) = PersistentError::after(last, "the disk failed".to_owned());
+        assert_eq!((other.pause, is_new), (INITIAL_BACKOFF, true));
     }
 }

@@ -27,9 +27,9 @@ const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 const LONG_TRANSACTION: usize = 6;
 
 /// The pause after a change; doubled after each change that follows at once.
-const FIRST_PAUSE: Duration = Duration::from_millis(1);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(1);
 
-const LONGEST_PAUSE: Duration = Duration::from_millis(10);
+const MAX_BACKOFF: Duration = Duration::from_millis(10);
 
 /// After this many changes without a write event, events are not trusted.
 const MAX_MISSED: u32 = 3;
@@ -69,7 +69,7 @@ pub(crate) struct PollTimer {
     quiet: bool,
     /// The pause after the last change, while it lasts.
     pause: Option<Duration>,
-    looked: Option<Instant>,
+    polled: Option<Instant>,
     /// `None`: one interval after the last look.
     due: Option<Instant>,
 }
@@ -84,7 +84,7 @@ impl PollTimer {
             end: DELAYS.len(),
             quiet: true,
             pause: None,
-            looked: None,
+            polled: None,
             due: None,
         }
     }
@@ -92,8 +92,8 @@ impl PollTimer {
     /// When to look next.
     pub(crate) fn due(&self, intervals: PollIntervals, now: Instant) -> Instant {
         let interval = if self.watched { intervals.watched } else { intervals.polled };
-        let looked = self.looked.and_then(|looked| looked.checked_add(interval));
-        self.due.or(looked).unwrap_or(now)
+        let polled = self.polled.and_then(|polled| polled.checked_add(interval));
+        self.due.or(polled).unwrap_or(now)
     }
 
     /// Whether to wake up early for a write event.
@@ -116,8 +116,8 @@ impl PollTimer {
     }
 
     /// The result of a look: whether there was a write event since the last one, and whether there was a commit.
-    pub(crate) fn looked(&mut self, now: Instant, written: bool, changed: bool) -> WriteEvents {
-        let first = self.looked.replace(now).is_none();
+    pub(crate) fn polled(&mut self, now: Instant, written: bool, changed: bool) -> WriteEvents {
+        let first = self.polled.replace(now).is_none();
         self.announced |= written;
         self.quiet = !written;
         if !changed {
@@ -126,7 +126,7 @@ impl PollTimer {
             return WriteEvents::Unchanged;
         }
         let missed = self.watched && !first && !std::mem::replace(&mut self.announced, written);
-        let pause = self.pause.map_or(FIRST_PAUSE, |pause| (pause * 2).min(LONGEST_PAUSE));
+        let pause = self.pause.map_or(INITIAL_BACKOFF, |pause| (pause * 2).min(MAX_BACKOFF));
         self.pause = Some(pause);
         (self.step, self.end) = (written.then_some(AFTER_A_CHANGE.start), AFTER_A_CHANGE.end);
         self.due = Some(now + pause);
@@ -177,67 +177,67 @@ mod tests {
     fn idle(now: Instant) -> PollTimer {
         let mut timer = PollTimer::new(true);
         assert_eq!(timer.due(INTERVALS, now), now, "the first look is at once");
-        timer.looked(now, false, true);
-        timer.looked(now + ms(1), false, false);
+        timer.polled(now, false, true);
+        timer.polled(now + ms(1), false, false);
         assert!(timer.waits_for_writes());
         timer
     }
 
     #[test]
-    fn an_idle_timer_looks_at_its_interval() {
+    fn an_idle_timer_polls_at_its_interval() {
         let now = Instant::now();
         assert_eq!(idle(now).due(INTERVALS, now), now + ms(1) + INTERVALS.watched);
         let mut polling = PollTimer::new(false);
-        polling.looked(now, false, false);
+        polling.polled(now, false, false);
         assert_eq!(polling.due(INTERVALS, now), now + INTERVALS.polled);
         assert!(!polling.waits_for_writes());
     }
 
     #[test]
-    fn looks_follow_a_write_with_growing_delays_and_end() {
+    fn polls_follow_a_write_with_growing_delays_and_end() {
         let start = Instant::now();
         let mut timer = idle(start);
         timer.written(start + ms(10));
-        let mut looks = Vec::new();
+        let mut polls = Vec::new();
         while timer.due.is_some() {
             let due = timer.due(INTERVALS, start);
-            looks.push((due - start - ms(10)).as_micros());
-            timer.looked(due, false, false);
+            polls.push((due - start - ms(10)).as_micros());
+            timer.polled(due, false, false);
         }
-        assert_eq!(looks, [300, 800, 1800, 3800, 7800, 15_800, 31_800, 95_800, 223_800, 479_800, 991_800]);
+        assert_eq!(polls, [300, 800, 1800, 3800, 7800, 15_800, 31_800, 95_800, 223_800, 479_800, 991_800]);
     }
 
     #[test]
-    fn a_transaction_that_keeps_writing_is_looked_at_until_it_ends() {
+    fn a_transaction_that_keeps_writing_is_polled_until_it_ends() {
         let start = Instant::now();
         let mut timer = idle(start);
         timer.written(start);
         for _ in 0..100 {
             assert!(!timer.waits_for_writes());
-            timer.looked(timer.due(INTERVALS, start), true, false);
+            timer.polled(timer.due(INTERVALS, start), true, false);
         }
         let last = timer.due(INTERVALS, start);
-        timer.looked(last, true, false);
+        timer.polled(last, true, false);
         assert_eq!(timer.due(INTERVALS, start) - last, ms(16), "slowly, but more often than the interval");
     }
 
     #[test]
-    fn a_queue_that_changes_all_the_time_is_looked_at_a_hundred_times_a_second() {
+    fn a_queue_that_changes_all_the_time_is_polled_a_hundred_times_a_second() {
         let start = Instant::now();
         let mut timer = idle(start);
         timer.written(start);
-        let mut looks = Vec::new();
+        let mut polls = Vec::new();
         for _ in 0..8 {
             let due = timer.due(INTERVALS, start);
-            timer.looked(due, true, true);
+            timer.polled(due, true, true);
             timer.requested(due);
-            looks.push((timer.due(INTERVALS, start) - due).as_millis());
+            polls.push((timer.due(INTERVALS, start) - due).as_millis());
         }
-        assert_eq!(looks, [1, 2, 4, 8, 10, 10, 10, 10]);
+        assert_eq!(polls, [1, 2, 4, 8, 10, 10, 10, 10]);
         let due = timer.due(INTERVALS, start);
-        timer.looked(due, false, false);
+        timer.polled(due, false, false);
         let due = timer.due(INTERVALS, start);
-        timer.looked(due, true, true);
+        timer.polled(due, true, true);
         assert_eq!(timer.due(INTERVALS, start) - due, ms(1), "after an idle look it is quick again");
     }
 
@@ -246,10 +246,10 @@ mod tests {
         let start = Instant::now();
         let mut timer = idle(start);
         timer.written(start);
-        timer.looked(timer.due(INTERVALS, start), true, true);
-        timer.looked(timer.due(INTERVALS, start), false, false);
+        timer.polled(timer.due(INTERVALS, start), true, true);
+        timer.polled(timer.due(INTERVALS, start), false, false);
         assert!(timer.due.is_some(), "the write may belong to another commit");
-        timer.looked(timer.due(INTERVALS, start), false, false);
+        timer.polled(timer.due(INTERVALS, start), false, false);
         timer.written(start + ms(20));
         assert!(timer.due(INTERVALS, start) < start + ms(21), "and a new write is looked at just as quickly");
     }
@@ -269,8 +269,8 @@ mod tests {
         let mut results = Vec::new();
         for _ in 0..4 {
             now += INTERVALS.watched;
-            results.push(timer.looked(now, false, true));
-            timer.looked(now + ms(1), false, false);
+            results.push(timer.polled(now, false, true));
+            timer.polled(now + ms(1), false, false);
         }
         let unchanged = WriteEvents::Unchanged;
         assert_eq!(results, [unchanged, unchanged, WriteEvents::Unreliable, unchanged], "reported once");
@@ -283,12 +283,12 @@ mod tests {
         let mut timer = idle(start);
         for _ in 0..9 {
             timer.written(start);
-            timer.looked(timer.due(INTERVALS, start), true, false);
+            timer.polled(timer.due(INTERVALS, start), true, false);
             while timer.due.is_some() {
-                timer.looked(timer.due(INTERVALS, start), false, false);
+                timer.polled(timer.due(INTERVALS, start), false, false);
             }
-            assert_eq!(timer.looked(timer.due(INTERVALS, start), false, true), WriteEvents::Unchanged);
-            timer.looked(timer.due(INTERVALS, start), false, false);
+            assert_eq!(timer.polled(timer.due(INTERVALS, start), false, true), WriteEvents::Unchanged);
+            timer.polled(timer.due(INTERVALS, start), false, false);
         }
         assert!(timer.waits_for_writes(), "the event came, long before the commit");
     }

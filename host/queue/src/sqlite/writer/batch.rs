@@ -32,13 +32,13 @@ pub(crate) enum BatchOrder {
 pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
 
 /// Returns the result of a verb if it has nothing to write, `None` otherwise.
-pub(crate) type Look<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
+pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
 
 /// A verb with its arguments.
 pub(crate) struct Command<R, T> {
     order: BatchOrder,
     request: R,
-    look: Option<Look<R, T>>,
+    precheck: Option<Precheck<R, T>>,
     write: Write<R, T>,
     author: Arc<str>,
     result: Option<Result<T>>,
@@ -50,11 +50,11 @@ impl<R, T> Command<R, T> {
     pub(crate) fn new(
         order: BatchOrder,
         request: R,
-        look: Option<Look<R, T>>,
+        precheck: Option<Precheck<R, T>>,
         write: Write<R, T>,
         reply: oneshot::Sender<Result<T, StoreError>>,
     ) -> Self {
-        Self { order, request, look, write, author: author(), result: None, reply }
+        Self { order, request, precheck, write, author: author(), result: None, reply }
     }
 }
 
@@ -63,9 +63,9 @@ pub(crate) trait Step: Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
-    fn can_look(&self) -> bool;
+    fn has_precheck(&self) -> bool;
     /// Returns whether no write is needed.
-    fn look(&mut self, session: &Session<'_>) -> bool;
+    fn precheck(&mut self, session: &Session<'_>) -> bool;
     fn write(&mut self, session: &Session<'_>) -> Result<()>;
     /// Makes the error the result.
     fn refuse(&mut self, error: rusqlite::Error);
@@ -81,12 +81,12 @@ impl<R: Send, T: Send> Step for Command<R, T> {
         self.reply.is_closed()
     }
 
-    fn can_look(&self) -> bool {
-        self.look.is_some()
+    fn has_precheck(&self) -> bool {
+        self.precheck.is_some()
     }
 
-    fn look(&mut self, session: &Session<'_>) -> bool {
-        self.result = self.look.and_then(|look| look(session, &self.request).transpose());
+    fn precheck(&mut self, session: &Session<'_>) -> bool {
+        self.result = self.precheck.and_then(|precheck| precheck(session, &self.request).transpose());
         self.result.is_some()
     }
 

@@ -28,14 +28,14 @@ const INTEGRITY_CHECK: &str = "SELECT integrity_check FROM pragma_integrity_chec
 WHERE integrity_check NOT LIKE '% value in %' LIMIT 1";
 
 /// The next integrity check is this many times as far away as the last one took.
-const REST: u32 = 100;
+const COOLDOWN_FACTOR: u32 = 100;
 
 /// The pause while a reader needs everything that is left.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The tries to empty the log, and the pause between them: short read transactions are waited for.
 const TRUNCATE_TRIES: u32 = 20;
-const TRUNCATE_PAUSE: Duration = Duration::from_millis(50);
+const TRUNCATE_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// What the thread is asked to do.
 #[derive(Debug)]
@@ -65,23 +65,23 @@ pub(crate) struct Checkpointer {
     /// Of the connection, while there is one.
     interrupt: Arc<Mutex<Option<InterruptHandle>>>,
     thread: Mutex<Option<JoinHandle<()>>>,
-    rests_until: Arc<Mutex<Option<Instant>>>,
+    cooldown_until: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Checkpointer {
     pub(crate) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
         let (tasks, inbox) = mpsc::channel();
         let interrupt = Arc::<Mutex<Option<InterruptHandle>>>::default();
-        let rests_until = Arc::<Mutex<Option<Instant>>>::default();
+        let cooldown_until = Arc::<Mutex<Option<Instant>>>::default();
         let checkpoints = CheckpointLoop {
             inbox,
             postponed: RefCell::default(),
             files,
             interrupt: interrupt.clone(),
-            rests_until: rests_until.clone(),
+            cooldown_until: cooldown_until.clone(),
         };
         let thread = thread::Builder::new().name("jobq-checkpoint".to_owned()).spawn(move || checkpoints.run())?;
-        Ok(Self { tasks: Mutex::new(Some(tasks)), interrupt, thread: Mutex::new(Some(thread)), rests_until })
+        Ok(Self { tasks: Mutex::new(Some(tasks)), interrupt, thread: Mutex::new(Some(thread)), cooldown_until })
     }
 
     /// Hands the thread a task, without waiting for it.
@@ -101,8 +101,8 @@ impl Checkpointer {
     }
 
     /// Whether an integrity check would be too early after the last one.
-    pub(crate) fn is_resting(&self, now: Instant) -> bool {
-        self.rests_until.lock().is_some_and(|until| now < until)
+    pub(crate) fn is_cooling_down(&self, now: Instant) -> bool {
+        self.cooldown_until.lock().is_some_and(|until| now < until)
     }
 
     /// Stops the thread, in the middle of a task if need be. The next process that opens the file does the rest.
@@ -125,7 +125,7 @@ struct CheckpointLoop {
     postponed: RefCell<VecDeque<CheckpointTask>>,
     files: Arc<DbFiles>,
     interrupt: Arc<Mutex<Option<InterruptHandle>>>,
-    rests_until: Arc<Mutex<Option<Instant>>>,
+    cooldown_until: Arc<Mutex<Option<Instant>>>,
 }
 
 impl CheckpointLoop {
@@ -136,7 +136,7 @@ impl CheckpointLoop {
             match self.perform(task) {
                 Ok(()) | Err(StoreError::Closed) => {}
                 Err(error) => {
-                    let error = self.files.note_error(error);
+                    let error = self.files.record_error(error);
                     tracing::warn!("cannot {what}: {error}");
                 }
             }
@@ -194,7 +194,7 @@ impl CheckpointLoop {
         for _ in 0..TRUNCATE_TRIES {
             self.files.check()?;
             measure(connection, CHECKPOINT)?;
-            if measure(connection, TRUNCATE)?.is_empty() || self.is_closed_within(TRUNCATE_PAUSE) {
+            if measure(connection, TRUNCATE)?.is_empty() || self.is_closed_within(TRUNCATE_RETRY_DELAY) {
                 break;
             }
         }
@@ -212,7 +212,7 @@ impl CheckpointLoop {
             if !is_busy {
                 break;
             }
-            if self.is_closed_within(TRUNCATE_PAUSE) {
+            if self.is_closed_within(TRUNCATE_RETRY_DELAY) {
                 return Ok(());
             }
         }
@@ -220,7 +220,7 @@ impl CheckpointLoop {
         let begun = Instant::now();
         let found: Option<String> = connection.query_row(INTEGRITY_CHECK, [], |row| row.get(0)).optional()?;
         let ended = Instant::now();
-        *self.rests_until.lock() = Some(ended + REST * (ended - begun));
+        *self.cooldown_until.lock() = Some(ended + COOLDOWN_FACTOR * (ended - begun));
         match found.filter(|found| found != "ok") {
             Some(found) => Err(StoreError::Corrupt(format!("something other than SQLite wrote to it: {found}"))),
             None => {

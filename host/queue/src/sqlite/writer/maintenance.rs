@@ -48,7 +48,7 @@ impl<'c> Maintenance<'c> {
         }
         let done = self.check_file(session, now).and_then(|()| self.checkpoint(session, now));
         if let Err(error) = done {
-            let error = self.files.note_error(error.into());
+            let error = self.files.record_error(error.into());
             tracing::warn!("cannot checkpoint the write-ahead log: {error}");
         }
     }
@@ -69,13 +69,13 @@ impl<'c> Maintenance<'c> {
 
     /// Detects changes of the database file that SQLite did not make.
     fn check_file(&self, session: &Session<'_>, now: Instant) -> Result<()> {
-        if self.checkpointer.is_resting(now) {
+        if self.checkpointer.is_cooling_down(now) {
             return Ok(());
         }
-        let Some(look) = self.files.look(session.connection())? else { return Ok(()) };
-        if self.file_changes.borrow_mut().is_unexplained(look) {
+        let Some(inspection) = self.files.inspect(session.connection())? else { return Ok(()) };
+        if self.file_changes.borrow_mut().is_unexplained(inspection) {
             self.compare_headers(session)?;
-            self.checkpointer.submit(CheckpointTask::CheckIntegrity(look.after));
+            self.checkpointer.submit(CheckpointTask::CheckIntegrity(inspection.after));
         }
         Ok(())
     }
@@ -94,7 +94,7 @@ impl<'c> Maintenance<'c> {
             read(session.connection()).and_then(|cached| Ok(cached == read(&open::read_only(self.files.database())?)?));
         session.roll_back();
         if !compared? {
-            self.files.note_error(StoreError::Gone(self.files.database().display().to_string()));
+            self.files.record_error(StoreError::Gone(self.files.database().display().to_string()));
         }
         Ok(())
     }

@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use self::batch::{
-    Batch, BatchError, BatchOrder, Command, Look, Replies, Step, Write, all_or_none, each_on_a_savepoint,
+    Batch, BatchError, BatchOrder, Command, Precheck, Replies, Step, Write, all_or_none, each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
@@ -138,26 +138,26 @@ impl WriterThread {
         self.send(order, request, None, write).await
     }
 
-    /// Runs `write` in the next transaction, unless nothing else is to be written and `look` returns the result.
-    pub(super) async fn look_then_write<R, T>(
+    /// Runs `write` in the next transaction, unless nothing else is to be written and `precheck` returns the result.
+    pub(super) async fn precheck_then_write<R, T>(
         &self,
         order: BatchOrder,
         request: R,
-        look: Look<R, T>,
+        precheck: Precheck<R, T>,
         write: Write<R, T>,
     ) -> Result<T, StoreError>
     where
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, Some(look), write).await
+        self.send(order, request, Some(precheck), write).await
     }
 
     async fn send<R, T>(
         &self,
         order: BatchOrder,
         request: R,
-        look: Option<Look<R, T>>,
+        precheck: Option<Precheck<R, T>>,
         write: Write<R, T>,
     ) -> Result<T, StoreError>
     where
@@ -166,7 +166,7 @@ impl WriterThread {
     {
         self.shared.runtime.get_or_init(Handle::current);
         let (reply, received) = oneshot::channel();
-        let command = Command::new(order, request, look, write, reply);
+        let command = Command::new(order, request, precheck, write, reply);
         self.inbox.send(Message::Do(Box::new(command))).map_err(|_| StoreError::Closed)?;
         received.await.unwrap_or(Err(StoreError::Closed))
     }
@@ -221,7 +221,7 @@ impl<'c> WriterLoop<'c> {
     fn run(&self) {
         while let Ok(message) = self.inbox.recv() {
             let (batch, mut closing) = self.gather(Batch::new(), Some(message));
-            let mut batch = self.look(batch);
+            let mut batch = self.precheck(batch);
             if !batch.is_empty() {
                 if !closing {
                     (batch, closing) = self.yield_to_other_writers(batch);
@@ -271,8 +271,8 @@ impl<'c> WriterLoop<'c> {
     }
 
     /// If every command can be read-only: replies to those that have nothing to write, and returns the rest.
-    fn look(&self, batch: Batch) -> Batch {
-        if batch.is_empty() || !batch.iter().all(|step| step.can_look()) {
+    fn precheck(&self, batch: Batch) -> Batch {
+        if batch.is_empty() || !batch.iter().all(|step| step.has_precheck()) {
             return batch;
         }
         let begun =
@@ -284,7 +284,7 @@ impl<'c> WriterLoop<'c> {
         self.session.tick();
         let mut rest = Batch::new();
         for mut step in batch {
-            if step.look(&self.session) {
+            if step.precheck(&self.session) {
                 step.reply(&Ok(()));
             } else {
                 rest.push(step);
@@ -300,7 +300,7 @@ impl<'c> WriterLoop<'c> {
             BatchError::Rows => self.transact(&mut batch, each_on_a_savepoint),
             error => Err(error),
         });
-        let committed = committed.map_err(|error| self.files.note_error(error.into_store_error()));
+        let committed = committed.map_err(|error| self.files.record_error(error.into_store_error()));
         match &committed {
             // A transaction that changes nothing needs no space: its success proves nothing.
             Ok(()) if changes == self.changes_if_failing() => {}
@@ -341,7 +341,7 @@ impl<'c> WriterLoop<'c> {
         run: fn(&Session<'_>, &mut Batch) -> Result<()>,
     ) -> Result<(), BatchError> {
         self.files.check()?;
-        self.note_foreign_commits()?;
+        self.detect_external_commits()?;
         run(&self.session, batch)?;
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
@@ -350,11 +350,11 @@ impl<'c> WriterLoop<'c> {
         Ok(())
     }
 
-    fn note_foreign_commits(&self) -> Result<()> {
+    fn detect_external_commits(&self) -> Result<()> {
         let version = self.session.first(DATA_VERSION, [], |row| row.get(0))?;
         let seen = self.data_version.replace(version);
         if seen.is_some() && seen != version {
-            self.pacer.borrow_mut().foreign_commit(Instant::now());
+            self.pacer.borrow_mut().external_commit(Instant::now());
         }
         Ok(())
     }
@@ -371,7 +371,7 @@ impl<'c> WriterLoop<'c> {
     }
 
     fn failed(&self, error: rusqlite::Error) -> StoreError {
-        self.files.note_error(error.into())
+        self.files.record_error(error.into())
     }
 }
 
@@ -419,8 +419,8 @@ mod tests {
         assert_eq!(rows, Some(stored));
         assert!(matches!(writer.check(), Err(StoreError::Full(_))), "a transaction without a change proves nothing");
 
-        let make_room = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
-        assert_eq!(writer.write(BatchOrder::First, (), make_room).await.unwrap(), 1);
+        let clear_line = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
+        assert_eq!(writer.write(BatchOrder::First, (), clear_line).await.unwrap(), 1);
         add(&writer, vec![big_job()]).await.unwrap();
         assert!(writer.check().is_ok() && writer.failed_writes() == 1);
         writer.close().await;

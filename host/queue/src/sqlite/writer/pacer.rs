@@ -11,39 +11,41 @@ use std::time::{Duration, Instant};
 const MEMORY: Duration = Duration::from_secs(1);
 
 /// A shorter pause is not worth a sleep.
-const SHORTEST: Duration = Duration::from_millis(1);
+const MIN_PAUSE: Duration = Duration::from_millis(1);
 
 /// Up to this length, a pause is one and a half times as long as the lock was held: the lock is free for three fifths of the
 /// time. Longer ones are two thirds as long.
-const GENEROUS: Duration = Duration::from_millis(3);
+const SHORT_HOLD: Duration = Duration::from_millis(3);
 
 /// The longest pause: every waiting process has polled by then.
-const LONGEST: Duration = Duration::from_millis(150);
+const MAX_PAUSE: Duration = Duration::from_millis(150);
 
 /// What is known about the lock.
 #[derive(Debug, Default)]
 pub(crate) struct Pacer {
-    foreign: Option<Instant>,
+    last_external_commit: Option<Instant>,
     /// When the lock was released, and the pause that follows.
     released: Option<(Instant, Duration)>,
 }
 
 impl Pacer {
     /// Another process has committed.
-    pub(crate) fn foreign_commit(&mut self, now: Instant) {
-        self.foreign = Some(now);
+    pub(crate) fn external_commit(&mut self, now: Instant) {
+        self.last_external_commit = Some(now);
     }
 
     /// A transaction has ended that held the lock for `held`.
     pub(crate) fn released(&mut self, now: Instant, held: Duration) {
-        let pause = (held * 3 / 2).min(GENEROUS.max(held * 2 / 3));
-        self.released = Some((now, pause.clamp(SHORTEST, LONGEST)));
+        let pause = (held * 3 / 2).min(SHORT_HOLD.max(held * 2 / 3));
+        self.released = Some((now, pause.clamp(MIN_PAUSE, MAX_PAUSE)));
     }
 
     /// How long to wait before the lock is taken again.
     pub(crate) fn pause(&self, now: Instant) -> Option<Duration> {
-        let foreign = self.foreign.filter(|foreign| now.saturating_duration_since(*foreign) < MEMORY);
-        let (released, pause) = self.released.filter(|_| foreign.is_some())?;
+        let last_external_commit = self
+            .last_external_commit
+            .filter(|last_external_commit| now.saturating_duration_since(*last_external_commit) < MEMORY);
+        let (released, pause) = self.released.filter(|_| last_external_commit.is_some())?;
         let left = (released + pause).saturating_duration_since(now);
         (!left.is_zero()).then_some(left)
     }
@@ -59,17 +61,17 @@ mod tests {
 
     fn pause_after(held: Duration) -> Duration {
         let (mut pacer, now) = (Pacer::default(), Instant::now());
-        pacer.foreign_commit(now);
+        pacer.external_commit(now);
         pacer.released(now, held);
         pacer.pause(now).unwrap()
     }
 
     #[test]
-    fn without_foreign_commits_there_is_no_pause() {
+    fn without_external_commits_there_is_no_pause() {
         let (mut pacer, now) = (Pacer::default(), Instant::now());
         pacer.released(now, ms(500));
         assert_eq!(pacer.pause(now), None);
-        pacer.foreign_commit(now);
+        pacer.external_commit(now);
         pacer.released(now + ms(999), ms(5));
         assert!(pacer.pause(now + ms(999)).is_some());
         assert_eq!(pacer.pause(now + ms(1000)), None, "the foreign commit is long past");
@@ -94,7 +96,7 @@ mod tests {
     #[test]
     fn idle_time_counts_as_pause() {
         let (mut pacer, now) = (Pacer::default(), Instant::now());
-        pacer.foreign_commit(now);
+        pacer.external_commit(now);
         pacer.released(now, ms(2));
         assert_eq!(pacer.pause(now + ms(1)), Some(ms(2)));
         assert_eq!(pacer.pause(now + ms(3)), None);

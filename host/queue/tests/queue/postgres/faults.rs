@@ -12,7 +12,7 @@ use jobq_queue::{AttemptWrite, Durability, Id, OpenMode, Outcome, Status, Store,
 use tokio::time::sleep;
 use tokio_postgres::Client;
 
-use super::foreign::connect;
+use super::external::connect;
 use super::proxy::{Cut, Proxy};
 use super::{options_at, sharing, url};
 use crate::store::{claim, job, receipt};
@@ -31,7 +31,7 @@ fn durable(url: &str) -> PostgresOptions {
 async fn persist<T, F: Future<Output = Result<T, StoreError>>>(call: impl Fn() -> F) -> T {
     loop {
         match call().await {
-            Ok(answer) => return answer,
+            Ok(reply) => return reply,
             Err(error) => assert!(error.is_transient(), "{error}"),
         }
         sleep(Duration::from_millis(50)).await;
@@ -155,20 +155,20 @@ async fn a_frozen_server_only_delays_calls() {
 
 /// After a crash, the number of a transaction that was lost may be given to another one.
 #[test]
-async fn a_commit_without_an_answer_is_neither_lost_nor_repeated() {
+async fn a_commit_without_a_reply_is_neither_lost_nor_repeated() {
     let proxy = Proxy::start(url());
     let store = PostgresStore::open(durable(&proxy.url()), OpenMode::Create).unwrap();
-    for (number, cut) in [Cut::Request, Cut::Answer, Cut::Answer, Cut::Request].into_iter().enumerate() {
+    for (number, cut) in [Cut::Request, Cut::Reply, Cut::Reply, Cut::Request].into_iter().enumerate() {
         proxy.cut_next(cut);
         let added = store.enqueue(vec![job("work")]).await.unwrap().remove(0);
         assert!(proxy.has_cut(), "{cut:?}");
         assert_eq!(store.counts().await.unwrap()[&Status::Pending], number as u64 + 1, "{cut:?}");
         assert!(store.find(added.id()).await.unwrap().is_some());
     }
-    proxy.cut_next(Cut::Answer);
+    proxy.cut_next(Cut::Reply);
     let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
     assert_eq!(claimed.len(), 4, "the answer has the jobs that were leased before the connection was lost");
-    for (claimed, cut) in claimed.iter().zip([Cut::Request, Cut::Answer]) {
+    for (claimed, cut) in claimed.iter().zip([Cut::Request, Cut::Reply]) {
         proxy.cut_next(cut);
         assert_eq!(store.complete(receipt(claimed), "done".into(), vec![]).await.unwrap(), AttemptWrite::Done);
         assert_eq!(store.attempts(&claimed.id).await.unwrap().len(), 1);

@@ -9,7 +9,7 @@ use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{Dependency, Filter, Job, PauseScope, Status, Store};
 use tempfile::TempDir;
 
-use super::foreign::connect;
+use super::external::connect;
 use super::{options, url};
 use crate::store::{HOUR, Queue, claim, due_in, job, job_type, keyed};
 

@@ -1,7 +1,7 @@
 //! Tests that only concern the queue in PostgreSQL.
 
+mod external;
 mod faults;
-mod foreign;
 mod import;
 mod plans;
 mod proxy;

@@ -10,7 +10,7 @@ use jobq_queue::{
     ChangeCursor, DropSteps, Due, Edit, Filter, NewJob, Next, OpenMode, Order, PauseScope, Retention, Status,
 };
 
-use super::foreign::connect;
+use super::external::connect;
 use super::options_at;
 use crate::store::{DAY, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
 
@@ -29,10 +29,10 @@ INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now()
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n";
 
 /// Pages that a statement may read. A scan of the table reads thousands.
-const MOST: u64 = 150;
+const MAX_PAGES: u64 = 150;
 
 /// The same for one that may read an index, or the catalog.
-const MOST_OF_INDEX: u64 = 1_000;
+const MAX_INDEX_PAGES: u64 = 1_000;
 
 #[test]
 async fn no_statement_reads_the_rows_that_cannot_run() {
@@ -46,24 +46,24 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     options.url = PostgresUrl::parse(&url).unwrap();
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
     // Statements are planned on an empty table, and keep their plans.
-    run_every_verb(&store).await;
+    run_every_operation(&store).await;
     let fill = FILL.replace("queue.", &format!("{}.", options.schema)).replace("ROWS", &ROWS.to_string());
     admin.batch_execute(&fill).await.unwrap();
     let start = server.log().len();
-    run_every_verb(&store).await;
+    run_every_operation(&store).await;
     let read = pages_read(&server.log()[start..]);
     assert!(read.len() > 60, "only {} statements were seen", read.len());
-    assert_few(read.into_iter().filter(|(text, _)| !may_read_index(text)), MOST);
+    assert_few(read.into_iter().filter(|(text, _)| !may_read_index(text)), MAX_PAGES);
 
     // Once the server knows the table, those that read an index read nothing else.
     admin.batch_execute(&format!("VACUUM ANALYZE {}.jobs", options.schema)).await.unwrap();
     let start = server.log().len();
-    run_every_verb(&store).await;
-    assert_few(pages_read(&server.log()[start..]).into_iter(), MOST_OF_INDEX);
+    run_every_operation(&store).await;
+    assert_few(pages_read(&server.log()[start..]).into_iter(), MAX_INDEX_PAGES);
 }
 
-fn assert_few(read: impl Iterator<Item = (String, u64)>, most: u64) {
-    let too_many: Vec<_> = read.filter(|(_, pages)| *pages > most).collect();
+fn assert_few(read: impl Iterator<Item = (String, u64)>, limit: u64) {
+    let too_many: Vec<_> = read.filter(|(_, pages)| *pages > limit).collect();
     assert!(too_many.is_empty(), "{too_many:#?}");
 }
 
@@ -72,7 +72,7 @@ fn may_read_index(text: &str) -> bool {
     ["count(*)", "sum(", "NULL::timestamptz"].iter().any(|part| text.contains(part))
 }
 
-pub(super) async fn run_every_verb(store: &PostgresStore) {
+pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.claim(claim("work", 99)).await.unwrap();
     let jobs = (0..8).map(|_| job("work")).chain([keyed("k")]).collect();
     let added = store.enqueue(jobs).await.unwrap();
@@ -84,8 +84,8 @@ pub(super) async fn run_every_verb(store: &PostgresStore) {
     store.fail(receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     store.fail(receipt(&claimed[3]), failure(Next::Dead)).await.unwrap();
     store.snooze(receipt(&claimed[4]), DAY).await.unwrap();
-    store.give_back(receipt(&claimed[5])).await.unwrap();
-    store.release(vec![claimed[6].lease.clone()]).await.unwrap();
+    store.requeue(receipt(&claimed[5])).await.unwrap();
+    store.unclaim(vec![claimed[6].lease.clone()]).await.unwrap();
     store.retry(&claimed[3].id, policies(), DropSteps::All).await.unwrap();
     store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
     store.cancel(&claimed[4].id).await.unwrap();
@@ -95,7 +95,7 @@ pub(super) async fn run_every_verb(store: &PostgresStore) {
     store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
     store.types().await.unwrap();
     store.resume(PauseScope::Type(job_type("work"))).await.unwrap();
-    store.change(ChangeCursor::default(), HOUR, HOUR).await.unwrap();
+    store.wait_for_change(ChangeCursor::default(), HOUR, HOUR).await.unwrap();
 
     let id = added[0].id();
     store.history(id).await.unwrap();
@@ -132,8 +132,8 @@ fn pages_read(log: &str) -> BTreeMap<String, u64> {
             let number = buffers.split(word).nth(1)?;
             number.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u64>().ok()
         });
-        let most: &mut u64 = read.entry(text.to_owned()).or_default();
-        *most = pages.sum::<u64>().max(*most);
+        let limit: &mut u64 = read.entry(text.to_owned()).or_default();
+        *limit = pages.sum::<u64>().max(*limit);
     }
     read
 }

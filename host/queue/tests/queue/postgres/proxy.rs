@@ -17,7 +17,7 @@ pub(super) enum Cut {
     /// The connection is lost before it reaches the server.
     Request,
     /// The server commits, and the connection is lost before its answer arrives.
-    Answer,
+    Reply,
 }
 
 /// Listens beside the server until this process ends.
@@ -61,16 +61,16 @@ impl Proxy {
 
 fn serve(client: UnixStream, server: UnixStream, next: &Arc<Mutex<Option<Cut>>>) {
     let (next, is_cut) = (next.clone(), Arc::<AtomicBool>::default());
-    let (requests, answers) = ((client.try_clone().unwrap(), server.try_clone().unwrap()), (server, client));
-    let before_answer = is_cut.clone();
+    let (requests, replies) = ((client.try_clone().unwrap(), server.try_clone().unwrap()), (server, client));
+    let before_reply = is_cut.clone();
     thread::spawn(move || {
         forward(requests, |bytes| {
             let cut = if bytes.ends_with(COMMIT) { next.lock().unwrap().take() } else { None };
-            is_cut.store(cut == Some(Cut::Answer), Ordering::SeqCst);
+            is_cut.store(cut == Some(Cut::Reply), Ordering::SeqCst);
             cut != Some(Cut::Request)
         });
     });
-    thread::spawn(move || forward(answers, |_| !before_answer.load(Ordering::SeqCst)));
+    thread::spawn(move || forward(replies, |_| !before_reply.load(Ordering::SeqCst)));
 }
 
 /// Passes on what comes, until `may_pass` says no. Then both ends are closed.

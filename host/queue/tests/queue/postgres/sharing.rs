@@ -12,9 +12,9 @@ use jobq_queue::{
     ChangeCursor, Claim, Claimed, Enqueued, Id, OpenMode, Outcome, Status, Store, Tick, Ticked, TypeLimits, WorkerName,
 };
 
-use super::foreign::connect;
+use super::external::connect;
 use super::{options, url};
-use crate::store::limits::most;
+use crate::store::limits::max_running;
 use crate::store::{DAY, HOUR, claim, job, job_type, keyed, policies, receipt, schedules};
 
 /// Stores of one queue that open it at the same time.
@@ -76,7 +76,7 @@ async fn each_job_runs_once_whoever_claims_it() {
 #[test(flavor = "multi_thread")]
 async fn a_limit_holds_for_all_daemons_together() {
     let stores = open(&options(), 4);
-    let limits = TypeLimits { total: most(3), ..TypeLimits::default() };
+    let limits = TypeLimits { total: max_running(3), ..TypeLimits::default() };
     stores[0].set_limits(vec![(job_type("work"), limits)]).await.unwrap();
     stores[0].enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
     let work = |(number, store): (usize, Arc<dyn Store>)| {
@@ -136,9 +136,9 @@ async fn a_slot_of_a_schedule_has_one_job_whoever_moves_it_on() {
 async fn a_daemon_hears_of_the_jobs_that_another_one_adds() {
     const NEVER: Duration = Duration::from_secs(3600);
     let stores = open(&options(), 2);
-    let seen = stores[1].change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
+    let seen = stores[1].wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
     stores[0].enqueue(vec![job("work")]).await.unwrap();
-    stores[1].change(seen, NEVER, NEVER).await.unwrap();
+    stores[1].wait_for_change(seen, NEVER, NEVER).await.unwrap();
 }
 
 #[test]

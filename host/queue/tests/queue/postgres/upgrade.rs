@@ -4,8 +4,8 @@ use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore, schema};
 use jobq_queue::{OpenMode, Store};
 use tokio_postgres::Client;
 
-use super::foreign::connect;
-use super::plans::run_every_verb;
+use super::external::connect;
+use super::plans::run_every_operation;
 use super::{options, url};
 
 /// What a later version may do to the tables without asking older daemons.
@@ -28,16 +28,16 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
 async fn daemons_work_on_while_a_newer_one_migrates_the_tables() {
     let (options, admin) = (options(), connect(url(), "jobq").await);
     let running = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
-    run_every_verb(&running).await;
+    run_every_operation(&running).await;
     migrate(&admin, &options, 0).await;
-    run_every_verb(&running).await;
+    run_every_operation(&running).await;
     // One that is started again, before its host has the new version.
     let restarted = PostgresStore::open(options, OpenMode::Create).unwrap();
-    run_every_verb(&restarted).await;
+    run_every_operation(&restarted).await;
 }
 
 #[test]
-async fn tables_that_a_newer_version_has_changed_for_good_are_refused() {
+async fn tables_that_a_newer_version_has_changed_permanently_are_refused() {
     let (options, admin) = (options(), connect(url(), "jobq").await);
     PostgresStore::open(options.clone(), OpenMode::Create).unwrap().close().await;
     migrate(&admin, &options, -1).await;
@@ -62,5 +62,5 @@ async fn the_printed_sql_creates_a_queue_and_brings_an_older_one_up_to_date() {
     reads().unwrap();
     admin.batch_execute(&sql).await.unwrap();
     let store = PostgresStore::open(options, OpenMode::Existing).unwrap();
-    run_every_verb(&store).await;
+    run_every_operation(&store).await;
 }

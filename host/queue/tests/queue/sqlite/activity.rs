@@ -17,8 +17,8 @@ async fn jobs_that_other_programs_insert_count_when_they_were_created() {
     let file = File::new();
     let queue = queue(&file);
     let insert = "INSERT INTO jobs (type, created_at) VALUES ('work', unixepoch() * 1000 - 3 * 3600000), ('work', 5), ('work', 1 << 60)";
-    file.foreign().execute(insert, []).unwrap();
-    file.foreign().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
+    file.external().execute(insert, []).unwrap();
+    file.external().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
     let found = [HOUR, 4 * HOUR, Duration::MAX].map(|last| queue.activity("work", last));
     let [hour, four_hours, ever] = found;
     assert_eq!((hour.await.enqueued, four_hours.await.enqueued, ever.await.enqueued), (2, 3, 4));
@@ -74,8 +74,10 @@ async fn two_stores_count_each_attempt_once() {
     for task in tasks {
         task.await.unwrap();
     }
-    let completed: i64 =
-        file.foreign().query_row("SELECT count(*) FROM jobs WHERE status = 'completed'", [], |row| row.get(0)).unwrap();
+    let completed: i64 = file
+        .external()
+        .query_row("SELECT count(*) FROM jobs WHERE status = 'completed'", [], |row| row.get(0))
+        .unwrap();
     let activity = queue(&file).activity("work", HOUR).await;
     assert_eq!((activity.enqueued, activity.completed()), (100, completed as u64));
 }

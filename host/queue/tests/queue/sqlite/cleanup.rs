@@ -34,7 +34,7 @@ async fn prune_all(store: &impl Store) -> Pruned {
 }
 
 fn count(file: &File, table: &str) -> i64 {
-    file.foreign().query_row(&format!("SELECT count(*) FROM {table}"), [], |row| row.get(0)).unwrap()
+    file.external().query_row(&format!("SELECT count(*) FROM {table}"), [], |row| row.get(0)).unwrap()
 }
 
 #[test]
@@ -55,7 +55,7 @@ async fn jobs_held_by_a_foreign_key_are_kept_and_the_others_deleted() {
             "CREATE TABLE \"my orders\" ({column}); {rule};
              INSERT INTO \"my orders\" SELECT {value} FROM jobs WHERE seq IN (1, 2, 3, 7)"
         );
-        file.foreign().execute_batch(&orders).unwrap();
+        file.external().execute_batch(&orders).unwrap();
         for round in [5, 0] {
             let pruned = prune_all(&*store).await;
             assert_eq!(pruned.deleted, round, "{column}");
@@ -63,7 +63,7 @@ async fn jobs_held_by_a_foreign_key_are_kept_and_the_others_deleted() {
             assert!(obstacle.contains("`my orders`") && obstacle.contains("ON DELETE SET NULL"), "{obstacle}");
         }
         store.enqueue(vec![job("work")]).await.unwrap();
-        file.foreign().execute_batch("DELETE FROM \"my orders\"").unwrap();
+        file.external().execute_batch("DELETE FROM \"my orders\"").unwrap();
         assert_eq!(prune_all(&*store).await, Pruned { deleted: 4, ..Pruned::default() }, "{column}");
         store.close().await;
     }
@@ -80,7 +80,7 @@ async fn a_call_is_short_and_the_next_continues_after_jobs_that_are_kept() {
          CREATE TABLE orders (job INTEGER PRIMARY KEY REFERENCES jobs(seq));
          INSERT INTO orders SELECT seq FROM jobs WHERE seq <= {ROWS} / 2"
     );
-    file.foreign().execute_batch(&fill).unwrap();
+    file.external().execute_batch(&fill).unwrap();
     let first = store.prune(ALL, usize::MAX).await.unwrap();
     assert!(first.more && first.deleted < ROWS / 2, "{first:?}");
     let (mut deleted, mut more, mut calls) = (first.deleted, true, 1);
@@ -100,7 +100,7 @@ async fn a_foreign_key_with_on_delete_holds_nothing_up() {
         let orders = format!(
             "CREATE TABLE orders (job TEXT REFERENCES jobs(id) ON DELETE {rule}); INSERT INTO orders SELECT id FROM jobs"
         );
-        file.foreign().execute_batch(&orders).unwrap();
+        file.external().execute_batch(&orders).unwrap();
         assert_eq!(prune_all(&*store).await, Pruned { deleted: 2, ..Pruned::default() });
         assert_eq!(count(&file, "orders"), left);
     }
@@ -114,10 +114,10 @@ async fn rows_of_a_replaced_job_are_deleted_later() {
         store.enqueue(vec![job("work")]).await.unwrap();
         store.claim(claim("work", 1)).await.unwrap().jobs.remove(0)
     };
-    let said = jobq_queue::Progress { lease: running.lease.clone(), lines: vec![line("so far")], progress: None };
-    store.save_progress(vec![said]).await.unwrap();
+    let update = jobq_queue::Progress { lease: running.lease.clone(), lines: vec![line("so far")], progress: None };
+    store.save_progress(vec![update]).await.unwrap();
     let replace = "INSERT OR REPLACE INTO jobs (id, type) SELECT id, 'again' FROM jobs WHERE seq IN (1, 4)";
-    file.foreign().execute(replace, []).unwrap();
+    file.external().execute(replace, []).unwrap();
     assert_eq!((count(&file, "jobs__attempts"), count(&file, "jobs__logs")), (3, 4));
     let keep = Retention::default();
     store.prune(keep, 9).await.unwrap();
@@ -129,13 +129,13 @@ async fn rows_of_a_replaced_job_are_deleted_later() {
 async fn the_orphan_scan_takes_one_step_at_a_time_and_starts_over() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
+    let external = file.external();
     let fill = "INSERT INTO jobs (type) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000) SELECT 'work' FROM n;
                 INSERT INTO jobs__attempts (seq, lease, attempt, outcome, started_at, duration_ms) SELECT seq, 1, 1, 'lost', 1, 1 FROM jobs";
-    foreign.execute_batch(fill).unwrap();
+    external.execute_batch(fill).unwrap();
     let leave = "INSERT INTO jobs__attempts (seq, lease, attempt, outcome, started_at, duration_ms) VALUES (?1, 1, 1, 'lost', 1, 1)";
     for orphan in [6000, 0] {
-        foreign.execute(leave, [orphan]).unwrap();
+        external.execute(leave, [orphan]).unwrap();
         let mut calls = 0;
         while count(&file, "jobs__attempts") > 5000 {
             store.prune(Retention::default(), 9).await.unwrap();
@@ -178,13 +178,13 @@ async fn the_text_of_deleted_jobs_is_gone_from_the_files_and_the_database_shrink
     assert_eq!(hits(&file, MARKER), 2, "of the job that is still running");
     let left = file.path().metadata().unwrap().len();
     assert!(left < full / 2, "{full} bytes, and {left} after the cleanup");
-    let integrity: String = file.foreign().query_row("PRAGMA integrity_check", [], |row| row.get(0)).unwrap();
+    let integrity: String = file.external().query_row("PRAGMA integrity_check", [], |row| row.get(0)).unwrap();
     assert_eq!(integrity, "ok");
     assert!(store.complete(receipt(&kept), String::new(), vec![]).await.is_ok());
 }
 
 #[test]
-async fn the_text_of_jobs_deleted_by_hand_is_gone_from_the_files() {
+async fn the_text_of_jobs_deleted_manually_is_gone_from_the_files() {
     const MARKER: &str = "personal-data-of-ada";
     let file = File::new();
     let store = file.store();

@@ -17,32 +17,32 @@ async fn completed(store: &SqliteStore) -> u64 {
 }
 
 /// Lets the store bring its counts up to date.
-async fn keep_up(store: &SqliteStore) {
+async fn run_upkeep(store: &SqliteStore) {
     while store.prune(Retention::default(), 1).await.unwrap().more {}
 }
 
 /// Inserts jobs that completed at 1, 2, 3 ... `count` milliseconds after an instant.
-fn insert(foreign: &Connection, count: u32, after: i64) {
+fn insert(external: &Connection, count: u32, after: i64) {
     let insert = "INSERT INTO jobs (type, status, completed_at)
                   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
                   SELECT 'old', 'completed', ?2 + i FROM n";
-    foreign.execute(insert, (count, after)).unwrap();
+    external.execute(insert, (count, after)).unwrap();
 }
 
 #[test]
 async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
     let (file, later) = (File::new(), 1_700_000_000_000);
-    let (store, foreign) = (file.store(), file.foreign());
-    insert(&foreign, 30_000, later);
+    let (store, external) = (file.store(), file.external());
+    insert(&external, 30_000, later);
     assert_eq!(completed(&store).await, 30_000);
-    keep_up(&store).await;
+    run_upkeep(&store).await;
     assert_eq!(completed(&store).await, 30_000);
 
-    insert(&foreign, 500, later - HOUR.as_millis() as i64);
+    insert(&external, 500, later - HOUR.as_millis() as i64);
     assert_eq!(completed(&store).await, 30_500, "before the place up to which jobs are counted");
-    foreign.execute("DELETE FROM jobs WHERE seq > 30400 OR seq <= 200", []).unwrap();
+    external.execute("DELETE FROM jobs WHERE seq > 30400 OR seq <= 200", []).unwrap();
     assert_eq!(completed(&store).await, 30_200);
-    keep_up(&store).await;
+    run_upkeep(&store).await;
     assert_eq!(completed(&store).await, 30_200);
 
     store.enqueue(vec![job("work")]).await.unwrap();
@@ -57,11 +57,11 @@ async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
 #[test]
 async fn jobs_that_another_program_takes_out_of_completed_are_noticed_by_the_next_daemon() {
     let file = File::new();
-    let (store, foreign) = (file.store(), file.foreign());
-    insert(&foreign, 300, 1_700_000_000_000);
-    keep_up(&store).await;
-    foreign.execute("UPDATE jobs SET status = 'pending', completed_at = NULL WHERE seq <= 100", []).unwrap();
+    let (store, external) = (file.store(), file.external());
+    insert(&external, 300, 1_700_000_000_000);
+    run_upkeep(&store).await;
+    external.execute("UPDATE jobs SET status = 'pending', completed_at = NULL WHERE seq <= 100", []).unwrap();
     let next = file.store();
-    keep_up(&next).await;
+    run_upkeep(&next).await;
     assert_eq!(completed(&store).await, 200);
 }

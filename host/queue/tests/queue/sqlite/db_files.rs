@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, Store, StoreError};
+use jobq_queue::{ChangeCursor, StoreError};
 use tokio::time::timeout;
 
 use super::File;
@@ -21,7 +21,7 @@ async fn is_over(store: &SqliteStore, file: &Path) {
     let name = file.display().to_string();
     assert!(matches!(&refused, Err(StoreError::Gone(gone)) if *gone == name), "{name}: {refused:?}");
     assert!(matches!(store.health().await, Err(StoreError::Gone(_))), "{name}");
-    let change = store.change(ChangeCursor::default(), NEVER, NEVER).await;
+    let change = store.wait_for_change(ChangeCursor::default(), NEVER, NEVER).await;
     assert!(matches!(change, Err(error) if error.is_fatal() && !error.is_transient()), "{name}");
 }
 
@@ -81,13 +81,13 @@ async fn waiting_for_a_change_ends_when_a_file_is_lost() {
     for suffix in ["", "-wal", "-shm"] {
         let file = File::new();
         let store = file.store();
-        let seen = store.change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
-        let change = store.change(seen, NEVER, NEVER);
+        let seen = store.wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
+        let change = store.wait_for_change(seen, NEVER, NEVER);
         tokio::pin!(change);
         assert!(timeout(Duration::from_millis(20), &mut change).await.is_err());
         fs::remove_file(file.path().with_extension(format!("db{suffix}"))).unwrap();
-        let told = timeout(Duration::from_secs(60), change).await.expect("nobody looked");
-        assert!(matches!(told, Err(StoreError::Gone(_))), "{suffix}: {told:?}");
+        let outcome = timeout(Duration::from_secs(60), change).await.expect("nobody looked");
+        assert!(matches!(outcome, Err(StoreError::Gone(_))), "{suffix}: {outcome:?}");
     }
 }
 
@@ -100,9 +100,9 @@ async fn a_copy_over_the_file_is_noticed() {
         let enqueue = |count| store.enqueue((0..count).map(|_| job("work")).collect());
         enqueue(before).await.unwrap();
         let backup = file.path().with_extension("backup");
-        file.foreign().execute("VACUUM INTO ?1", [backup.to_str().unwrap()]).unwrap();
+        file.external().execute("VACUUM INTO ?1", [backup.to_str().unwrap()]).unwrap();
         enqueue(500).await.unwrap();
-        file.foreign().execute_batch(&format!("PRAGMA wal_checkpoint({checkpoint})")).unwrap();
+        file.external().execute_batch(&format!("PRAGMA wal_checkpoint({checkpoint})")).unwrap();
         enqueue(1).await.unwrap();
         tokio::time::sleep(Duration::from_millis(20)).await;
         enqueue(1).await.unwrap();
@@ -127,8 +127,8 @@ async fn a_hard_link_is_warned_about() {
     let store = file.store();
     assert_eq!(store.health().await.unwrap(), None);
     fs::hard_link(file.path(), file.path().with_file_name("other.db")).unwrap();
-    let remark = store.health().await.unwrap().unwrap();
-    assert!(remark.contains("2 names"), "{remark}");
+    let warning = store.health().await.unwrap().unwrap();
+    assert!(warning.contains("2 names"), "{warning}");
 }
 
 #[test]
@@ -138,7 +138,7 @@ async fn a_dropped_table_is_a_fatal_error() {
         let store = file.store();
         store.enqueue(vec![job("work")]).await.unwrap();
         let claimed = store.claim(crate::store::claim("work", 1)).await.unwrap().jobs.remove(0);
-        file.foreign().execute_batch(&format!("DROP TABLE {table}")).unwrap();
+        file.external().execute_batch(&format!("DROP TABLE {table}")).unwrap();
         let error = store.complete(crate::store::receipt(&claimed), String::new(), vec![]).await.unwrap_err();
         assert!(matches!(&error, StoreError::NoTable(name) if name == table) && error.is_fatal(), "{error:?}");
         assert!(matches!(store.health().await, Err(StoreError::NoTable(_))), "every later call fails too");
@@ -150,7 +150,7 @@ async fn a_table_that_a_trigger_of_the_application_lacks_is_not_fatal() {
     let file = File::new();
     let store = file.store();
     let trigger = "CREATE TRIGGER audit AFTER INSERT ON jobs BEGIN INSERT INTO audit VALUES (new.id); END";
-    file.foreign().execute_batch(trigger).unwrap();
+    file.external().execute_batch(trigger).unwrap();
     let error = store.enqueue(vec![job("work")]).await.unwrap_err();
     assert!(!error.is_fatal(), "{error:?}");
 }

@@ -19,23 +19,23 @@ fn next_due(claims: &Claims) -> Option<Duration> {
     next_in(claims, "work").unwrap()
 }
 
-fn count(foreign: &Connection, what: &str) -> i64 {
-    foreign.query_row(&format!("SELECT count(*) FROM jobs WHERE {what}"), [], |row| row.get(0)).unwrap()
+fn count(external: &Connection, what: &str) -> i64 {
+    external.query_row(&format!("SELECT count(*) FROM jobs WHERE {what}"), [], |row| row.get(0)).unwrap()
 }
 
 /// `count` rows of type `work`, each with its own priority, due in an hour.
-fn add_foreign(foreign: &Connection, rows: u32) {
+fn add_externally(external: &Connection, rows: u32) {
     let insert = "INSERT INTO jobs (type, priority, scheduled_at)
                   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) SELECT 'work', i, ?2 FROM n";
-    foreign.execute(insert, (rows, Timestamp::now().after(HOUR).as_millis())).unwrap();
+    external.execute(insert, (rows, Timestamp::now().after(HOUR).as_millis())).unwrap();
 }
 
 #[test]
 async fn exactly_jobs_due_later_are_deferred() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    let deferred = || count(&foreign, "deferred");
+    let external = file.external();
+    let deferred = || count(&external, "deferred");
     store.enqueue(vec![job("work"), due_in(Duration::ZERO)]).await.unwrap();
     let past = NewJob { due: Due::At(Timestamp::from_millis(0)), ..job("work") };
     store.enqueue(vec![past, due_in(DAY), due_in(DAY)]).await.unwrap();
@@ -51,8 +51,8 @@ async fn exactly_jobs_due_later_are_deferred() {
     assert_eq!(deferred(), 3);
     let jobs = claimed(&store, 9).await.jobs;
     assert_eq!(jobs.len(), 2);
-    store.give_back(receipt(&jobs[0])).await.unwrap();
-    store.release(vec![jobs[1].lease.clone()]).await.unwrap();
+    store.requeue(receipt(&jobs[0])).await.unwrap();
+    store.unclaim(vec![jobs[1].lease.clone()]).await.unwrap();
     assert_eq!((deferred(), claimed(&store, 9).await.jobs.len()), (3, 2));
 }
 
@@ -66,7 +66,7 @@ async fn lists_counts_and_selections_include_deferred_jobs() {
     let failed = claimed(&store, 1).await.jobs.remove(0);
     store.fail(receipt(&failed), failure(Next::Retry(DAY))).await.unwrap();
     store.enqueue(vec![job("work")]).await.unwrap();
-    file.foreign().execute(many, []).unwrap();
+    file.external().execute(many, []).unwrap();
     for (status, expected) in [(Status::Pending, 3), (Status::Failed, 1)] {
         assert_eq!(store.counts().await.unwrap()[&status], expected);
         for limit in [1, 2, 9] {
@@ -80,44 +80,44 @@ async fn lists_counts_and_selections_include_deferred_jobs() {
 }
 
 #[test]
-async fn many_foreign_jobs_due_later_are_deferred_by_a_claim() {
+async fn many_external_jobs_due_later_are_deferred_by_a_claim() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    add_foreign(&foreign, 2500);
+    let external = file.external();
+    add_externally(&external, 2500);
     store.enqueue(vec![NewJob { priority: -9, ..job("work") }]).await.unwrap();
     let first = claimed(&store, 9).await;
     assert_eq!(first.jobs.len(), 1);
     assert!(next_due(&first).is_some_and(|due| due > HOUR / 2 && due <= HOUR), "{first:?}");
-    let after_one = count(&foreign, "deferred");
+    let after_one = count(&external, "deferred");
     assert!((1..2500).contains(&after_one), "{after_one}");
     for _ in 0..3 {
         let claims = claimed(&store, 9).await;
         assert!(claims.jobs.is_empty() && next_due(&claims).is_some_and(|due| due > HOUR / 2), "{claims:?}");
     }
-    assert_eq!(count(&foreign, "NOT deferred AND status = 'pending'"), 0);
+    assert_eq!(count(&external, "NOT deferred AND status = 'pending'"), 0);
 }
 
 #[test]
 async fn a_few_jobs_due_later_are_not_deferred() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    add_foreign(&foreign, 10);
+    let external = file.external();
+    add_externally(&external, 10);
     // Changes with each commit of another connection.
-    let commits = || foreign.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap();
+    let commits = || external.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap();
     let before = commits();
     assert!(next_due(&claimed(&store, 9).await).is_some());
-    assert_eq!((commits(), count(&foreign, "deferred")), (before, 0));
+    assert_eq!((commits(), count(&external, "deferred")), (before, 0));
 }
 
 #[test]
 async fn more_jobs_come_due_at_once_than_one_claim_promotes() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    add_foreign(&foreign, 2500);
-    foreign.execute("UPDATE jobs SET deferred = 1, scheduled_at = 1700000000000 + seq", []).unwrap();
+    let external = file.external();
+    add_externally(&external, 2500);
+    external.execute("UPDATE jobs SET deferred = 1, scheduled_at = 1700000000000 + seq", []).unwrap();
     let mut taken = 0;
     for _ in 0..9 {
         let claims = claimed(&store, 1000).await;
@@ -131,27 +131,27 @@ async fn more_jobs_come_due_at_once_than_one_claim_promotes() {
 async fn a_queue_of_version_1_is_migrated() {
     const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
     let file = File::new();
-    let foreign = file.foreign();
-    foreign.execute_batch(FIRST).unwrap();
-    foreign.execute_batch("CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT; INSERT INTO jobq_queues VALUES ('jobs', 1)").unwrap();
-    add_foreign(&foreign, 100);
-    foreign.execute("INSERT INTO jobs (id, type, scheduled_at) VALUES ('due', 'work', 1700000000000)", []).unwrap();
+    let external = file.external();
+    external.execute_batch(FIRST).unwrap();
+    external.execute_batch("CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT; INSERT INTO jobq_queues VALUES ('jobs', 1)").unwrap();
+    add_externally(&external, 100);
+    external.execute("INSERT INTO jobs (id, type, scheduled_at) VALUES ('due', 'work', 1700000000000)", []).unwrap();
     let store = file.store();
-    assert_eq!(count(&foreign, "deferred"), 100);
+    assert_eq!(count(&external, "deferred"), 100);
     let claims = claimed(&store, 9).await;
     assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["due"]);
     assert!(next_due(&claims).is_some());
 }
 
 #[test]
-async fn a_queue_of_version_2_is_migrated_with_the_nonsense_in_it() {
+async fn a_queue_of_version_2_is_migrated_with_the_invalid_values_in_it() {
     const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
     const SECOND: &str = include_str!("../../../src/sqlite/migrations/0002_deferred.sql");
     let file = File::new();
-    let foreign = file.foreign();
-    foreign.execute_batch(FIRST).unwrap();
-    foreign.execute_batch(SECOND).unwrap();
-    foreign
+    let external = file.external();
+    external.execute_batch(FIRST).unwrap();
+    external.execute_batch(SECOND).unwrap();
+    external
         .execute_batch(
             "CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT;
              INSERT INTO jobq_queues VALUES ('jobs', 2);
@@ -170,8 +170,8 @@ async fn a_queue_of_version_2_is_migrated_with_the_nonsense_in_it() {
     let kept = Duration::ZERO;
     let retention = Retention { completed: Some(kept), ..Retention::default() };
     while store.prune(retention, 9).await.unwrap().more {}
-    assert_eq!(count(&foreign, "status = 'completed'"), 0, "one of them had no completed_at");
-    let refused = foreign.execute("INSERT INTO jobs (type) VALUES ('')", []).unwrap_err().to_string();
+    assert_eq!(count(&external, "status = 'completed'"), 0, "one of them had no completed_at");
+    let refused = external.execute("INSERT INTO jobs (type) VALUES ('')", []).unwrap_err().to_string();
     assert!(refused.contains("type must have"), "a connection that was open before: {refused}");
-    assert_eq!(count(&foreign, "scheduled_at = 99999999999999"), 1);
+    assert_eq!(count(&external, "scheduled_at = 99999999999999"), 1);
 }

@@ -10,19 +10,19 @@ use crate::store::{claim, receipt};
 const WAIT: &str = "INSERT INTO jobs__after (seq, parent)
                     SELECT child.seq, parent.seq FROM jobs AS parent, jobs AS child WHERE parent.id = ?1 AND child.id = ?2";
 
-fn add(foreign: &rusqlite::Connection, ids: &[&str]) {
+fn add(external: &rusqlite::Connection, ids: &[&str]) {
     for id in ids {
-        foreign.execute("INSERT INTO jobs (type, id) VALUES ('work', ?1)", [id]).unwrap();
+        external.execute("INSERT INTO jobs (type, id) VALUES ('work', ?1)", [id]).unwrap();
     }
 }
 
 #[test]
-async fn a_job_waits_for_the_parent_that_a_foreign_program_names() {
+async fn a_job_waits_for_the_parent_that_an_external_process_names() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    add(&foreign, &["parent", "child"]);
-    foreign.execute(WAIT, ["parent", "child"]).unwrap();
+    let external = file.external();
+    add(&external, &["parent", "child"]);
+    external.execute(WAIT, ["parent", "child"]).unwrap();
     let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
     assert_eq!(claimed.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["parent"]);
     store.complete(receipt(&claimed[0]), "1".into(), vec![]).await.unwrap();
@@ -34,10 +34,10 @@ async fn a_job_waits_for_the_parent_that_a_foreign_program_names() {
 async fn jobs_that_wait_for_one_another_are_cancelled() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    add(&foreign, &["a", "b", "c", "after c", "alone"]);
+    let external = file.external();
+    add(&external, &["a", "b", "c", "after c", "alone"]);
     for (parent, child) in [("a", "b"), ("b", "c"), ("c", "a"), ("c", "after c"), ("alone", "alone")] {
-        foreign.execute(WAIT, [parent, child]).unwrap();
+        external.execute(WAIT, [parent, child]).unwrap();
     }
     store.claim(claim("work", 9)).await.unwrap();
     let jobs = store.list(jobq_queue::Filter::default()).await.unwrap().jobs;

@@ -44,7 +44,7 @@ impl File {
     }
 
     /// A connection of another program.
-    pub(crate) fn foreign(&self) -> Connection {
+    pub(crate) fn external(&self) -> Connection {
         Connection::open(self.path()).unwrap()
     }
 }

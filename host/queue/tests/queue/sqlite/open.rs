@@ -4,9 +4,9 @@ use std::sync::Barrier;
 use std::time::Duration;
 use std::{fs, thread};
 
+use jobq_queue::StoreError;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{Durability, OpenError, OpenMode, QueueOptions, SqliteStore, TableName};
-use jobq_queue::{Store, StoreError};
 
 use super::File;
 use crate::store::{claim, job};
@@ -62,10 +62,13 @@ fn an_unwritable_directory_is_refused() {
 fn a_table_name_used_by_the_application_is_refused() {
     for object in ["CREATE TABLE jobs (a)", "CREATE TABLE JOBS (a)", "CREATE VIEW jobs AS SELECT 1"] {
         let file = File::new();
-        file.foreign().execute_batch(object).unwrap();
+        file.external().execute_batch(object).unwrap();
         for mode in [OpenMode::Create, OpenMode::Existing] {
             let error = refused(file.options(), mode);
-            assert!(matches!(error, OpenError::ForeignTable { .. }) && error.to_string().contains("`jobs`"), "{error}");
+            assert!(
+                matches!(error, OpenError::UnrelatedTable { .. }) && error.to_string().contains("`jobs`"),
+                "{error}"
+            );
         }
         assert!(SqliteStore::open(named(&file, "queue"), OpenMode::Create).is_ok());
     }
@@ -75,10 +78,10 @@ fn a_table_name_used_by_the_application_is_refused() {
 fn a_newer_schema_is_refused_and_left_unchanged() {
     let file = File::new();
     drop(file.store());
-    file.foreign().execute("UPDATE jobq_queues SET version = 99", []).unwrap();
+    file.external().execute("UPDATE jobq_queues SET version = 99", []).unwrap();
     let error = refused(file.options(), OpenMode::Create);
     assert!(matches!(error, OpenError::Newer { version: 99, .. }), "{error}");
-    let version: i64 = file.foreign().query_row("SELECT version FROM jobq_queues", [], |row| row.get(0)).unwrap();
+    let version: i64 = file.external().query_row("SELECT version FROM jobq_queues", [], |row| row.get(0)).unwrap();
     assert_eq!(version, 99);
 }
 
@@ -86,7 +89,7 @@ fn a_newer_schema_is_refused_and_left_unchanged() {
 fn a_dropped_table_is_not_silently_recreated() {
     let file = File::new();
     drop(file.store());
-    file.foreign().execute_batch("DROP TABLE jobs").unwrap();
+    file.external().execute_batch("DROP TABLE jobs").unwrap();
     let error = refused(file.options(), OpenMode::Create);
     assert!(matches!(error, OpenError::DroppedTable { .. }), "{error}");
 }
@@ -94,14 +97,14 @@ fn a_dropped_table_is_not_silently_recreated() {
 #[test]
 async fn queues_in_one_file_are_independent() {
     let file = File::new();
-    file.foreign().execute_batch("CREATE TABLE customers (name)").unwrap();
+    file.external().execute_batch("CREATE TABLE customers (name)").unwrap();
     for name in ["jobs", "select", "_", "J0bs_2"] {
         let store = SqliteStore::open(named(&file, name), OpenMode::Create).unwrap();
         assert!(store.claim(claim("work", 9)).await.unwrap().jobs.is_empty(), "{name}");
         store.enqueue(vec![job("work")]).await.unwrap();
         store.close().await;
     }
-    let tables: i64 = file.foreign().query_row("SELECT count(*) FROM jobq_queues", [], |row| row.get(0)).unwrap();
+    let tables: i64 = file.external().query_row("SELECT count(*) FROM jobq_queues", [], |row| row.get(0)).unwrap();
     assert_eq!(tables, 4);
 }
 
@@ -117,12 +120,12 @@ fn concurrent_opens_all_succeed() {
             });
         }
     });
-    let versions: i64 = file.foreign().query_row("SELECT count(*) FROM jobq_queues", [], |row| row.get(0)).unwrap();
+    let versions: i64 = file.external().query_row("SELECT count(*) FROM jobq_queues", [], |row| row.get(0)).unwrap();
     assert_eq!(versions, 1);
 }
 
 #[test]
-fn a_queue_being_created_is_not_taken_for_a_foreign_table() {
+fn a_queue_being_created_is_not_taken_for_an_unrelated_table() {
     let file = File::new();
     let _kept = file.store();
     for round in 0..60 {
@@ -144,7 +147,7 @@ fn the_file_is_in_wal_mode() {
     let file = File::new();
     let full = QueueOptions { durability: Durability::Full, ..file.options() };
     drop(SqliteStore::open(full, OpenMode::Create).unwrap());
-    let mode: String = file.foreign().query_row("PRAGMA journal_mode", [], |row| row.get(0)).unwrap();
+    let mode: String = file.external().query_row("PRAGMA journal_mode", [], |row| row.get(0)).unwrap();
     assert_eq!(mode, "wal");
 }
 
@@ -152,8 +155,8 @@ fn the_file_is_in_wal_mode() {
 fn an_up_to_date_queue_opens_without_the_write_lock() {
     let file = File::new();
     let _kept = file.store();
-    let foreign = file.foreign();
-    foreign.execute_batch("BEGIN IMMEDIATE").unwrap();
+    let external = file.external();
+    external.execute_batch("BEGIN IMMEDIATE").unwrap();
     let impatient = QueueOptions { busy_timeout: Some(Duration::ZERO), ..file.options() };
     assert!(SqliteStore::open(impatient.clone(), OpenMode::Create).is_ok());
     let other = QueueOptions { table: TableName::parse("other").unwrap(), ..impatient };
@@ -179,7 +182,7 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
     assert!(!file.path().with_extension("db-wal").exists());
     assert!(matches!(store.enqueue(vec![job("work")]).await, Err(StoreError::Closed)));
     assert!(matches!(store.counts().await, Err(StoreError::Closed)));
-    let rows: i64 = file.foreign().query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
+    let rows: i64 = file.external().query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     assert_eq!(rows, 20);
     store.close().await;
 }

@@ -10,16 +10,16 @@ async fn schedules(store: &impl Store) -> Vec<Schedule> {
     store.schedules().await.unwrap().all
 }
 
-fn next_at(foreign: &Connection) -> Option<i64> {
-    foreign.query_row("SELECT next_at FROM jobs__schedules", [], |row| row.get(0)).unwrap()
+fn next_at(external: &Connection) -> Option<i64> {
+    external.query_row("SELECT next_at FROM jobs__schedules", [], |row| row.get(0)).unwrap()
 }
 
 #[test]
 async fn a_row_needs_a_name_a_type_and_its_times() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    foreign.execute("INSERT INTO jobs__schedules (name, type, every_ms) VALUES ('a', 'work', 60000)", []).unwrap();
+    let external = file.external();
+    external.execute("INSERT INTO jobs__schedules (name, type, every_ms) VALUES ('a', 'work', 60000)", []).unwrap();
     let spec = ScheduleSpec {
         name: "a".into(),
         job_type: "work".into(),
@@ -38,10 +38,10 @@ async fn a_row_needs_a_name_a_type_and_its_times() {
 }
 
 #[test]
-fn the_table_refuses_nonsense_and_says_what_is_expected() {
+fn the_table_refuses_invalid_values_and_reports_what_is_expected() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
+    let external = file.external();
     for (columns, values, expected) in [
         ("cron", "NULL", "either cron or every_ms"),
         ("cron, every_ms", "'* * * * *', 1000", "either cron or every_ms"),
@@ -53,12 +53,12 @@ fn the_table_refuses_nonsense_and_says_what_is_expected() {
         ("every_ms, next_at", "1000, 1700000000", "next_at must be milliseconds"),
     ] {
         let insert = format!("INSERT INTO jobs__schedules (name, type, {columns}) VALUES ('a', 'work', {values})");
-        let error = foreign.execute(&insert, []).unwrap_err().to_string();
+        let error = external.execute(&insert, []).unwrap_err().to_string();
         assert!(error.contains(expected), "{insert}: {error}");
     }
     let insert = "INSERT INTO jobs__schedules (name, type, every_ms) VALUES (?1, ?2, 1000)";
     for (name, job_type, expected) in [("a b", "work", "name must have"), ("a", "", "type must have")] {
-        let error = foreign.execute(insert, [name, job_type]).unwrap_err().to_string();
+        let error = external.execute(insert, [name, job_type]).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -67,10 +67,10 @@ fn the_table_refuses_nonsense_and_says_what_is_expected() {
 fn new_times_and_the_end_of_a_pause_count_from_now() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
+    let external = file.external();
     let slot = 1_800_000_000_000_i64;
     let insert = "INSERT INTO jobs__schedules (name, type, cron, next_at) VALUES ('a', 'work', '* * * * *', ?1)";
-    foreign.execute(insert, [slot]).unwrap();
+    external.execute(insert, [slot]).unwrap();
     for (change, kept) in [
         ("payload = '[1]'", true),
         ("cron = '* * * * *'", true),
@@ -81,9 +81,9 @@ fn new_times_and_the_end_of_a_pause_count_from_now() {
         ("paused_at = NULL", false),
         ("every_ms = 2000, next_at = next_at + 1", true),
     ] {
-        foreign.execute("UPDATE jobs__schedules SET next_at = ?1", [slot]).unwrap();
-        foreign.execute(&format!("UPDATE jobs__schedules SET {change}"), []).unwrap();
-        assert_eq!(next_at(&foreign).is_some(), kept, "{change}");
+        external.execute("UPDATE jobs__schedules SET next_at = ?1", [slot]).unwrap();
+        external.execute(&format!("UPDATE jobs__schedules SET {change}"), []).unwrap();
+        assert_eq!(next_at(&external).is_some(), kept, "{change}");
     }
 }
 
@@ -92,7 +92,7 @@ async fn the_settings_take_over_a_row_of_the_same_name() {
     let file = File::new();
     let store = file.store();
     let insert = "INSERT INTO jobs__schedules (name, type, every_ms) VALUES ('a', 'work', 60000), ('b', 'work', 60000)";
-    file.foreign().execute(insert, []).unwrap();
+    file.external().execute(insert, []).unwrap();
     let spec = schedules(&*store).await[0].spec.clone();
     let changes = store.set_schedules(vec![spec]).await.unwrap();
     assert_eq!(changes.changed, ["a"]);

@@ -13,10 +13,10 @@ use super::File;
 use crate::store::{claim, is_since, line, next_in, receipt};
 
 /// Runs SQL as a foreign program would: with the system's `sqlite3`, or through a separate connection.
-fn foreign_program(file: &File, sql: &str) {
+fn external_process(file: &File, sql: &str) {
     let mut tool = Command::new("sqlite3");
     tool.args(["-bail", "-cmd", ".timeout 5000"]).arg(file.path()).stdin(Stdio::piped()).stdout(Stdio::null());
-    let Ok(mut tool) = tool.spawn() else { return file.foreign().execute_batch(sql).unwrap() };
+    let Ok(mut tool) = tool.spawn() else { return file.external().execute_batch(sql).unwrap() };
     tool.stdin.take().unwrap().write_all(sql.as_bytes()).unwrap();
     assert!(tool.wait().unwrap().success(), "{sql}");
 }
@@ -26,7 +26,7 @@ async fn an_insert_of_type_and_payload_is_a_complete_enqueue() {
     let file = File::new();
     let store = file.store();
     let start = Timestamp::now().before(std::time::Duration::from_millis(1));
-    foreign_program(&file, "BEGIN; INSERT INTO jobs (type, payload) VALUES ('work', '{\"a\": 1}'); COMMIT;");
+    external_process(&file, "BEGIN; INSERT INTO jobs (type, payload) VALUES ('work', '{\"a\": 1}'); COMMIT;");
     while Timestamp::now() <= start.after(std::time::Duration::from_millis(2)) {
         tokio::task::yield_now().await;
     }
@@ -41,10 +41,10 @@ async fn an_insert_of_type_and_payload_is_a_complete_enqueue() {
 }
 
 #[test]
-fn foreign_programs_may_write_every_documented_column() {
+fn external_processes_may_write_every_documented_column() {
     let file = File::new();
     drop(file.store());
-    foreign_program(
+    external_process(
         &file,
         "INSERT INTO jobs (id, type, payload, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at,
            completed_at, result, error, created_at, unique_key, lease, lease_until, worker)
@@ -58,7 +58,7 @@ fn foreign_programs_may_write_every_documented_column() {
 fn invalid_values_are_refused() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
+    let external = file.external();
     let bad = [
         ("scheduled_at", "'2026-11-29T12:00:00Z'"),
         ("scheduled_at", "datetime('now')"),
@@ -96,7 +96,7 @@ fn invalid_values_are_refused() {
     for (column, value) in bad {
         let columns = if column == "type" { "type".to_owned() } else { format!("type, {column}") };
         let values = if column == "type" { value.to_owned() } else { format!("'work', {value}") };
-        let refused = foreign.execute(&format!("INSERT INTO jobs ({columns}) VALUES ({values})"), []);
+        let refused = external.execute(&format!("INSERT INTO jobs ({columns}) VALUES ({values})"), []);
         assert!(refused.is_err(), "{column} = {value} was taken");
     }
 }
@@ -141,20 +141,20 @@ const NONSENSE: [(&str, &str, &str); 35] = [
 ];
 
 #[test]
-fn nonsense_is_refused_with_a_message_in_inserts_and_updates_of_every_queue() {
+fn invalid_values_is_refused_with_a_message_in_inserts_and_updates_of_every_queue() {
     for table in ["jobs", "mails"] {
         let file = File::new();
         let options = QueueOptions { table: TableName::parse(table).unwrap(), ..file.options() };
         drop(SqliteStore::open(options, OpenMode::Create).unwrap());
-        let foreign = file.foreign();
-        foreign.execute(&format!("INSERT INTO {table} (type) VALUES ('kept')"), []).unwrap();
+        let external = file.external();
+        external.execute(&format!("INSERT INTO {table} (type) VALUES ('kept')"), []).unwrap();
         for (column, value, message) in NONSENSE {
             let insert = match column {
                 "type" => format!("INSERT INTO {table} (type) VALUES ({value})"),
                 _ => format!("INSERT INTO {table} (type, {column}) VALUES ('work', {value})"),
             };
             for sql in [insert, format!("UPDATE {table} SET {column} = {value}")] {
-                let refused = foreign.execute(&sql, []).unwrap_err().to_string();
+                let refused = external.execute(&sql, []).unwrap_err().to_string();
                 assert!(refused.contains(message), "{sql}: {refused}");
             }
         }
@@ -165,7 +165,7 @@ fn nonsense_is_refused_with_a_message_in_inserts_and_updates_of_every_queue() {
 fn every_documented_value_is_accepted() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
+    let external = file.external();
     for (column, value) in [
         ("id", "printf('%0255d', 0)"),
         ("id", "'ä order/17'"),
@@ -184,9 +184,9 @@ fn every_documented_value_is_accepted() {
         ("tags", r#"'{"a": "\\\":1, \\", "b": "{\"c\":true}"}'"#),
     ] {
         let sql = format!("INSERT INTO jobs (type, {column}) VALUES ('A-z_0.9', {value})");
-        foreign.execute(&sql, []).unwrap_or_else(|error| panic!("{sql}: {error}"));
+        external.execute(&sql, []).unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
-    foreign.execute("DELETE FROM jobs", []).unwrap();
+    external.execute("DELETE FROM jobs", []).unwrap();
 }
 
 /// The names in backticks of every row that begins with `start`, in the section "Who writes what".
@@ -205,8 +205,8 @@ fn the_documents_list_every_column_once_as_theirs_or_ours() {
     drop(file.store());
     let theirs = documented("| `");
     let ours = documented("| the other columns of `jobs`");
-    let foreign = file.foreign();
-    let mut columns = foreign.prepare("SELECT name FROM pragma_table_info('jobs')").unwrap();
+    let external = file.external();
+    let mut columns = external.prepare("SELECT name FROM pragma_table_info('jobs')").unwrap();
     let columns: BTreeSet<String> = columns.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
     let theirs: BTreeSet<String> =
         theirs.into_iter().filter(|name| !name.starts_with("jobs__") && name != "jobq_queues").collect();
@@ -219,7 +219,7 @@ fn the_documents_list_every_column_once_as_theirs_or_ours() {
 async fn extreme_values_do_not_break_claims() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
+    let external = file.external();
     let extreme = [
         ("scheduled_at", 99_999_999_999_999),
         ("scheduled_at", 1_000_000_000_000),
@@ -234,9 +234,9 @@ async fn extreme_values_do_not_break_claims() {
         ("priority", i64::from(i16::MAX)),
     ];
     for (column, value) in extreme {
-        foreign.execute("INSERT INTO jobs (type, scheduled_at) VALUES ('work', 1700000000000)", []).unwrap();
+        external.execute("INSERT INTO jobs (type, scheduled_at) VALUES ('work', 1700000000000)", []).unwrap();
         let update = format!("UPDATE jobs SET {column} = ?1 WHERE seq = last_insert_rowid()");
-        foreign.execute(&update, [value]).unwrap();
+        external.execute(&update, [value]).unwrap();
     }
     let claims = store.claim(claim("work", 99)).await.unwrap();
     assert_eq!(claims.jobs.len(), extreme.len() - 1);
@@ -253,10 +253,10 @@ async fn extreme_values_do_not_break_claims() {
 async fn a_job_with_the_highest_token_is_cancelled_and_the_next_claimed() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
+    let external = file.external();
     let insert = "INSERT INTO jobs (id, type, lease, scheduled_at) VALUES (?1, 'work', ?2, 1700000000000)";
-    foreign.execute(insert, params!["worn", i64::MAX]).unwrap();
-    foreign.execute(insert, params!["fresh", 0]).unwrap();
+    external.execute(insert, params!["worn", i64::MAX]).unwrap();
+    external.execute(insert, params!["fresh", 0]).unwrap();
     let claims = store.claim(claim("work", 9)).await.unwrap();
     assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["fresh"]);
     let worn = store.find(&Id::parse("worn").unwrap()).await.unwrap().unwrap();
@@ -270,7 +270,7 @@ async fn invalid_utf_8_is_an_error_for_the_worker_and_replaced_for_readers() {
     let store = file.store();
     let insert = "INSERT INTO jobs (type, payload, error, scheduled_at)
                   VALUES ('work', CAST(x'22ff22' AS TEXT), CAST(x'61ff' AS TEXT), 1700000000000)";
-    file.foreign().execute(insert, []).unwrap();
+    file.external().execute(insert, []).unwrap();
     let claimed = store.claim(claim("work", 9)).await.unwrap().jobs.remove(0);
     assert!(claimed.payload.is_err());
     let stored = store.find(&claimed.id).await.unwrap().unwrap();
@@ -278,7 +278,7 @@ async fn invalid_utf_8_is_an_error_for_the_worker_and_replaced_for_readers() {
 }
 
 #[test]
-async fn a_foreign_delete_removes_attempts_and_logs() {
+async fn an_external_delete_removes_attempts_and_logs() {
     let file = File::new();
     let store = file.store();
     store.enqueue(vec![crate::store::job("work"), crate::store::job("work")]).await.unwrap();
@@ -287,10 +287,10 @@ async fn a_foreign_delete_removes_attempts_and_logs() {
         end.lines.push(line("more"));
         store.complete(end, String::new(), vec![]).await.unwrap();
     }
-    foreign_program(&file, "DELETE FROM jobs WHERE seq = 1;");
-    let foreign = file.foreign();
+    external_process(&file, "DELETE FROM jobs WHERE seq = 1;");
+    let external = file.external();
     for (table, left) in [("jobs", 1), ("jobs__attempts", 1), ("jobs__logs", 2)] {
-        let count = |sql: String| foreign.query_row(&sql, [], |row| row.get::<_, i64>(0)).unwrap();
+        let count = |sql: String| external.query_row(&sql, [], |row| row.get::<_, i64>(0)).unwrap();
         assert_eq!(count(format!("SELECT count(*) FROM {table}")), left, "{table}");
         assert_eq!(count(format!("SELECT count(*) FROM {table} WHERE seq = 1")), 0, "{table}");
     }
@@ -300,16 +300,16 @@ async fn a_foreign_delete_removes_attempts_and_logs() {
 async fn a_running_job_without_lease_until_is_rescued() {
     let file = File::new();
     let store = file.store();
-    file.foreign().execute("INSERT INTO jobs (type, status) VALUES ('work', 'running')", []).unwrap();
+    file.external().execute("INSERT INTO jobs (type, status) VALUES ('work', 'running')", []).unwrap();
     let rescued = store.rescue(crate::store::policies(), Some(crate::store::DAY), 9).await.unwrap();
     assert_eq!(rescued.iter().map(|job| job.status).collect::<Vec<_>>(), [Status::Failed]);
 }
 
 #[test]
-async fn nonsense_in_the_columns_of_jobq_harms_only_its_own_job() {
+async fn invalid_values_in_the_columns_of_jobq_harms_only_its_own_job() {
     let file = File::new();
     let store = file.store();
-    file.foreign()
+    file.external()
         .execute_batch(
             "INSERT INTO jobs (id, type, status, lease, progress_percent, attempts, started_at)
              VALUES ('odd', 'work', 'running', -3, 300, 7, -1);
@@ -330,16 +330,16 @@ async fn nonsense_in_the_columns_of_jobq_harms_only_its_own_job() {
 async fn a_list_finds_rare_jobs_among_many_newer_rows() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
+    let external = file.external();
     for status in Status::ALL {
         let insert =
             "INSERT INTO jobs (type, status, completed_at) VALUES ('rare', ?1, ?2), ('rare', ?1, ?2), ('work', ?1, ?2)";
-        foreign.execute(insert, params![status.as_str(), status.is_terminal().then_some(1)]).unwrap();
+        external.execute(insert, params![status.as_str(), status.is_terminal().then_some(1)]).unwrap();
     }
     let many = "INSERT INTO jobs (type, status, completed_at)
                 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10100)
                 SELECT 'many', 'completed', i FROM n";
-    foreign.execute(many, []).unwrap();
+    external.execute(many, []).unwrap();
     for status in Status::ALL {
         let filter = Filter { states: vec![status], job_type: Some("rare".into()), limit: 5, ..Filter::default() };
         let found = store.list(filter.clone()).await.unwrap().jobs;
@@ -356,22 +356,22 @@ async fn a_list_finds_rare_jobs_among_many_newer_rows() {
 }
 
 #[test]
-fn a_key_is_unique_for_foreign_programs() {
+fn a_key_is_unique_for_external_processes() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
+    let external = file.external();
     let insert = "INSERT INTO jobs (type, unique_key, status, completed_at) VALUES ('work', 'k', ?1, ?2)";
-    foreign.execute(insert, params!["dead", 1]).unwrap();
-    foreign.execute(insert, params!["running", None::<i64>]).unwrap();
-    assert!(foreign.execute(insert, params!["pending", None::<i64>]).is_err());
+    external.execute(insert, params!["dead", 1]).unwrap();
+    external.execute(insert, params!["running", None::<i64>]).unwrap();
+    assert!(external.execute(insert, params!["pending", None::<i64>]).is_err());
 }
 
 #[test]
 fn every_table_is_strict() {
     let file = File::new();
     drop(file.store());
-    let foreign = file.foreign();
-    let mut tables = foreign.prepare("SELECT name FROM pragma_table_list WHERE name LIKE 'job%' AND strict").unwrap();
+    let external = file.external();
+    let mut tables = external.prepare("SELECT name FROM pragma_table_list WHERE name LIKE 'job%' AND strict").unwrap();
     let mut names: Vec<String> = tables.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
     names.sort();
     assert_eq!(

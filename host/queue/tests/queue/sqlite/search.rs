@@ -15,7 +15,7 @@ fn fill(file: &File, rows: u32) {
         INSERT INTO jobs (type, status, error, created_at, completed_at)
         WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)
         SELECT 'many', 'completed', iif(i = 1, 'rare', 'common'), ?2 - (?1 - i) * 1000, ?2 - (?1 - i) * 1000 FROM n";
-    file.foreign().execute(insert, params![rows, jobq_queue::Timestamp::now().as_millis()]).unwrap();
+    file.external().execute(insert, params![rows, jobq_queue::Timestamp::now().as_millis()]).unwrap();
 }
 
 #[test]
@@ -56,21 +56,21 @@ async fn a_period_limits_what_is_compared() {
 async fn an_index_finds_the_jobs_of_a_tag_and_exists_only_on_request() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    foreign.execute("INSERT INTO jobs (type, tags) VALUES ('work', '{\"customer\": \"42\"}')", []).unwrap();
+    let external = file.external();
+    external.execute("INSERT INTO jobs (type, tags) VALUES ('work', '{\"customer\": \"42\"}')", []).unwrap();
     fill(&file, 30_000);
     let mut tags = Tags::default();
     tags.set("customer", "42").unwrap();
     let filter = Filter { tags, limit: 5, ..Filter::default() };
     let names = || {
         let sql = "SELECT group_concat(name) FROM (SELECT name FROM sqlite_schema WHERE name GLOB 'jobs__tag_*' ORDER BY name)";
-        foreign.query_row(sql, [], |row| row.get::<_, Option<String>>(0)).unwrap()
+        external.query_row(sql, [], |row| row.get::<_, Option<String>>(0)).unwrap()
     };
     let index =
         async |tags: &[&str]| store.index_tags(tags.iter().map(|tag| (*tag).to_owned()).collect()).await.unwrap();
     index(&["customer", "a.b"]).await;
     assert_eq!(names().as_deref(), Some("jobs__tag_a.b,jobs__tag_customer"));
-    let version = || foreign.query_row("PRAGMA data_version", [], |row| row.get::<_, i64>(0)).unwrap();
+    let version = || external.query_row("PRAGMA data_version", [], |row| row.get::<_, i64>(0)).unwrap();
     let before = version();
     index(&["customer", "a.b"]).await;
     assert_eq!(version(), before, "nothing to do");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jobq_harness::eventually;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, NewJob, Payload, Store, StoreError};
+use jobq_queue::{ChangeCursor, NewJob, Payload, StoreError};
 use rusqlite::Connection;
 use tokio::time::timeout;
 
@@ -24,17 +24,17 @@ async fn one_store_claims_what_another_wrote() {
 }
 
 #[test]
-async fn a_foreign_write_is_noticed_once() {
+async fn an_external_write_is_noticed_once() {
     const PACE: Duration = Duration::from_millis(1);
     const NET: Duration = PACE;
     let file = File::new();
     let (one, two) = (file.store(), file.store());
-    let seen = one.change(ChangeCursor::default(), PACE, NET).await.unwrap();
+    let seen = one.wait_for_change(ChangeCursor::default(), PACE, NET).await.unwrap();
     two.enqueue(vec![job("work")]).await.unwrap();
-    let seen = one.change(seen, PACE, NET).await.unwrap();
-    assert!(timeout(Duration::from_millis(50), one.change(seen, PACE, NET)).await.is_err());
-    file.foreign().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
-    one.change(seen, PACE, NET).await.unwrap();
+    let seen = one.wait_for_change(seen, PACE, NET).await.unwrap();
+    assert!(timeout(Duration::from_millis(50), one.wait_for_change(seen, PACE, NET)).await.is_err());
+    file.external().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
+    one.wait_for_change(seen, PACE, NET).await.unwrap();
 }
 
 #[test]
@@ -58,16 +58,16 @@ async fn two_stores_claim_every_job_once() {
 }
 
 #[test(flavor = "multi_thread")]
-async fn writes_wait_for_a_foreign_lock_but_reads_do_not() {
+async fn writes_wait_for_an_external_lock_but_reads_do_not() {
     let file = File::new();
     let store = file.store();
     store.enqueue(vec![job("work")]).await.unwrap();
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
-    let foreign = file.foreign();
-    foreign.execute_batch("BEGIN IMMEDIATE; INSERT INTO jobs (type) VALUES ('foreign')").unwrap();
+    let external = file.external();
+    external.execute_batch("BEGIN IMMEDIATE; INSERT INTO jobs (type) VALUES ('foreign')").unwrap();
 
     assert!(store.claim(claim("work", 9)).await.unwrap().jobs.is_empty());
-    store.change(ChangeCursor::default(), Duration::from_millis(1), Duration::from_millis(1)).await.unwrap();
+    store.wait_for_change(ChangeCursor::default(), Duration::from_millis(1), Duration::from_millis(1)).await.unwrap();
     let writes: Vec<_> = (0..50)
         .map(|_| {
             let store = store.clone();
@@ -81,7 +81,7 @@ async fn writes_wait_for_a_foreign_lock_but_reads_do_not() {
     assert_eq!(store.find(&claimed.id).await.unwrap().unwrap().result, None);
     assert!(writes.iter().all(|write| !write.is_finished()) && !completion.is_finished());
 
-    foreign.execute_batch("COMMIT").unwrap();
+    external.execute_batch("COMMIT").unwrap();
     for write in writes {
         write.await.unwrap().unwrap();
     }
@@ -96,10 +96,10 @@ async fn a_write_that_reaches_its_busy_timeout_writes_nothing() {
     let store =
         SqliteStore::open(QueueOptions { busy_timeout: Some(Duration::ZERO), ..file.options() }, OpenMode::Create)
             .unwrap();
-    let foreign = file.foreign();
-    foreign.execute_batch("BEGIN IMMEDIATE").unwrap();
+    let external = file.external();
+    external.execute_batch("BEGIN IMMEDIATE").unwrap();
     assert!(matches!(store.enqueue(vec![job("work")]).await, Err(StoreError::Busy)));
-    foreign.execute_batch("COMMIT").unwrap();
+    external.execute_batch("COMMIT").unwrap();
     assert_eq!(store.counts().await.unwrap().len(), 0);
     store.enqueue(vec![job("work")]).await.unwrap();
 }
@@ -108,12 +108,12 @@ async fn a_write_that_reaches_its_busy_timeout_writes_nothing() {
 async fn a_long_read_transaction_blocks_no_writer() {
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    foreign.execute_batch("BEGIN").unwrap();
-    let before: i64 = foreign.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
+    let external = file.external();
+    external.execute_batch("BEGIN").unwrap();
+    let before: i64 = external.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     store.enqueue(vec![job("work")]).await.unwrap();
     assert_eq!(store.claim(claim("work", 1)).await.unwrap().jobs.len(), 1);
-    let after: i64 = foreign.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
+    let after: i64 = external.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     assert_eq!((before, after), (0, 0));
     store.close().await;
 }
@@ -121,27 +121,27 @@ async fn a_long_read_transaction_blocks_no_writer() {
 /// Commits are visible only after they were written. With `synchronous=FULL`, the disk could delay them for any time.
 #[test]
 #[cfg(target_os = "linux")]
-async fn foreign_commits_are_noticed_without_polling() {
+async fn external_commits_are_noticed_without_polling() {
     const NEVER: Duration = Duration::from_secs(3600);
     let file = File::new();
     let store = file.store();
-    let foreign = file.foreign();
-    foreign.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0").unwrap();
+    let external = file.external();
+    external.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0").unwrap();
     let mut seen = ChangeCursor::default();
     for size in (0..40).map(|round| round * 50) {
         // Otherwise the looks that follow a new request or a change might find it.
         let change = loop {
-            let mut change = Box::pin(store.change(seen, NEVER, NEVER));
+            let mut change = Box::pin(store.wait_for_change(seen, NEVER, NEVER));
             match timeout(Duration::from_millis(150), &mut change).await {
                 Ok(change) => seen = change.unwrap(),
                 Err(_) => break change,
             }
         };
-        foreign.execute_batch("BEGIN IMMEDIATE").unwrap();
+        external.execute_batch("BEGIN IMMEDIATE").unwrap();
         for _ in 0..=size {
-            foreign.execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
+            external.execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
         }
-        foreign.execute_batch("COMMIT").unwrap();
+        external.execute_batch("COMMIT").unwrap();
         seen = timeout(Duration::from_secs(60), change).await.expect("nobody looked").unwrap();
     }
 }
@@ -151,7 +151,7 @@ async fn foreign_commits_are_noticed_without_polling() {
 async fn the_log_is_checkpointed_after_a_long_read_transaction() {
     let file = File::new();
     let store = file.store();
-    let (reader, other) = (reader(&file), file.foreign());
+    let (reader, other) = (reader(&file), file.external());
     enqueue_megabytes(&store, 25).await;
     assert!(pages_left(&other) > 6000, "{}", pages_left(&other));
     reader.execute_batch("COMMIT").unwrap();
@@ -168,7 +168,7 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     let store = file.store();
     store.enqueue(vec![job("work")]).await.unwrap();
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
-    let (reader, other) = (reader(&file), file.foreign());
+    let (reader, other) = (reader(&file), file.external());
     enqueue_megabytes(&store, 100).await;
     // Other tests have writers too, but none that has written as much.
     let (writer, before) = writers().into_iter().max_by_key(|(_, written)| *written).unwrap();
@@ -187,7 +187,7 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
 
 /// Begins a read transaction, so that the log cannot be restarted.
 fn reader(file: &File) -> Connection {
-    let reader = file.foreign();
+    let reader = file.external();
     reader.execute_batch("BEGIN").unwrap();
     let _: i64 = reader.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
     reader

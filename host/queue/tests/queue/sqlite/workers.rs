@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore, TableName};
-use jobq_queue::{AttemptWrite, Claim, Claimed, Daemon, NewJob, Rescued, Status, Store, Timestamp, WorkerName};
+use jobq_queue::{AttemptWrite, Claim, Claimed, Daemon, NewJob, Rescued, Status, Timestamp, WorkerName};
 
 use super::File;
 use crate::store::{DAY, claim, job, policies, receipt};
@@ -51,7 +51,7 @@ fn report(worker: &str) -> Daemon {
         seen_at: now,
         slots: 1,
         busy: 0,
-        drained_at: None,
+        quiet_since: None,
         plugins: vec![],
     }
 }
@@ -147,10 +147,10 @@ async fn a_rescue_without_work_takes_no_write_lock() {
     let impatient = QueueOptions { busy_timeout: Some(Duration::ZERO), ..file.options() };
     let store = SqliteStore::open(impatient, OpenMode::Create).unwrap();
     working(&store, "living", 1).await;
-    let foreign = file.foreign();
-    foreign.execute_batch("BEGIN IMMEDIATE; INSERT INTO jobs (type) VALUES ('foreign')").unwrap();
+    let external = file.external();
+    external.execute_batch("BEGIN IMMEDIATE; INSERT INTO jobs (type) VALUES ('foreign')").unwrap();
     assert_eq!(rescue(&store, 9).await, []);
-    foreign.execute_batch("COMMIT").unwrap();
+    external.execute_batch("COMMIT").unwrap();
 }
 
 #[test]
@@ -188,11 +188,11 @@ async fn close_keeps_the_files_of_workers_that_hold_jobs() {
 #[test]
 async fn the_file_of_a_crashed_idle_worker_is_removed() {
     let file = File::new();
-    let (silent, told, living) = (file.store(), file.store(), file.store());
+    let (silent, reported, living) = (file.store(), file.store(), file.store());
     working(&silent, "silent", 0).await;
-    working(&told, "told", 0).await;
-    told.announce(report("told")).await.unwrap();
-    drop((silent, told));
+    working(&reported, "told", 0).await;
+    reported.announce(report("told")).await.unwrap();
+    drop((silent, reported));
     assert_eq!(rescue(&living, 9).await, []);
     assert_eq!(file.beside(), [""; 0]);
     assert_eq!(living.daemons().await.unwrap(), []);
@@ -214,12 +214,12 @@ async fn a_file_of_another_boot_proves_nothing_and_is_removed_once_its_worker_is
     assert_eq!(rescue(&living, 9).await, [], "its lease holds");
 
     let expire = "UPDATE jobs SET lease_until = 0 WHERE status = 'running'";
-    file.foreign().execute(expire, []).unwrap();
+    file.external().execute(expire, []).unwrap();
     assert_eq!(rescue(&living, 9).await[0].status, Status::Failed, "that it never started is not proved");
     assert_eq!(living.attempts(&jobs[0].id).await.unwrap().len(), 1);
     assert_eq!(rescue(&living, 9).await, []);
     assert_eq!(file.beside().len(), 1, "it was heard of just now");
-    file.foreign().execute("UPDATE jobs__daemons SET seen_at = 0", []).unwrap();
+    file.external().execute("UPDATE jobs__daemons SET seen_at = 0", []).unwrap();
     assert_eq!(rescue(&living, 9).await, []);
     assert_eq!((file.beside(), living.daemons().await.unwrap()), (vec![], vec![]));
 }
@@ -247,6 +247,6 @@ async fn without_a_worker_file_the_lease_expires() {
     dying.ended(&jobs[0].lease);
     drop(dying);
     assert_eq!(rescue(&living, 9).await, []);
-    file.foreign().execute("UPDATE jobs SET lease_until = 0", []).unwrap();
+    file.external().execute("UPDATE jobs SET lease_until = 0", []).unwrap();
     assert_eq!(rescue(&living, 9).await[0].status, Status::Failed);
 }

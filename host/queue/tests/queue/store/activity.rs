@@ -97,8 +97,8 @@ async fn jobs_that_end_without_an_attempt_count_no_attempt() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
     queue.store.cancel(&id).await.unwrap();
-    let released = queue.running().await;
-    queue.store.release(vec![released.lease]).await.unwrap();
+    let unclaimed = queue.running().await;
+    queue.store.unclaim(vec![unclaimed.lease]).await.unwrap();
     assert!(queue.activity("work", MINUTE).await.ended.is_empty());
 }
 
@@ -107,7 +107,7 @@ async fn the_longest_a_job_had_been_due_is_kept() {
     let queue = Queue::fresh();
     for seconds in [3, 90, 7] {
         let ages = vec![("work".to_owned(), Duration::from_secs(seconds)), ("other".to_owned(), Duration::ZERO)];
-        queue.store.note_oldest_due(ages).await.unwrap();
+        queue.store.record_oldest_due(ages).await.unwrap();
     }
     assert_eq!(queue.activity("work", MINUTE).await.oldest_due, Duration::from_secs(90));
     assert_eq!(queue.activity("other", MINUTE).await.oldest_due, Duration::ZERO);

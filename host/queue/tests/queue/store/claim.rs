@@ -55,10 +55,10 @@ async fn jobs_come_by_priority_then_time_then_insertion() {
     for (priority, minutes) in jobs {
         added.push(queue.add(NewJob { priority, due: before(minutes), ..job("work") }).await);
     }
-    let order = [6, 1, 4, 2, 0, 5, 3].map(|place: usize| added[place].clone());
+    let order = [6, 1, 4, 2, 0, 5, 3].map(|index: usize| added[index].clone());
     let mut taken = Vec::new();
-    for most in [1, 2, 9] {
-        taken.extend(ids(&queue.claim(most).await));
+    for limit in [1, 2, 9] {
+        taken.extend(ids(&queue.claim(limit).await));
     }
     assert_eq!(taken, order);
 }
@@ -69,15 +69,15 @@ async fn many_jobs_due_at_the_same_time_keep_their_order() {
     let jobs: Vec<NewJob> =
         (0..500).map(|n| NewJob { priority: n % 3, due: before(i64::from(n % 7)), ..job("work") }).collect();
     let mut expected: Vec<(i16, Timestamp, usize, Id)> = Vec::new();
-    for (place, job) in jobs.iter().enumerate() {
+    for (index, job) in jobs.iter().enumerate() {
         let Due::At(at) = job.due else { unreachable!() };
-        expected.push((-job.priority, at, place, job.id.clone()));
+        expected.push((-job.priority, at, index, job.id.clone()));
     }
     expected.sort();
     queue.store.enqueue(jobs).await.unwrap();
     let mut taken = Vec::new();
-    for most in [1, 7, 64, 100, 500] {
-        taken.extend(ids(&queue.claim(most).await));
+    for limit in [1, 7, 64, 100, 500] {
+        taken.extend(ids(&queue.claim(limit).await));
     }
     assert_eq!(taken, expected.into_iter().map(|(.., id)| id).collect::<Vec<_>>());
 }
@@ -93,7 +93,7 @@ async fn the_order_holds_across_types_within_the_limit_of_each() {
     }
     let wants = vec![want("mail", 2), want("report", 9), want("absent", 9), want("other", 0)];
     let claims = queue.store.claim(Claim { wants, slots: 9, ..claim("work", 1) }).await.unwrap();
-    assert_eq!(ids(&claims.jobs), [3, 2, 1, 4].map(|place: usize| added[place].clone()));
+    assert_eq!(ids(&claims.jobs), [3, 2, 1, 4].map(|index: usize| added[index].clone()));
 }
 
 #[test]
@@ -141,7 +141,7 @@ async fn free_slots_are_shared_and_only_types_that_may_are_claimed_ahead() {
 }
 
 #[test]
-async fn a_claim_says_which_types_are_exhausted_and_until_when() {
+async fn a_claim_reports_which_types_are_exhausted_and_until_when() {
     let queue = Queue::fresh();
     for name in ["a", "a", "b"] {
         queue.add(job(name)).await;
@@ -151,7 +151,7 @@ async fn a_claim_says_which_types_are_exhausted_and_until_when() {
         let wants = vec![want("a", a), want("b", b), want("none", 9)];
         let claims = queue.store.claim(Claim { wants, slots, ..claim("a", 1) }).await.unwrap();
         for claimed in &claims.jobs {
-            queue.store.release(vec![claimed.lease.clone()]).await.unwrap();
+            queue.store.unclaim(vec![claimed.lease.clone()]).await.unwrap();
         }
         let hours = |due: Duration| due.as_secs().div_ceil(3600);
         ["a", "b", "none"].map(|name| next_in(&claims, name).map(|next_in| next_in.map(hours)))

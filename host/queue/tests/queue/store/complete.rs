@@ -86,7 +86,7 @@ async fn a_follow_up_may_take_the_key_of_its_job() {
 async fn concurrent_completions_each_complete_their_own_job() {
     let queue = Queue::fresh();
     let added = queue.store.enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
-    assert!(added.iter().all(|answer| matches!(answer, Enqueued::Added(_))));
+    assert!(added.iter().all(|result| matches!(result, Enqueued::Added(_))));
     let calls: Vec<_> = queue
         .claim(100)
         .await

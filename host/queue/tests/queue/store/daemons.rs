@@ -12,7 +12,7 @@ fn daemon(worker: &str) -> Daemon {
         seen_at: Timestamp::from_millis(0),
         slots: 8,
         busy: 3,
-        drained_at: None,
+        quiet_since: None,
         plugins: vec![plugin("a"), plugin("b")],
     }
 }
@@ -46,25 +46,25 @@ async fn a_report_replaces_the_previous_one() {
 }
 
 #[test]
-async fn a_daemon_stays_drained_until_it_is_resumed() {
+async fn a_daemon_stays_quiet_until_it_is_resumed() {
     let queue = Queue::fresh();
     let (one, two) = (WorkerName::new("one"), WorkerName::new("two"));
-    let drained = async || {
+    let quiet = async || {
         let daemons = queue.store.daemons().await.unwrap();
-        let shown = daemons.iter().map(|daemon| daemon.drained_at.is_some()).collect::<Vec<_>>();
-        assert_eq!(queue.store.is_drained(&one).await.unwrap(), shown[0]);
+        let shown = daemons.iter().map(|daemon| daemon.quiet_since.is_some()).collect::<Vec<_>>();
+        assert_eq!(queue.store.is_quiet(&one).await.unwrap(), shown[0]);
         shown
     };
-    assert!(!queue.store.set_drained(&one, true).await.unwrap(), "it has not announced itself");
+    assert!(!queue.store.set_quiet(&one, true).await.unwrap(), "it has not announced itself");
     for worker in ["one", "two"] {
         queue.store.announce(daemon(worker)).await.unwrap();
     }
-    assert!(queue.store.set_drained(&one, true).await.unwrap());
+    assert!(queue.store.set_quiet(&one, true).await.unwrap());
     queue.store.announce(daemon("one")).await.unwrap();
-    assert_eq!(drained().await, [true, false]);
-    assert!(queue.store.set_drained(&one, false).await.unwrap());
-    assert_eq!(drained().await, [false, false]);
-    assert!(!queue.store.is_drained(&two).await.unwrap());
+    assert_eq!(quiet().await, [true, false]);
+    assert!(queue.store.set_quiet(&one, false).await.unwrap());
+    assert_eq!(quiet().await, [false, false]);
+    assert!(!queue.store.is_quiet(&two).await.unwrap());
 }
 
 #[test]

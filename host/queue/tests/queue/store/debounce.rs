@@ -35,7 +35,7 @@ async fn a_waiting_holder_becomes_the_new_job_under_its_id() {
 }
 
 #[test]
-async fn a_job_that_is_replaced_again_and_again_starts_after_its_longest_wait() {
+async fn a_job_that_is_replaced_again_and_again_starts_after_its_max_wait() {
     let queue = Queue::fresh();
     let id = queue.add(replacing("0", HOUR)).await;
     let latest = queue.job(&id).await.created_at.after(2 * HOUR);

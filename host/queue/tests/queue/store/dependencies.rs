@@ -24,7 +24,7 @@ fn after_settled(parent: &Id) -> NewJob {
 async fn due_children(queue: &Queue) -> Vec<Id> {
     let claims = queue.store.claim(claim("child", 9)).await.unwrap();
     let leases = claims.jobs.iter().map(|job| job.lease.clone()).collect();
-    queue.store.release(leases).await.unwrap();
+    queue.store.unclaim(leases).await.unwrap();
     claims.jobs.into_iter().map(|job| job.id).collect()
 }
 
@@ -109,7 +109,7 @@ async fn a_dead_parent_cancels_its_descendants_and_its_retry_revives_them() {
 }
 
 #[test]
-async fn a_job_that_was_cancelled_by_hand_stays_cancelled() {
+async fn a_job_that_was_cancelled_manually_stays_cancelled() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
     let child = queue.add(after(&[&parent])).await;

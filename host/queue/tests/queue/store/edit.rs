@@ -88,7 +88,7 @@ async fn only_waiting_jobs_can_be_edited() {
 }
 
 #[test]
-async fn every_change_by_hand_is_recorded() {
+async fn every_manual_change_is_recorded() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
     let untouched = queue.add(job("mail")).await;

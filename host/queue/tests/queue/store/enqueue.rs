@@ -74,8 +74,8 @@ async fn results_are_in_the_order_of_the_jobs() {
     let queue = Queue::fresh();
     let jobs: Vec<NewJob> = (0..100).map(|_| job("work")).collect();
     let ids: Vec<Id> = jobs.iter().map(|job| job.id.clone()).collect();
-    let answers = queue.store.enqueue(jobs).await.unwrap();
-    assert_eq!(answers, ids.iter().cloned().map(Enqueued::Added).collect::<Vec<_>>());
+    let results = queue.store.enqueue(jobs).await.unwrap();
+    assert_eq!(results, ids.iter().cloned().map(Enqueued::Added).collect::<Vec<_>>());
     let stored: Vec<Id> = queue.all().await.into_iter().rev().map(|job| job.id).collect();
     assert_eq!(stored, ids);
 }
@@ -96,8 +96,8 @@ async fn a_refused_call_does_not_fail_others_in_the_same_transaction() {
     let queue = Queue::fresh();
     let taken = job("work");
     queue.add(taken.clone()).await;
-    let answers = at_once(&queue, (0..40).map(|number| if number == 20 { taken.clone() } else { job("work") })).await;
-    let refused: Vec<usize> = (0..40).filter(|&number| answers[number].is_err()).collect();
+    let results = at_once(&queue, (0..40).map(|number| if number == 20 { taken.clone() } else { job("work") })).await;
+    let refused: Vec<usize> = (0..40).filter(|&number| results[number].is_err()).collect();
     assert_eq!(refused, [20]);
     assert_eq!(queue.claim(99).await.len(), 40);
 }
@@ -123,11 +123,11 @@ async fn a_key_is_held_by_one_unfinished_job() {
 #[test]
 async fn concurrent_enqueues_with_one_key_add_one_job() {
     let queue = Queue::fresh();
-    let answers = at_once(&queue, (0..50).map(|_| keyed("k"))).await;
-    let answers: Vec<Enqueued> = answers.into_iter().map(|answer| answer.unwrap().remove(0)).collect();
-    let ids: BTreeSet<&Id> = answers.iter().map(Enqueued::id).collect();
+    let results = at_once(&queue, (0..50).map(|_| keyed("k"))).await;
+    let results: Vec<Enqueued> = results.into_iter().map(|result| result.unwrap().remove(0)).collect();
+    let ids: BTreeSet<&Id> = results.iter().map(Enqueued::id).collect();
     assert_eq!(ids.len(), 1);
-    assert_eq!(answers.iter().filter(|answer| matches!(answer, Enqueued::Added(_))).count(), 1);
+    assert_eq!(results.iter().filter(|result| matches!(result, Enqueued::Added(_))).count(), 1);
     assert_eq!(queue.all().await.len(), 1);
 }
 

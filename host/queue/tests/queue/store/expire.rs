@@ -83,7 +83,7 @@ async fn a_job_that_has_started_never_expires() {
     let claimed = queue.claim(1).await.remove(0);
     assert!(claimed.is_expired(None, Timestamp::now().after(HOUR)) && !claimed.has_started);
     assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, [], "it is running");
-    queue.store.give_back(receipt(&claimed)).await.unwrap();
+    queue.store.requeue(receipt(&claimed)).await.unwrap();
     assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, []);
     let again = queue.claim(1).await.remove(0);
     assert!(again.has_started && !again.is_expired(Some(Duration::ZERO), Timestamp::now().after(DAY)));
@@ -95,7 +95,7 @@ async fn a_claimed_job_that_is_too_late_is_cancelled_by_its_lease_only() {
     let id = queue.add(overdue("work", None)).await;
     let first = queue.claim(1).await.remove(0);
     assert!(first.is_expired(Some(HOUR / 2), Timestamp::now()) && !first.is_expired(None, Timestamp::now()));
-    queue.store.release(vec![first.lease.clone()]).await.unwrap();
+    queue.store.unclaim(vec![first.lease.clone()]).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     assert_eq!(queue.store.expire_claimed(first.lease).await.unwrap(), AttemptWrite::LeaseLost);
     assert_eq!(queue.job(&id).await.status, Status::Running);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{Claimed, Group, NewJob, Next, Obstacle, PauseScope, Quota, Receipt};
 
-use super::limits::{limited, most, rate};
+use super::limits::{limited, max_running, rate};
 use super::{HOUR, MayHaveMore, Queue, claim, failure, job, next_in, receipt};
 
 fn of_group(group: &str) -> NewJob {
@@ -25,13 +25,13 @@ async fn groups(queue: &Queue, jobs: &[Claimed]) -> String {
     groups
 }
 
-async fn claimed(queue: &Queue, most: usize) -> String {
-    let jobs = queue.claim(most).await;
+async fn claimed(queue: &Queue, max_running: usize) -> String {
+    let jobs = queue.claim(max_running).await;
     groups(queue, &jobs).await
 }
 
 #[test]
-async fn groups_take_turns_within_a_claim_and_across_claims() {
+async fn groups_are_served_round_robin_within_a_claim_and_across_claims() {
     let queue = Queue::fresh();
     add(&queue, &[("a", 6), ("b", 2), ("c", 3)]).await;
     assert_eq!(claimed(&queue, 4).await, "abca");
@@ -40,7 +40,7 @@ async fn groups_take_turns_within_a_claim_and_across_claims() {
 }
 
 #[test]
-async fn a_new_group_waits_one_turn_behind_a_long_backlog() {
+async fn a_new_group_waits_one_round_behind_a_long_backlog() {
     let queue = Queue::fresh();
     add(&queue, &[("big", 500)]).await;
     assert_eq!(claimed(&queue, 1).await, "big");
@@ -49,7 +49,7 @@ async fn a_new_group_waits_one_turn_behind_a_long_backlog() {
 }
 
 #[test]
-async fn priority_comes_before_turns() {
+async fn priority_comes_before_round_robin() {
     let queue = Queue::fresh();
     add(&queue, &[("a", 2), ("b", 1)]).await;
     queue.add(NewJob { priority: 5, ..of_group("a") }).await;
@@ -70,7 +70,7 @@ async fn jobs_with_and_without_a_group_are_merged_by_time() {
 
 #[test]
 async fn a_group_at_its_limit_blocks_nobody_else() {
-    let queue = limited(Quota::default(), most(2)).await;
+    let queue = limited(Quota::default(), max_running(2)).await;
     add(&queue, &[("a", 9), ("b", 1)]).await;
     queue.add(job("work")).await;
     let claims = queue.store.claim(claim("work", 9)).await.unwrap();
@@ -97,7 +97,7 @@ async fn each_group_has_a_rate_of_its_own() {
 
 #[test]
 async fn the_limits_of_the_type_hold_beside_those_of_its_groups() {
-    let queue = limited(most(3), most(2)).await;
+    let queue = limited(max_running(3), max_running(2)).await;
     add(&queue, &[("a", 5), ("b", 5)]).await;
     assert_eq!(claimed(&queue, 9).await, "aba");
     assert_eq!(claimed(&queue, 9).await, "");
@@ -105,7 +105,7 @@ async fn the_limits_of_the_type_hold_beside_those_of_its_groups() {
 
 #[test]
 async fn an_open_group_behind_many_full_ones_is_found() {
-    let queue = limited(Quota::default(), most(1)).await;
+    let queue = limited(Quota::default(), max_running(1)).await;
     let names: Vec<String> = (0..300).map(|number| format!("{number:03}")).collect();
     add(&queue, &names.iter().map(|name| (name.as_str(), 2)).collect::<Vec<_>>()).await;
     assert_eq!(queue.claim(300).await.len(), 300);
@@ -148,7 +148,7 @@ async fn a_group_that_is_held_delays_nobody_else() {
 
 #[test]
 async fn what_keeps_a_job_waiting_is_named() {
-    let queue = limited(most(3), most(1)).await;
+    let queue = limited(max_running(3), max_running(1)).await;
     let mut jobs = Vec::new();
     for group in ["a", "a", "b", "c", "d"] {
         jobs.push(queue.add(of_group(group)).await);
@@ -157,10 +157,10 @@ async fn what_keeps_a_job_waiting_is_named() {
     assert_eq!(obstacle(1).await, None);
     assert_eq!(queue.claim(2).await.len(), 2);
     assert_eq!(obstacle(0).await, None, "it runs");
-    assert_eq!(obstacle(1).await, Some(Obstacle::GroupLimit(most(1), None)));
+    assert_eq!(obstacle(1).await, Some(Obstacle::GroupLimit(max_running(1), None)));
     assert_eq!(obstacle(3).await, None);
     assert_eq!(queue.claim(2).await.len(), 1);
-    assert_eq!(obstacle(4).await, Some(Obstacle::TypeLimit(most(3), None)));
+    assert_eq!(obstacle(4).await, Some(Obstacle::TypeLimit(max_running(3), None)));
     assert_eq!(queue.store.types().await.unwrap().by_type["work"].running, 3);
     let pause = queue.store.pause(PauseScope::AllTypes, None, None).await.unwrap();
     assert_eq!(obstacle(4).await, Some(Obstacle::Paused(pause)));

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use jobq_queue::{HookNews, HookState, IncidentKind, NewJob, Next, Status, Tags, Telling};
+use jobq_queue::{HookAdvance, HookState, IncidentKind, NewJob, Next, PendingHookEvents, Status, Tags};
 
 use super::{Queue, failure, job, receipt};
 
 impl Queue {
-    async fn news(&self) -> HookNews {
-        self.store.hook_news("oncall").await.unwrap()
+    async fn pending_events(&self) -> PendingHookEvents {
+        self.store.pending_hook_events("oncall").await.unwrap()
     }
 
     /// Moves the hook on from a state, with a job that carries a message.
-    async fn tell(&self, before: Option<HookState>, after: HookState) -> bool {
+    async fn advance_hook(&self, before: Option<HookState>, after: HookState) -> bool {
         let mut tags = Tags::default();
         tags.set(HookState::TAG, "oncall").unwrap();
         let job = Some(NewJob { tags, ..job("webhook") });
-        self.store.tell(Telling { hook: "oncall".into(), before, after, job }).await.unwrap()
+        self.store.advance_hook(HookAdvance { hook: "oncall".into(), before, after, job }).await.unwrap()
     }
 
     async fn end(&self, job_type: &str, next: Next) {
@@ -30,32 +30,33 @@ async fn deaths_are_noted_once_there_is_a_hook() {
     let queue = Queue::fresh();
     queue.add(job("work")).await;
     queue.end("work", Next::Dead).await;
-    let new = queue.news().await;
+    let new = queue.pending_events().await;
     assert_eq!((new.state, new.incidents.len(), new.newest), (None, 0, 0));
     let start = HookState::default();
-    assert!(queue.tell(None, start).await);
+    assert!(queue.advance_hook(None, start).await);
 
     queue.add(job("work")).await;
     queue.end("work", Next::Retry(Duration::ZERO)).await;
-    assert!(queue.news().await.incidents.is_empty(), "it failed and will run again");
+    assert!(queue.pending_events().await.incidents.is_empty(), "it failed and will run again");
     queue.end("work", Next::Dead).await;
     // The job of a hook dies too.
     queue.end("webhook", Next::Dead).await;
-    let news = queue.news().await;
-    let [incident] = &news.incidents[..] else { panic!("{news:?}") };
+    let pending = queue.pending_events().await;
+    let [incident] = &pending.incidents[..] else { panic!("{pending:?}") };
     assert_eq!((incident.kind, incident.job_type.as_str()), (IncidentKind::Died, "work"));
-    assert_eq!((news.state, news.newest), (Some(start), incident.number));
+    assert_eq!((pending.state, pending.newest), (Some(start), incident.number));
     assert!(incident.error.is_some());
 }
 
 #[test]
-async fn of_many_daemons_one_tells() {
+async fn of_many_daemons_one_advances_the_hook() {
     let queue = Queue::fresh();
-    let told = |told| HookState { told, last_at: Some(jobq_queue::Timestamp::from_millis(7)), is_late: true };
-    assert!(queue.tell(None, told(1)).await);
-    assert!(!queue.tell(None, told(2)).await);
-    assert!(queue.tell(Some(told(1)), told(2)).await);
-    assert!(!queue.tell(Some(told(1)), told(3)).await);
-    assert_eq!(queue.news().await.state, Some(told(2)));
+    let state_at =
+        |watermark| HookState { watermark, last_at: Some(jobq_queue::Timestamp::from_millis(7)), is_late: true };
+    assert!(queue.advance_hook(None, state_at(1)).await);
+    assert!(!queue.advance_hook(None, state_at(2)).await);
+    assert!(queue.advance_hook(Some(state_at(1)), state_at(2)).await);
+    assert!(!queue.advance_hook(Some(state_at(1)), state_at(3)).await);
+    assert_eq!(queue.pending_events().await.state, Some(state_at(2)));
     assert_eq!(queue.store.counts().await.unwrap().get(&Status::Pending), Some(&2));
 }

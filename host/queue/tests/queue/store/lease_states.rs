@@ -31,9 +31,9 @@ async fn a_lease_that_holds_names_its_job_and_attempt() {
 }
 
 #[test]
-async fn a_lease_that_is_over_says_how_its_attempt_ended() {
+async fn a_lease_that_is_over_reports_how_its_attempt_ended() {
     for (status, outcome) in [
-        (Status::Pending, Outcome::GivenBack),
+        (Status::Pending, Outcome::Requeued),
         (Status::Completed, Outcome::Completed),
         (Status::Failed, Outcome::Failed),
         (Status::Dead, Outcome::Failed),
@@ -54,7 +54,7 @@ async fn the_lease_of_an_earlier_attempt_keeps_its_end() {
     let unknown = Lease { job: queue.no_job().await, token: 1, worker: tester() };
     let states = queue.store.lease_states(vec![second.lease, unknown, first]).await.unwrap();
     let ended = LeaseState::Ended;
-    assert_eq!(states, [ended(Outcome::Completed), LeaseState::Unknown, ended(Outcome::GivenBack)]);
+    assert_eq!(states, [ended(Outcome::Completed), LeaseState::Unknown, ended(Outcome::Requeued)]);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use jobq_queue::{Claim, Next, Quota, Rate, Status, TypeLimits, Want};
 
 use super::{DAY, HOUR, MayHaveMore, Queue, claim, failure, job, job_type, next_in, policies, receipt, want};
 
-pub(crate) fn most(running: u32) -> Quota {
+pub(crate) fn max_running(running: u32) -> Quota {
     Quota { max_running: NonZeroU32::new(running), rate: None }
 }
 
@@ -17,9 +17,9 @@ pub(crate) fn rate(starts: u32, period: Duration, burst: u32) -> Quota {
     Quota { max_running: None, rate: Some(Rate { starts: number(starts), period, burst: number(burst) }) }
 }
 
-pub(super) async fn limited(total: Quota, per_key: Quota) -> Queue {
+pub(super) async fn limited(total: Quota, per_group: Quota) -> Queue {
     let queue = Queue::fresh();
-    queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, per_key })]).await.unwrap();
+    queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, per_group })]).await.unwrap();
     queue
 }
 
@@ -29,7 +29,7 @@ async fn add(queue: &Queue, count: usize) {
 
 #[test]
 async fn no_more_jobs_run_than_allowed_until_one_ends() {
-    let queue = limited(most(2), Quota::default()).await;
+    let queue = limited(max_running(2), Quota::default()).await;
     add(&queue, 5).await;
     let claims = queue.store.claim(claim("work", 9)).await.unwrap();
     assert_eq!(claims.jobs.len(), 2);
@@ -48,7 +48,7 @@ async fn no_more_jobs_run_than_allowed_until_one_ends() {
 
 #[test]
 async fn a_limit_leaves_other_types_alone_and_their_jobs_before_and_behind() {
-    let queue = limited(most(1), Quota::default()).await;
+    let queue = limited(max_running(1), Quota::default()).await;
     for name in ["work", "mail", "work", "mail"] {
         queue.add(job(name)).await;
     }
@@ -61,7 +61,7 @@ async fn a_limit_leaves_other_types_alone_and_their_jobs_before_and_behind() {
 
 #[test]
 async fn a_type_with_limits_is_never_claimed_ahead() {
-    let queue = limited(most(5), Quota::default()).await;
+    let queue = limited(max_running(5), Quota::default()).await;
     add(&queue, 9).await;
     let ahead = |slots| Claim { wants: vec![Want { ahead: 9, ..want("work", slots) }], slots, ..claim("work", 1) };
     let claims = queue.store.claim(ahead(2)).await.unwrap();
@@ -71,7 +71,7 @@ async fn a_type_with_limits_is_never_claimed_ahead() {
 }
 
 #[test]
-async fn a_rate_lets_a_burst_start_and_says_when_the_next_may() {
+async fn a_rate_lets_a_burst_start_and_reports_when_the_next_may() {
     let queue = limited(rate(1, HOUR, 3), Quota::default()).await;
     add(&queue, 5).await;
     assert_eq!(queue.claim(2).await.len(), 2);
@@ -100,11 +100,11 @@ async fn a_rate_goes_on_at_its_pace() {
 
 #[test]
 async fn lowering_a_limit_starves_new_claims_and_stops_nothing() {
-    let queue = limited(most(3), Quota::default()).await;
+    let queue = limited(max_running(3), Quota::default()).await;
     add(&queue, 9).await;
     let running = queue.claim(9).await;
     let limits = |total| vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })];
-    queue.store.set_limits(limits(most(1))).await.unwrap();
+    queue.store.set_limits(limits(max_running(1))).await.unwrap();
     for (number, claimed) in running.iter().enumerate() {
         assert_eq!(queue.job(&claimed.id).await.status, Status::Running);
         queue.store.complete(receipt(claimed), "done".into(), vec![]).await.unwrap();
@@ -117,7 +117,7 @@ async fn lowering_a_limit_starves_new_claims_and_stops_nothing() {
 
 #[test]
 async fn a_lost_job_counts_until_it_is_rescued() {
-    let queue = limited(most(1), Quota::default()).await;
+    let queue = limited(max_running(1), Quota::default()).await;
     add(&queue, 2).await;
     let lost = queue.store.claim(Claim { lease: Duration::ZERO, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
     assert!(queue.claim(9).await.is_empty());
@@ -131,7 +131,7 @@ async fn a_lost_job_counts_until_it_is_rescued() {
 
 #[test(flavor = "multi_thread", worker_threads = 4)]
 async fn eight_claimers_never_exceed_a_limit() {
-    let queue = Arc::new(limited(most(3), Quota::default()).await);
+    let queue = Arc::new(limited(max_running(3), Quota::default()).await);
     add(&queue, 200).await;
     let claimers = (0..8).map(|_| {
         let queue = queue.clone();

@@ -18,7 +18,6 @@ mod enqueue;
 mod expire;
 mod fail;
 mod filter;
-mod give_back;
 mod groups;
 mod hooks;
 mod lease_states;
@@ -31,8 +30,8 @@ mod plugin_files;
 mod progress;
 mod prune;
 mod read;
-mod release;
 mod renew;
+mod requeue;
 mod rescue;
 mod retry;
 mod retry_many;
@@ -41,6 +40,7 @@ mod select;
 mod snooze;
 mod steps;
 mod text;
+mod unclaim;
 mod versions;
 
 use std::any::Any;
@@ -95,9 +95,9 @@ impl Queue {
         }
     }
 
-    /// Claims up to `most` jobs of type `work` with leases of an hour.
-    pub(crate) async fn claim(&self, most: usize) -> Vec<Claimed> {
-        self.store.claim(claim("work", most)).await.unwrap().jobs
+    /// Claims up to `limit` jobs of type `work` with leases of an hour.
+    pub(crate) async fn claim(&self, limit: usize) -> Vec<Claimed> {
+        self.store.claim(claim("work", limit)).await.unwrap().jobs
     }
 
     /// Enqueues a job of type `work` and claims it.
@@ -137,7 +137,7 @@ impl Queue {
         assert_eq!(claimed.id, id, "something else of type `{name}` was waiting");
         let end = receipt(&claimed);
         let recorded = match status {
-            Status::Pending => self.store.give_back(end).await.unwrap(),
+            Status::Pending => self.store.requeue(end).await.unwrap(),
             Status::Running => AttemptWrite::Done,
             Status::Completed => self.store.complete(end, "done".into(), vec![]).await.unwrap(),
             Status::Failed => self.store.fail(end, failure(Next::Retry(Duration::ZERO))).await.unwrap(),
@@ -162,10 +162,10 @@ impl Queue {
         for &status in states {
             ids.push(self.in_state_of_type(&format!("other-{status}"), status).await.id);
         }
-        OtherJobs { before: self.look_at(ids).await }
+        OtherJobs { before: self.snapshot_of(ids).await }
     }
 
-    async fn look_at(&self, ids: Vec<Id>) -> Vec<Whole> {
+    async fn snapshot_of(&self, ids: Vec<Id>) -> Vec<Whole> {
         let mut whole = Vec::new();
         for id in ids {
             let (attempts, logs) = (self.store.attempts(&id).await.unwrap(), self.store.logs(&id, 0).await.unwrap());
@@ -185,7 +185,7 @@ pub(crate) struct OtherJobs {
 impl OtherJobs {
     pub(crate) async fn are_unchanged(&self, queue: &Queue) {
         let ids = self.before.iter().map(|(job, ..)| job.id.clone()).collect();
-        assert_eq!(queue.look_at(ids).await, self.before);
+        assert_eq!(queue.snapshot_of(ids).await, self.before);
     }
 }
 
@@ -237,11 +237,11 @@ pub(crate) async fn at_once(
         let store = Arc::clone(&queue.store);
         tokio::spawn(async move { store.enqueue(vec![job]).await })
     };
-    let mut answers = Vec::new();
+    let mut results = Vec::new();
     for call in jobs.map(enqueue).collect::<Vec<_>>() {
-        answers.push(call.await.unwrap());
+        results.push(call.await.unwrap());
     }
-    answers
+    results
 }
 
 /// The receipt of an attempt that took no time.

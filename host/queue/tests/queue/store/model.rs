@@ -20,9 +20,9 @@ const TYPES: [&str; 2] = ["work", "mail"];
 #[derive(Clone, Debug)]
 enum Step {
     Enqueue { mail: bool, priority: i16, due: Due, key: Option<u8>, max_attempts: Option<u32> },
-    Claim { most: [usize; 2], limit: usize, expired: bool },
+    Claim { per_type: [usize; 2], limit: usize, expired: bool },
     End { whose: Index, event: Event },
-    Release { whose: Index },
+    Unclaim { whose: Index },
     Cancel { whose: Index },
     Retry { whose: Index },
     Rescue { limit: usize },
@@ -37,18 +37,18 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         .prop_map(|(mail, priority, due, key, max_attempts)| Step::Enqueue { mail, priority, due, key, max_attempts });
     let end = prop::sample::select(vec![
         Event::Complete,
-        Event::FailForNow,
-        Event::FailForGood,
+        Event::FailRetryably,
+        Event::FailPermanently,
         Event::Snooze,
-        Event::GiveBack,
+        Event::Requeue,
     ]);
     let states = prop::sample::select(vec![Status::Completed, Status::Dead, Status::Cancelled]);
     let step = prop_oneof![
         6 => enqueue,
         4 => ([0..4_usize, 0..4_usize], 0..6_usize, any::<bool>())
-            .prop_map(|(most, limit, expired)| Step::Claim { most, limit, expired }),
+            .prop_map(|(per_type, limit, expired)| Step::Claim { per_type, limit, expired }),
         6 => (any::<Index>(), end).prop_map(|(whose, event)| Step::End { whose, event }),
-        1 => any::<Index>().prop_map(|whose| Step::Release { whose }),
+        1 => any::<Index>().prop_map(|whose| Step::Unclaim { whose }),
         2 => any::<Index>().prop_map(|whose| Step::Cancel { whose }),
         2 => any::<Index>().prop_map(|whose| Step::Retry { whose }),
         1 => (0..3_usize).prop_map(|limit| Step::Rescue { limit }),
@@ -111,9 +111,9 @@ impl History {
                 let new = job(TYPES[usize::from(mail)]);
                 self.enqueue(NewJob { payload, priority, due, key, max_attempts, ..new }).await;
             }
-            Step::Claim { most, limit, expired } => self.claim(most, limit, expired).await,
+            Step::Claim { per_type, limit, expired } => self.claim(per_type, limit, expired).await,
             Step::End { whose, event } => self.end(whose, event).await,
-            Step::Release { whose } => self.release(whose).await,
+            Step::Unclaim { whose } => self.unclaim(whose).await,
             Step::Cancel { whose } => self.cancel(whose).await,
             Step::Retry { whose } => self.retry(whose).await,
             Step::Rescue { limit } => self.rescue(limit).await,
@@ -123,11 +123,11 @@ impl History {
 
     async fn enqueue(&mut self, new: NewJob) {
         let holder = new.key.as_ref().and_then(|key| self.holder(key));
-        let answer = self.queue.store.enqueue(vec![new.clone()]).await.unwrap().remove(0);
+        let result = self.queue.store.enqueue(vec![new.clone()]).await.unwrap().remove(0);
         match holder {
-            Some(id) => assert_eq!(answer, Enqueued::Held(id)),
+            Some(id) => assert_eq!(result, Enqueued::Held(id)),
             None => {
-                assert_eq!(answer, Enqueued::Added(new.id.clone()));
+                assert_eq!(result, Enqueued::Added(new.id.clone()));
                 let known = Known {
                     given: new.clone(),
                     status: Status::Pending,
@@ -141,9 +141,9 @@ impl History {
         }
     }
 
-    async fn claim(&mut self, most: [usize; 2], limit: usize, expired: bool) {
-        let expected = self.next_in_order(most, limit).await;
-        let wants = TYPES.into_iter().zip(most).map(|(name, most)| want(name, most)).collect();
+    async fn claim(&mut self, per_type: [usize; 2], limit: usize, expired: bool) {
+        let expected = self.next_in_order(per_type, limit).await;
+        let wants = TYPES.into_iter().zip(per_type).map(|(name, per_type)| want(name, per_type)).collect();
         let lease = if expired { Duration::ZERO } else { HOUR };
         let claims = self.queue.store.claim(Claim { wants, slots: limit, lease, ..claim("work", 1) }).await.unwrap();
         let taken: Vec<Id> = claims.jobs.iter().map(|job| job.id.clone()).collect();
@@ -164,39 +164,39 @@ impl History {
         let (store, end) = (&self.queue.store, receipt(&lease));
         let recorded = match event {
             Event::Complete => store.complete(end, "done".into(), vec![]).await,
-            Event::FailForNow => store.fail(end, failure(Next::Retry(Duration::ZERO))).await,
-            Event::FailForGood => store.fail(end, failure(Next::Dead)).await,
+            Event::FailRetryably => store.fail(end, failure(Next::Retry(Duration::ZERO))).await,
+            Event::FailPermanently => store.fail(end, failure(Next::Dead)).await,
             Event::Snooze => store.snooze(end, DAY).await,
-            _ => store.give_back(end).await,
+            _ => store.requeue(end).await,
         };
         let holds = self.holds(&lease);
         assert_eq!(recorded.unwrap() == AttemptWrite::Done, holds, "I3");
         if holds {
             let (outcome, counts) = match event {
                 Event::Complete => (Outcome::Completed, 1),
-                Event::FailForNow | Event::FailForGood => (Outcome::Failed, 1),
+                Event::FailRetryably | Event::FailPermanently => (Outcome::Failed, 1),
                 Event::Snooze => (Outcome::Snoozed, 0),
-                _ => (Outcome::GivenBack, 0),
+                _ => (Outcome::Requeued, 0),
             };
             self.happened(&lease.id, event, Some(outcome), counts);
         }
     }
 
-    async fn release(&mut self, whose: Index) {
+    async fn unclaim(&mut self, whose: Index) {
         let Some(lease) = self.lease(whose) else { return };
-        self.queue.store.release(vec![lease.lease.clone()]).await.unwrap();
+        self.queue.store.unclaim(vec![lease.lease.clone()]).await.unwrap();
         if self.holds(&lease) {
-            self.happened(&lease.id, Event::GiveBack, None, 0);
+            self.happened(&lease.id, Event::Requeue, None, 0);
         }
     }
 
     async fn cancel(&mut self, whose: Index) {
         let Some((id, known)) = self.pick(whose) else { return };
-        let answer = self.queue.store.cancel(&id).await.unwrap();
+        let result = self.queue.store.cancel(&id).await.unwrap();
         if known.status.after(Event::Cancel).is_none() {
-            return assert_eq!(answer, Cancelled::Forbidden(known.status), "I5");
+            return assert_eq!(result, Cancelled::Forbidden(known.status), "I5");
         }
-        assert_eq!(answer, Cancelled::From(known.status));
+        assert_eq!(result, Cancelled::From(known.status));
         let outcome = (known.status == Status::Running).then_some(Outcome::Cancelled);
         self.happened(&id, Event::Cancel, outcome, 0);
     }
@@ -204,12 +204,12 @@ impl History {
     async fn retry(&mut self, whose: Index) {
         let Some((id, known)) = self.pick(whose) else { return };
         let holder = known.given.key.as_ref().and_then(|key| self.holder(key)).filter(|holder| *holder != id);
-        let answer = self.queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
+        let result = self.queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
         match (known.status.after(Event::Retry), holder) {
-            (None, _) => assert_eq!(answer, Retried::Forbidden(known.status), "I5"),
-            (Some(_), Some(holder)) => assert_eq!(answer, Retried::KeyTaken(holder)),
+            (None, _) => assert_eq!(result, Retried::Forbidden(known.status), "I5"),
+            (Some(_), Some(holder)) => assert_eq!(result, Retried::KeyTaken(holder)),
             (Some(_), None) => {
-                assert_eq!(answer, Retried::From(known.status));
+                assert_eq!(result, Retried::From(known.status));
                 self.happened(&id, Event::Retry, None, 0);
             }
         }
@@ -222,9 +222,9 @@ impl History {
         for job in rescued {
             let known = &self.jobs[&job.id];
             assert!(known.is_rescued(), "{job:?} was held");
-            let event = if job.status == Status::Dead { Event::FailForGood } else { Event::FailForNow };
-            let most = self.queue.job(&job.id).await.max_attempts.unwrap_or(3);
-            assert_eq!(job.status == Status::Dead, known.attempts + 1 >= most, "I6");
+            let event = if job.status == Status::Dead { Event::FailPermanently } else { Event::FailRetryably };
+            let per_type = self.queue.job(&job.id).await.max_attempts.unwrap_or(3);
+            assert_eq!(job.status == Status::Dead, known.attempts + 1 >= per_type, "I6");
             self.happened(&job.id, event, Some(Outcome::Lost), 1);
         }
     }
@@ -245,12 +245,12 @@ impl History {
     }
 
     /// The due jobs in the order of claims.
-    async fn next_in_order(&self, most: [usize; 2], limit: usize) -> Vec<Id> {
+    async fn next_in_order(&self, per_type: [usize; 2], limit: usize) -> Vec<Id> {
         let now = Timestamp::now();
         let waits = |job: &Job| matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;
         let mut due: Vec<Job> = self.queue.all().await.into_iter().filter(waits).collect();
         due.sort_by_key(|job| (-job.priority, job.scheduled_at, job.reference));
-        let mut left = BTreeMap::from([(TYPES[0], most[0]), (TYPES[1], most[1])]);
+        let mut left = BTreeMap::from([(TYPES[0], per_type[0]), (TYPES[1], per_type[1])]);
         due.retain(|job| {
             let left = left.get_mut(job.job_type.as_str()).unwrap();
             let may = *left > 0;

@@ -8,7 +8,7 @@ pub(crate) fn progress(claimed: &Claimed, percent: u8, message: &str) -> Progres
     Progress { lease: claimed.lease.clone(), lines: vec![], progress: Some((percent, message.into())) }
 }
 
-fn said(claimed: &Claimed, lines: &[&str]) -> Progress {
+fn progress_with(claimed: &Claimed, lines: &[&str]) -> Progress {
     Progress { lease: claimed.lease.clone(), lines: lines.iter().map(|text| line(text)).collect(), progress: None }
 }
 
@@ -17,8 +17,12 @@ async fn progress_and_log_lines_are_visible_while_the_attempt_runs() {
     let queue = Queue::fresh();
     let watch = queue.other_jobs().await;
     let claimed = queue.running().await;
-    queue.store.save_progress(vec![progress(&claimed, 40, "almost"), said(&claimed, &["one", "two"])]).await.unwrap();
-    queue.store.save_progress(vec![said(&claimed, &["three"])]).await.unwrap();
+    queue
+        .store
+        .save_progress(vec![progress(&claimed, 40, "almost"), progress_with(&claimed, &["one", "two"])])
+        .await
+        .unwrap();
+    queue.store.save_progress(vec![progress_with(&claimed, &["three"])]).await.unwrap();
     let stored = queue.job(&claimed.id).await;
     assert_eq!((stored.progress, stored.status), (Some((40, "almost".into())), Status::Running));
     let lines = queue.store.logs(&claimed.id, 0).await.unwrap();
@@ -62,11 +66,11 @@ async fn a_second_attempt_appends_to_the_log_of_the_first() {
     let queue = Queue::fresh();
     let first = queue.in_state(Status::Failed).await;
     let second = queue.claim(1).await.remove(0);
-    queue.store.save_progress(vec![said(&second, &["again"])]).await.unwrap();
+    queue.store.save_progress(vec![progress_with(&second, &["again"])]).await.unwrap();
     queue.store.complete(receipt(&second), String::new(), vec![]).await.unwrap();
     let lines = queue.store.logs(&first.id, 0).await.unwrap();
-    let told: Vec<(u32, &str)> = lines.iter().map(|line| (line.attempt, line.message.as_str())).collect();
-    assert_eq!(told, [(1, "goodbye"), (2, "again"), (2, "goodbye")]);
+    let reported: Vec<(u32, &str)> = lines.iter().map(|line| (line.attempt, line.message.as_str())).collect();
+    assert_eq!(reported, [(1, "goodbye"), (2, "again"), (2, "goodbye")]);
 }
 
 #[test]
@@ -75,7 +79,7 @@ async fn a_stale_lease_saves_no_progress() {
     let stale = queue.in_state(Status::Dead).await;
     let good = queue.running().await;
     let before = (queue.job(&stale.id).await, queue.store.logs(&stale.id, 0).await.unwrap());
-    let entries = vec![progress(&stale, 1, "no"), said(&stale, &["no"]), said(&good, &["yes"])];
+    let entries = vec![progress(&stale, 1, "no"), progress_with(&stale, &["no"]), progress_with(&good, &["yes"])];
     queue.store.save_progress(entries).await.unwrap();
     assert_eq!((queue.job(&stale.id).await, queue.store.logs(&stale.id, 0).await.unwrap()), before);
     assert_eq!(queue.store.logs(&good.id, 0).await.unwrap().len(), 1);

@@ -209,7 +209,7 @@ async fn a_claimed_job_is_shown_as_pending_until_its_guest_starts() {
 }
 
 #[test]
-async fn an_overview_counts_by_type_and_says_since_when_jobs_are_due() {
+async fn an_overview_counts_by_type_and_reports_since_when_jobs_are_due() {
     let queue = Queue::fresh();
     assert_eq!(queue.store.overview().await.unwrap(), Overview::default());
     let start = Timestamp::now();

@@ -14,12 +14,12 @@ async fn retry_many_does_what_retry_does() {
     }
     let start = Timestamp::now();
     let references = jobs.iter().map(|claimed| claimed.lease.job).collect();
-    let answer = queue
+    let result = queue
         .store
         .retry_many(references, vec![Status::Dead, Status::Cancelled], policies(), DropSteps::None)
         .await
         .unwrap();
-    assert_eq!(answer, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 3, gone: 0, key_taken: 0, no_step: 0 });
     for claimed in &jobs {
         let stored = queue.job(&claimed.id).await;
         assert_eq!((stored.status, stored.completed_at), (Status::Pending, None));
@@ -36,12 +36,12 @@ async fn jobs_that_left_the_given_states_or_were_deleted_are_skipped() {
     let completed = queue.in_state(Status::Completed).await;
     let before = queue.all().await;
     let references = vec![cancelled.lease.job, completed.lease.job, queue.no_job().await];
-    let answer = queue
+    let result = queue
         .store
         .retry_many(references, vec![Status::Dead, Status::Completed], policies(), DropSteps::None)
         .await
         .unwrap();
-    assert_eq!(answer, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 0, gone: 3, key_taken: 0, no_step: 0 });
     assert_eq!(queue.all().await, before);
 }
 
@@ -54,9 +54,9 @@ async fn of_several_jobs_with_one_key_the_first_takes_it() {
         queue.store.cancel(&id).await.unwrap();
         references.push(queue.job(&id).await.reference);
     }
-    let answer =
+    let result =
         queue.store.retry_many(references.clone(), vec![Status::Cancelled], policies(), DropSteps::None).await.unwrap();
-    assert_eq!(answer, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0 });
+    assert_eq!(result, BulkResult { moved: 1, gone: 0, key_taken: 2, no_step: 0 });
     let states: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
     assert_eq!(states, [Status::Pending, Status::Cancelled, Status::Cancelled]);
 }

@@ -139,10 +139,10 @@ async fn a_schedule_stays_where_it_is_if_its_job_is_refused() {
 #[test]
 async fn an_error_is_new_once_and_ends_with_the_next_tick() {
     let queue = two().await;
-    assert!(queue.store.note_schedule_error("a", "no").await.unwrap());
-    assert!(!queue.store.note_schedule_error("a", "no").await.unwrap());
-    assert!(queue.store.note_schedule_error("a", "still no").await.unwrap());
-    assert!(!queue.store.note_schedule_error("none", "no").await.unwrap());
+    assert!(queue.store.record_schedule_error("a", "no").await.unwrap());
+    assert!(!queue.store.record_schedule_error("a", "no").await.unwrap());
+    assert!(queue.store.record_schedule_error("a", "still no").await.unwrap());
+    assert!(!queue.store.record_schedule_error("none", "no").await.unwrap());
     let seen = schedule(&queue, "a").await;
     assert_eq!(seen.error.as_deref(), Some("still no"));
     queue.store.tick(tick(&seen, slot(2), vec![])).await.unwrap();
@@ -163,11 +163,11 @@ async fn a_slot_whose_key_is_held_passes_without_a_job() {
 #[test]
 async fn the_parked_claim_takes_the_job_of_a_slot() {
     let queue = two().await;
-    let (parked, answer) = ParkedClaim::new(claim("work", 9));
+    let (parked, reply_rx) = ParkedClaim::new(claim("work", 9));
     queue.store.park_claim(parked);
     let later = NewJob { due: jobq_queue::Due::In(HOUR), ..job("work") };
     queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![job("work"), later])).await.unwrap();
-    assert_eq!(answer.await.unwrap().unwrap().jobs.len(), 1);
+    assert_eq!(reply_rx.await.unwrap().unwrap().jobs.len(), 1);
     let states: Vec<Status> = queue.all().await.iter().map(|job| job.status).collect();
     assert_eq!(states, [Status::Pending, Status::Running]);
 }

@@ -77,11 +77,11 @@ async fn prunable_matches_what_prune_deletes() {
     ] {
         let queue = Queue::fresh();
         queue.other_jobs().await;
-        let told = queue.store.prunable(retention).await.unwrap();
+        let outcome = queue.store.prunable(retention).await.unwrap();
         let before = queue.all().await.len();
         queue.prune(retention, usize::MAX).await;
-        assert_eq!(before - queue.all().await.len(), told.jobs.len());
-        for id in told.first {
+        assert_eq!(before - queue.all().await.len(), outcome.jobs.len());
+        for id in outcome.first {
             assert_eq!(queue.store.find(&id).await.unwrap(), None);
         }
     }

@@ -193,9 +193,9 @@ async fn steps_outlive_every_end_but_a_completion() {
         match end {
             "fail" => drop(store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap()),
             "snooze" => drop(store.snooze(receipt(&claimed), Duration::ZERO).await.unwrap()),
-            "give back" => drop(store.give_back(receipt(&claimed)).await.unwrap()),
+            "give back" => drop(store.requeue(receipt(&claimed)).await.unwrap()),
             "rescue" => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
-            _ => store.release(vec![claimed.lease.clone()]).await.unwrap(),
+            _ => store.unclaim(vec![claimed.lease.clone()]).await.unwrap(),
         }
         assert_eq!(names(&queue, &claimed).await, ["s"], "{end}");
     }
@@ -221,7 +221,7 @@ async fn steps_are_deleted_with_their_job() {
 }
 
 #[test]
-async fn a_retry_by_hand_keeps_the_steps_unless_it_says_so() {
+async fn a_manual_retry_keeps_the_steps_unless_it_says_so() {
     for (steps, left) in [
         (DropSteps::None, &["a", "b", "c"][..]),
         (DropSteps::From("b".into()), &["a"]),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jobq_queue::{
-    AfterTrip, AttemptFailure, Claimed, Dependency, Digest, DropSteps, GivenBack, Id, NewJob, Next, Outcome, Receipt,
+    AfterTrip, AttemptFailure, Claimed, Dependency, Digest, DropSteps, Id, NewJob, Next, Outcome, Receipt, Refund,
     Status, Timestamp, TrialAttempt, TrialRules, VersionRecord, VersionState,
 };
 
@@ -55,8 +55,8 @@ impl Queue {
         assert_eq!((versions[0].digest, versions[0].state), (OLD, VersionState::Good));
     }
 
-    async fn give_back(&self) -> GivenBack {
-        self.store.give_back_spent(job_type("work"), BAD).await.unwrap()
+    async fn refund_attempts(&self) -> Refund {
+        self.store.refund_attempts(job_type("work"), BAD).await.unwrap()
     }
 
     /// Three jobs that have crashed on the version, which is quarantined now. The last attempt was followed by `next`.
@@ -104,7 +104,10 @@ async fn a_quarantined_version_names_its_first_error() {
     let queue = Queue::fresh();
     let claimed = queue.quarantined(RETRY).await;
     let version = queue.version().await;
-    assert_eq!((version.state, version.trial.bad_in_a_row, version.owes), (VersionState::Quarantined, 3, true));
+    assert_eq!(
+        (version.state, version.trial.bad_in_a_row, version.has_pending_refund),
+        (VersionState::Quarantined, 3, true)
+    );
     let first = version.trial.first_bad.unwrap();
     assert_eq!((first.outcome, first.error), (Outcome::Trapped, format!("crash of {}", claimed[0].id)));
 }
@@ -156,44 +159,44 @@ async fn failed_and_dead_jobs_run_again_at_their_old_position() {
         let watch = queue.other_jobs().await;
         let jobs = queue.quarantined(next).await;
         let revived = if next == Next::Dead { 3 } else { 0 };
-        assert_eq!(queue.give_back().await, GivenBack { attempts: 3, revived, key_taken: 0 });
+        assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived, key_taken: 0 });
         for claimed in &jobs {
             let job = queue.job(&claimed.id).await;
             assert_eq!((job.status, job.attempts, job.completed_at), (Status::Pending, 0, None));
             assert_eq!(job.scheduled_at, claimed.scheduled_at);
             assert_eq!(queue.outcomes(&claimed.id).await, [Outcome::Trapped], "the ledger keeps what happened");
         }
-        assert_eq!(queue.give_back().await, GivenBack::default(), "only once");
-        assert!(!queue.version().await.owes);
+        assert_eq!(queue.refund_attempts().await, Refund::default(), "only once");
+        assert!(!queue.version().await.has_pending_refund);
         assert_eq!(queue.claim(9).await.len(), 3);
         watch.are_unchanged(&queue).await;
     }
 }
 
 #[test]
-async fn attempts_that_end_after_the_quarantine_are_given_back_too() {
+async fn attempts_that_end_after_the_quarantine_are_refunded_too() {
     let queue = Queue::fresh();
     let late = queue.running().await;
     queue.quarantined(RETRY).await;
-    queue.give_back().await;
+    queue.refund_attempts().await;
     queue.crash(&late, Outcome::Trapped, Next::Dead).await;
-    assert!(queue.version().await.owes);
-    assert_eq!(queue.give_back().await, GivenBack { attempts: 1, revived: 1, key_taken: 0 });
+    assert!(queue.version().await.has_pending_refund);
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 1, revived: 1, key_taken: 0 });
     assert_eq!(queue.attempts_of(&late.id).await, (Status::Pending, 0));
 }
 
 #[test]
-async fn the_attempts_of_a_running_job_are_given_back_when_it_has_ended() {
+async fn the_attempts_of_a_running_job_are_refunded_when_it_has_ended() {
     let queue = Queue::fresh();
     let first = queue.quarantined(RETRY).await.remove(0);
     let again = queue.claim(1).await.remove(0);
     assert_eq!((&again.id, again.attempt), (&first.id, 2));
-    assert_eq!(queue.give_back().await.attempts, 2, "of the two others");
+    assert_eq!(queue.refund_attempts().await.attempts, 2, "of the two others");
     // On another version.
     let failure = AttemptFailure { outcome: Outcome::Failed, error: "no".into(), next: RETRY };
     queue.store.fail(receipt(&again), failure).await.unwrap();
-    assert!(queue.version().await.owes);
-    assert_eq!(queue.give_back().await.attempts, 1);
+    assert!(queue.version().await.has_pending_refund);
+    assert_eq!(queue.refund_attempts().await.attempts, 1);
     assert_eq!(queue.attempts_of(&first.id).await, (Status::Failed, 1), "the attempt on the other version counts");
 }
 
@@ -219,7 +222,7 @@ async fn jobs_that_have_ended_for_another_reason_are_left_alone() {
         ended.push(queue.job(&again.id).await);
     }
     assert_eq!(queue.version().await.state, VersionState::Quarantined);
-    assert_eq!(queue.give_back().await, GivenBack::default());
+    assert_eq!(queue.refund_attempts().await, Refund::default());
     for before in ended {
         assert_eq!(queue.job(&before.id).await, before);
     }
@@ -237,23 +240,23 @@ async fn a_dead_job_whose_key_is_taken_stays_dead() {
         queue.crash(&other, Outcome::Trapped, Next::Dead).await;
     }
     queue.add(keyed("k")).await;
-    assert_eq!(queue.give_back().await, GivenBack { attempts: 2, revived: 2, key_taken: 1 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, key_taken: 1 });
     assert_eq!(queue.attempts_of(&held.id).await, (Status::Dead, 1));
 }
 
 #[test]
-async fn a_job_that_was_retried_by_hand_meanwhile_keeps_its_time() {
+async fn a_job_that_was_retried_manually_meanwhile_keeps_its_time() {
     let queue = Queue::fresh();
     let jobs = queue.quarantined(Next::Dead).await;
     queue.store.retry(&jobs[0].id, policies(), DropSteps::None).await.unwrap();
     let retried = queue.job(&jobs[0].id).await;
-    assert_eq!(queue.give_back().await, GivenBack { attempts: 3, revived: 2, key_taken: 0 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived: 2, key_taken: 0 });
     let job = queue.job(&jobs[0].id).await;
     assert_eq!((job.status, job.attempts, job.scheduled_at), (Status::Pending, 0, retried.scheduled_at));
 }
 
 #[test]
-async fn a_report_counts_and_gives_nothing_back() {
+async fn a_report_counts_and_refunds_nothing() {
     let queue = Queue::fresh();
     queue.store.activate_version(job_type("work"), BAD).await.unwrap();
     let rules = TrialRules { then: AfterTrip::Report, ..rules() };
@@ -264,7 +267,7 @@ async fn a_report_counts_and_gives_nothing_back() {
     }
     let version = queue.version().await;
     assert_eq!((version.state, version.trial.bad_in_a_row), (VersionState::Trial, 5));
-    assert_eq!(queue.give_back().await, GivenBack::default());
+    assert_eq!(queue.refund_attempts().await, Refund::default());
 }
 
 #[test]
@@ -306,7 +309,7 @@ async fn jobs_that_wait_for_a_revived_job_are_revived_too() {
     let child = queue.add(NewJob { after, ..job("child") }).await;
     queue.store.claim(claim("child", 1)).await.unwrap();
     assert_eq!(queue.job(&child).await.status, Status::Cancelled);
-    queue.give_back().await;
+    queue.refund_attempts().await;
     queue.store.claim(claim("child", 1)).await.unwrap();
     assert_eq!(queue.job(&child).await.status, Status::Pending);
 }

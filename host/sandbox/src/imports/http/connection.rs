@@ -63,7 +63,7 @@ enum Sender {
 }
 
 /// A request without a response.
-pub(super) struct Unanswered {
+pub(super) struct NoResponse {
     pub(super) error: hyper::Error,
     /// The request, if nothing of it was written.
     pub(super) unsent: Option<Request<RequestBody>>,
@@ -100,7 +100,7 @@ impl Connection {
         &mut self,
         request: Request<RequestBody>,
         origin: &Origin,
-    ) -> Result<Response<Incoming>, Box<Unanswered>> {
+    ) -> Result<Response<Incoming>, Box<NoResponse>> {
         let request = self.fitted(request, origin);
         self.received.store(false, Ordering::Release);
         let sent = match &mut self.sender {
@@ -111,7 +111,7 @@ impl Connection {
             let unsent = error.take_message();
             // Over HTTP/2, other responses are received too.
             let received = !self.is_http2() && self.received.load(Ordering::Acquire);
-            Box::new(Unanswered { error: error.into_error(), unsent, received })
+            Box::new(NoResponse { error: error.into_error(), unsent, received })
         })
     }
 

@@ -36,7 +36,7 @@ pub(crate) enum Failure {
     /// The certificate authorities of the system can't be loaded.
     Authorities,
     /// The pause between two bytes is longer than the guest allows.
-    Silence,
+    ReadTimeout,
     /// The limit.
     RequestTooLarge(u64),
     /// The limit.
@@ -76,7 +76,7 @@ impl SendError {
     }
 
     pub(super) fn silence(origin: &Origin) -> Self {
-        Self::new(Failure::Silence, format!("{origin} sent nothing in time"))
+        Self::new(Failure::ReadTimeout, format!("{origin} sent nothing in time"))
     }
 
     pub(super) fn response_too_large(origin: &Origin, max: u64) -> Self {
@@ -149,7 +149,7 @@ impl From<SendError> for WasiError {
             Failure::Certificate => Self::TlsCertificateError,
             Failure::Handshake => Self::TlsProtocolError,
             Failure::Authorities => Self::ConfigurationError,
-            Failure::Silence => Self::ConnectionReadTimeout,
+            Failure::ReadTimeout => Self::ConnectionReadTimeout,
             Failure::RequestTooLarge(limit) => Self::HttpRequestBodySize(Some(limit)),
             Failure::ResponseTooLarge(limit) => Self::HttpResponseBodySize(Some(limit)),
             Failure::HeadTooLarge => Self::HttpResponseHeaderSectionSize(Some(MAX_HEAD as u32)),

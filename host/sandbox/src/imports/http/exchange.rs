@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use wasmtime_wasi_http::RequestOptions;
 
 use super::connect::connect;
-use super::connection::{Connection, Unanswered};
+use super::connection::{Connection, NoResponse};
 use super::errors::{MAX_HEADERS, SendError};
 use super::policy::HttpPolicy;
 use super::pool::{Key, Lease};
@@ -56,7 +56,7 @@ pub(super) async fn exchange(
     slot: OpenConnection,
 ) -> Result<Response<ResponseBody>, SendError> {
     let timeouts = Timeouts::new(options, policy.deadline);
-    let (response, lease) = answer(request, &origin, &timeouts, &policy, &network).await?;
+    let (response, lease) = await_response(request, &origin, &timeouts, &policy, &network).await?;
     if response.headers().len() > MAX_HEADERS {
         return Err(SendError::head_too_large(&origin));
     }
@@ -66,7 +66,7 @@ pub(super) async fn exchange(
 }
 
 /// The head of the response, with its connection.
-async fn answer(
+async fn await_response(
     mut request: Request<RequestBody>,
     origin: &Origin,
     timeouts: &Timeouts,
@@ -78,14 +78,14 @@ async fn answer(
         let copy = copy_of(&request);
         match head(&mut lease, request, origin, timeouts.first_byte).await? {
             Ok(response) => return Ok((response, lease)),
-            Err(unanswered) => request = again(*unanswered, copy, origin)?,
+            Err(no_response) => request = again(*no_response, copy, origin)?,
         }
     }
     let opened = connect(origin, policy, network, timeouts.connected).await?;
     let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, origin))?;
     let mut lease = network.pool.adopt(key, connection);
     let response = head(&mut lease, request, origin, timeouts.first_byte).await?;
-    Ok((response.map_err(|unanswered| SendError::hyper(&unanswered.error, origin))?, lease))
+    Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, lease))
 }
 
 /// Waits for the head of the response.
@@ -94,7 +94,7 @@ async fn head(
     request: Request<RequestBody>,
     origin: &Origin,
     first_byte: Duration,
-) -> Result<Result<Response<Incoming>, Box<Unanswered>>, SendError> {
+) -> Result<Result<Response<Incoming>, Box<NoResponse>>, SendError> {
     timeout_at(Instant::now() + first_byte, lease.send(request)).await.map_err(|_| SendError::silence(origin))
 }
 
@@ -111,11 +111,11 @@ fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
 /// The request to send once more over a new connection. Servers close idle connections at any time, and a request may
 /// cross with that.
 fn again(
-    unanswered: Unanswered,
+    no_response: NoResponse,
     copy: Option<Request<RequestBody>>,
     origin: &Origin,
 ) -> Result<Request<RequestBody>, SendError> {
-    let Unanswered { error, unsent, received } = unanswered;
+    let NoResponse { error, unsent, received } = no_response;
     let own_fault = error.is_user();
     unsent.or(copy.filter(|_| !received && !own_fault)).ok_or_else(|| SendError::hyper(&error, origin))
 }

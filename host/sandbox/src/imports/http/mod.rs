@@ -148,7 +148,7 @@ impl HttpGate {
         self.secrets.found_in(&String::from_utf8_lossy(value.as_bytes())).is_some()
     }
 
-    /// Sends a request with a whole body, if it is allowed. Call [`answered`](Self::answered) afterwards.
+    /// Sends a request with a whole body, if it is allowed. Call [`on_response`](Self::on_response) afterwards.
     pub(crate) fn send(&mut self, request: Request<Bytes>) -> Result<Sending, SendError> {
         let origin = Origin::of(request.uri()).ok();
         let sending = self.start(request.map(RequestBody::whole), RequestOptions::default())?;
@@ -157,7 +157,7 @@ impl HttpGate {
     }
 
     /// The guest has got its response, or an error.
-    pub(crate) fn answered(&mut self) {
+    pub(crate) fn on_response(&mut self) {
         self.waiting = None;
     }
 

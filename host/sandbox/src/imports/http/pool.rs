@@ -13,7 +13,7 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
-use super::connection::{Connection, MAX_STREAMS, Unanswered};
+use super::connection::{Connection, MAX_STREAMS, NoResponse};
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
@@ -150,13 +150,13 @@ pub(super) struct Lease {
 }
 
 impl Lease {
-    pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<Unanswered>> {
+    pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<NoResponse>> {
         self.retirement.body_sent = request.body().sent();
         self.connection.send(request, &self.key.origin).await
     }
 
     /// Keeps the connection for the next request, now that the response has been read.
-    pub(super) fn give_back(self) {
+    pub(super) fn check_in(self) {
         let Self { retirement, connection, key } = self;
         if retirement.body_sent.load(Ordering::Acquire) {
             retirement.pool.keep(key, connection);

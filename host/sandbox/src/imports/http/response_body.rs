@@ -57,7 +57,7 @@ impl ResponseBody {
 
     fn end(&mut self) {
         if let Some((lease, _slot)) = self.used.take() {
-            lease.give_back();
+            lease.check_in();
         }
     }
 }

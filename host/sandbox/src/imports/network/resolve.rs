@@ -31,11 +31,11 @@ impl Resolver for SystemResolver {
     async fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
         let permit = LOOKUPS.acquire().await.map_err(io::Error::other)?;
         let name = name.to_owned();
-        let looking = tokio::task::spawn_blocking(move || {
+        let lookup_task = tokio::task::spawn_blocking(move || {
             let _permit = permit;
             Ok((name.as_str(), 0).to_socket_addrs()?.map(|found| found.ip()).collect())
         });
-        looking.await.unwrap_or_else(|error| Err(io::Error::other(error)))
+        lookup_task.await.unwrap_or_else(|error| Err(io::Error::other(error)))
     }
 }
 

@@ -115,7 +115,9 @@ impl Connection {
         let mut buffer = ReadBuf::new(&mut bytes);
         match ready!(Pin::new(&mut self.stream).poll_read(context, &mut buffer)) {
             Ok(()) if buffer.filled().is_empty() => self.receiving = Direction::Closed,
-            Ok(()) if !self.shared.count(buffer.filled().len()) => self.receiving = Direction::Failed(too_much()),
+            Ok(()) if !self.shared.count(buffer.filled().len()) => {
+                self.receiving = Direction::Failed(transfer_limit_error())
+            }
             Ok(()) => self.received = Bytes::copy_from_slice(buffer.filled()),
             Err(error) => self.receiving = Direction::Failed(error),
         }
@@ -157,7 +159,7 @@ impl Connection {
             return Err(StreamError::trap("the guest writes more than `check-write` has permitted"));
         }
         if !self.shared.count(bytes.len()) {
-            self.sending = Direction::Failed(too_much());
+            self.sending = Direction::Failed(transfer_limit_error());
             return Err(self.sending.error());
         }
         self.unsent = bytes;
@@ -175,7 +177,7 @@ fn now() -> Context<'static> {
     Context::from_waker(Waker::noop())
 }
 
-fn too_much() -> io::Error {
+fn transfer_limit_error() -> io::Error {
     io::Error::new(ErrorKind::QuotaExceeded, "more than `max_transfer` allows")
 }
 

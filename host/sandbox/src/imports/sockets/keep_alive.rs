@@ -7,7 +7,7 @@ use rustix::net::sockopt;
 use tokio::net::TcpStream;
 
 /// The longest time that Linux accepts.
-const LONGEST: Duration = Duration::from_secs(32_767);
+const MAX_DURATION: Duration = Duration::from_secs(32_767);
 
 /// The options as the guest sees them, at first those of Linux.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +29,7 @@ impl Default for KeepAlive {
 
 impl KeepAlive {
     pub(super) fn apply(&self, tcp: &TcpStream) -> io::Result<()> {
-        let within = |time: Duration| time.clamp(Duration::from_secs(1), LONGEST);
+        let within = |time: Duration| time.clamp(Duration::from_secs(1), MAX_DURATION);
         sockopt::set_tcp_keepidle(tcp, within(self.idle))?;
         sockopt::set_tcp_keepintvl(tcp, within(self.interval))?;
         sockopt::set_tcp_keepcnt(tcp, self.count.clamp(1, 127))?;

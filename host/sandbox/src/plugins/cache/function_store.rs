@@ -27,7 +27,7 @@ pub(crate) const EXTENSION: &str = "functions";
 const MAX_SEGMENTS: usize = 32;
 
 /// Fewer bytes of new functions aren't written: compiling them again takes a tenth of a second.
-const WORTH_WRITING: u64 = 256 << 10;
+const MIN_WRITE_BYTES: u64 = 256 << 10;
 
 /// The last bytes of a segment: the size of its index, the SHA-256 of its index, and this.
 const MAGIC: &[u8; 8] = b"jobqfn01";
@@ -38,7 +38,7 @@ type Sum = [u8; 32];
 
 /// Where a function is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
+struct Location {
     offset: u64,
     len: u32,
     sum: Sum,
@@ -60,7 +60,7 @@ pub(crate) struct FunctionStore {
 #[derive(Debug)]
 struct Segment {
     file: File,
-    functions: HashMap<Sum, Place>,
+    functions: HashMap<Sum, Location>,
     was_useful: AtomicBool,
 }
 
@@ -111,7 +111,7 @@ impl FunctionStore {
 
     fn write_new(&self) -> io::Result<()> {
         let mut new = self.new.lock();
-        if new.len < WORTH_WRITING || new.has_failed {
+        if new.len < MIN_WRITE_BYTES || new.has_failed {
             return Ok(());
         }
         let index = std::mem::take(&mut new.index);
@@ -143,9 +143,9 @@ impl CacheStore for FunctionStore {
             new.has_failed = true;
             return false;
         }
-        let place = Place { offset: new.len, len, sum: Sha256::digest(&value).into() };
+        let location = Location { offset: new.len, len, sum: Sha256::digest(&value).into() };
         new.len += u64::from(len);
-        place.write(key, &mut new.index);
+        location.write(key, &mut new.index);
         true
     }
 }
@@ -166,15 +166,15 @@ impl Segment {
         if magic != MAGIC || Sha256::digest(&index).as_slice() != sum {
             return Err(damaged());
         }
-        let functions = index.chunks_exact(RECORD).filter_map(Place::read).collect();
+        let functions = index.chunks_exact(RECORD).filter_map(Location::read).collect();
         Ok(Self { file, functions, was_useful: AtomicBool::new(false) })
     }
 
     fn get(&self, key: &Sum) -> Option<Vec<u8>> {
-        let place = self.functions.get(key)?;
-        let mut function = vec![0; place.len as usize];
-        self.file.read_exact_at(&mut function, place.offset).ok()?;
-        if Sum::from(Sha256::digest(&function)) != place.sum {
+        let location = self.functions.get(key)?;
+        let mut function = vec![0; location.len as usize];
+        self.file.read_exact_at(&mut function, location.offset).ok()?;
+        if Sum::from(Sha256::digest(&function)) != location.sum {
             return None;
         }
         self.was_useful.store(true, Ordering::Relaxed);
@@ -182,7 +182,7 @@ impl Segment {
     }
 }
 
-impl Place {
+impl Location {
     fn write(self, key: Sum, index: &mut Vec<u8>) {
         index.extend(key);
         index.extend(self.offset.to_le_bytes());
@@ -194,9 +194,9 @@ impl Place {
         let (key, rest) = record.split_first_chunk::<32>()?;
         let (offset, rest) = rest.split_first_chunk::<8>()?;
         let (len, sum) = rest.split_first_chunk::<4>()?;
-        let place =
+        let location =
             Self { offset: u64::from_le_bytes(*offset), len: u32::from_le_bytes(*len), sum: sum.try_into().ok()? };
-        Some((*key, place))
+        Some((*key, location))
     }
 }
 
@@ -214,7 +214,7 @@ fn segments(dir: &Path) -> Vec<(SystemTime, PathBuf)> {
 mod tests {
     use super::*;
 
-    const LARGE: usize = WORTH_WRITING as usize;
+    const LARGE: usize = MIN_WRITE_BYTES as usize;
 
     fn write(dir: &Path, settings: &str, key: u8, value: u8) {
         let store = FunctionStore::open(dir, settings).unwrap();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn segments_that_were_of_no_use_for_longest_are_deleted() {
+    fn segments_that_were_least_recently_used_are_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let long_ago = SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(1);
         for key in 0..=MAX_SEGMENTS as u8 {

@@ -32,12 +32,12 @@ pub(crate) enum NotPrivate {
         path.display(), file.display()
     )]
     Shared { path: PathBuf, file: PathBuf },
-    #[error("{}", foreign(path, owner, *is_root))]
-    Foreign { path: PathBuf, owner: String, is_root: bool },
+    #[error("{}", wrong_owner(path, owner, *is_root))]
+    WrongOwner { path: PathBuf, owner: String, is_root: bool },
 }
 
 /// What another user's directory means. Root is refused too: the owner could make root run any code.
-fn foreign(path: &Path, owner: &str, is_root: bool) -> String {
+fn wrong_owner(path: &Path, owner: &str, is_root: bool) -> String {
     let path = path.display();
     if is_root {
         format!(
@@ -67,7 +67,7 @@ pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
         return Err(io::Error::from(io::ErrorKind::NotADirectory).into());
     }
     if meta.uid() != user.uid {
-        return Err(user.foreign(dir, meta.uid()));
+        return Err(user.wrong_owner(dir, meta.uid()));
     }
     if meta.mode() & 0o022 != 0 {
         return Err(NotPrivate::Open);
@@ -111,8 +111,8 @@ impl User {
         Self { uid, users: read("/etc/passwd"), groups: read("/etc/group") }
     }
 
-    fn foreign(&self, path: &Path, owner: u32) -> NotPrivate {
-        NotPrivate::Foreign { path: path.to_path_buf(), owner: self.name_of(owner), is_root: self.uid == 0 }
+    fn wrong_owner(&self, path: &Path, owner: u32) -> NotPrivate {
+        NotPrivate::WrongOwner { path: path.to_path_buf(), owner: self.name_of(owner), is_root: self.uid == 0 }
     }
 
     /// Fails if others could replace `path`, because they own or can write to one of its parents.
@@ -120,7 +120,7 @@ impl User {
         for parent in path.ancestors().skip(1) {
             let meta = fs::symlink_metadata(parent)?;
             if meta.uid() != self.uid && meta.uid() != 0 {
-                return Err(self.foreign(parent, meta.uid()));
+                return Err(self.wrong_owner(parent, meta.uid()));
             }
             if let Some(how) = self.writable_by(&meta) {
                 return Err(NotPrivate::Replaceable { path: parent.to_path_buf(), how });
@@ -231,10 +231,10 @@ mod tests {
     fn another_users_directory_is_refused_with_its_owner() {
         let users = "root:x:0:0:root:/root:/bin/sh\njobq:x:998:998::/var/lib/jobq:\n".to_owned();
         let of = |uid| User { uid, users: users.clone(), groups: String::new() };
-        let as_root = of(0).foreign(Path::new("/var/lib/jobq/.jobq/cache"), 998).to_string();
+        let as_root = of(0).wrong_owner(Path::new("/var/lib/jobq/.jobq/cache"), 998).to_string();
         assert!(as_root.starts_with("`/var/lib/jobq/.jobq/cache` belongs to the user `jobq` (uid 998)"), "{as_root}");
         assert!(as_root.contains("root does not run code that another user can change"), "{as_root}");
-        let as_user = of(1000).foreign(Path::new("/cache"), 4711).to_string();
+        let as_user = of(1000).wrong_owner(Path::new("/cache"), 4711).to_string();
         assert!(
             as_user.starts_with("`/cache` belongs to the user with uid 4711; set `plugins.cache_dir`"),
             "{as_user}"

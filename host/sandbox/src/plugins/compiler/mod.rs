@@ -25,7 +25,7 @@ use crate::{LoadError, Metering, Sandbox};
 const MAX_STDERR: u64 = 16 << 10;
 
 /// The smallest component whose functions are stored. Smaller ones compile in a second or two.
-const WORTH_STORING: u64 = 1 << 20;
+const MIN_COMPONENT_BYTES: u64 = 1 << 20;
 
 /// The most threads on which one component is compiled.
 const MAX_THREADS: usize = 4;
@@ -41,7 +41,7 @@ const ALLOCATION_FAILED: &str = "memory allocation of ";
 pub enum CompileError {
     /// It isn't valid.
     #[error(transparent)]
-    Unfit(#[from] LoadError),
+    Invalid(#[from] LoadError),
     /// Compiling it needs too much memory.
     #[error(
         "compiling it needs more than {}, the most memory that the compiler may use; remove code that it does not need, \
@@ -67,12 +67,12 @@ pub enum CompileError {
     #[error("the compiler panicked; please report this bug: {0}")]
     Panicked(String),
     /// The compiler ended in another way.
-    #[error("the process that compiled it {how}; please report this bug{}", after_colon(said))]
+    #[error("the process that compiled it {how}; please report this bug{}", after_colon(stderr_text))]
     Crashed {
         /// How it ended.
         how: String,
         /// What it printed.
-        said: String,
+        stderr_text: String,
     },
     /// The process can't be started.
     #[error("cannot start `{}` to compile it: {source}", program.display())]
@@ -152,7 +152,7 @@ impl Compiler {
             Some(program) => {
                 let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
                 let (limits, len) = (program.limits.clone(), component.len() as u64);
-                let dir = cache.dir().filter(|_| len >= WORTH_STORING);
+                let dir = cache.dir().filter(|_| len >= MIN_COMPONENT_BYTES);
                 let functions = dir.map(|dir| {
                     let settings = sandbox.settings_hash(metering).map_err(LoadError::from)?;
                     Ok::<_, CompileError>(Functions { dir: dir.to_path_buf(), settings })
@@ -176,7 +176,7 @@ impl Compiler {
         self.children.lock().add(id, &child);
         // If this fails, the process has ended, and its status says why.
         _ = send(request, component, &mut stdin);
-        let said = stderr.map(read_start).transpose()?.unwrap_or_default();
+        let stderr_text = stderr.map(read_start).transpose()?.unwrap_or_default();
         let status = child.lock().wait();
         self.children.lock().running.remove(&id);
         drop(stdin);
@@ -185,7 +185,7 @@ impl Compiler {
         match status.code() {
             Some(0) => Ok(Compiled::InFile(output)),
             Some(code) if code == i32::from(REFUSED) => Err(refused(output, &request.limits)?),
-            _ => Err(ended(status, &said, &request.limits)),
+            _ => Err(ended(status, &stderr_text, &request.limits)),
         }
     }
 
@@ -255,9 +255,9 @@ fn refused(output: File, limits: &CompileLimits) -> io::Result<CompileError> {
     })
 }
 
-fn ended(status: ExitStatus, said: &str, limits: &CompileLimits) -> CompileError {
+fn ended(status: ExitStatus, stderr_text: &str, limits: &CompileLimits) -> CompileError {
     let is = |signal: Signal| status.signal() == Some(signal.as_raw());
-    if said.contains(ALLOCATION_FAILED) {
+    if stderr_text.contains(ALLOCATION_FAILED) {
         CompileError::OutOfMemory(limits.memory)
     } else if is(Signal::XCPU) {
         CompileError::TooSlow(limits.cpu_time)
@@ -268,12 +268,12 @@ fn ended(status: ExitStatus, said: &str, limits: &CompileLimits) -> CompileError
     {
         CompileError::Interrupted(signal)
     } else if status.code() == Some(PANICKED) {
-        CompileError::Panicked(said.to_owned())
+        CompileError::Panicked(stderr_text.to_owned())
     } else {
         let how = match (status.code(), status.signal()) {
             (Some(code), _) => format!("exited with status {code}"),
             (None, signal) => format!("was ended by signal {}", signal.unwrap_or_default()),
         };
-        CompileError::Crashed { how, said: said.to_owned() }
+        CompileError::Crashed { how, stderr_text: stderr_text.to_owned() }
     }
 }

@@ -39,14 +39,14 @@ impl World<'_> {
             let group = self.table.find(&job.id).and_then(|row| row.group.clone());
             let (quota, group) = match TYPES[kind].gate {
                 Gate::Total => (TYPES[kind].limits().total, None),
-                Gate::PerKey if group.is_some() => (TYPES[kind].limits().per_key, group),
-                Gate::PerKey | Gate::None => continue,
+                Gate::PerGroup if group.is_some() => (TYPES[kind].limits().per_group, group),
+                Gate::PerGroup | Gate::None => continue,
             };
             let is_like = |row: &&jobq_queue::Job| {
                 row.job_type == job.job_type.as_str() && (group.is_none() || row.group == group)
             };
             let running = self.table.running().filter(is_like).count();
-            if quota.max_running.is_some_and(|most| running > most.get() as usize) {
+            if quota.max_running.is_some_and(|max| running > max.get() as usize) {
                 return Err(format!("I16: {running} jobs of `{}` run, group {group:?}", job.job_type));
             }
             let Some(rate) = quota.rate else { continue };
@@ -82,7 +82,7 @@ impl World<'_> {
 
     pub(super) fn check(&mut self) -> Check {
         self.schedule(self.now + Duration::from_millis(40), WorldEvent::Check);
-        if self.trouble_until + RECOVERY > self.now {
+        if self.fault_until + RECOVERY > self.now {
             self.reset_busy_since();
             return Ok(());
         }

@@ -55,9 +55,9 @@ impl World<'_> {
                 let delay = self.micros(if is_delayed { 1..2_500_000 } else { 1..300 });
                 self.schedule_in(daemon, delay, ProcessEvent::FirstPoll(Box::new(job)));
             }
-            Action::Release(leases) => {
+            Action::Unclaim(leases) => {
                 process.open += 1;
-                self.call(daemon, Call::Release(leases));
+                self.call(daemon, Call::Unclaim(leases));
             }
         }
     }

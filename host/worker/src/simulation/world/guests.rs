@@ -31,7 +31,7 @@ impl World<'_> {
             }
             Start::TooLate => {
                 process.take(Event::NotStarted(job.job_type), now);
-                self.call(daemon, Call::Release(vec![job.lease]));
+                self.call(daemon, Call::Unclaim(vec![job.lease]));
                 return Ok(());
             }
         }
@@ -48,7 +48,7 @@ impl World<'_> {
             _ => self.micros(TYPES[kind].micros.clone()),
         };
         self.schedule_in(daemon, duration, ProcessEvent::GuestEnds(key));
-        self.step_on(daemon, key)
+        self.advance_steps(daemon, key)
     }
 
     /// I3 and I13, before a guest starts.
@@ -67,9 +67,9 @@ impl World<'_> {
     fn supersede(&mut self, daemon: usize, (job, token): Key) {
         let now = self.now;
         for (other, process) in self.daemons.iter_mut().enumerate() {
-            let most = if other == daemon { MAX_OVERLAP_HERE } else { MAX_OVERLAP_ELSEWHERE };
+            let max = if other == daemon { MAX_OVERLAP_HERE } else { MAX_OVERLAP_ELSEWHERE };
             for (_, guest) in process.iter_mut().flat_map(|process| process.guests.range_mut((job, 0)..(job, token))) {
-                guest.end_by = Some(guest.end_by.unwrap_or(Duration::MAX).min(now + most));
+                guest.end_by = Some(guest.end_by.unwrap_or(Duration::MAX).min(now + max));
             }
         }
     }
@@ -105,8 +105,8 @@ impl World<'_> {
         let (now, chance) = (self.instant(), self.chance(key));
         let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
         let Some(Guest { job, started, end_by, .. }) = process.guests.remove(&key) else { return Ok(()) };
-        let held_up_until = self.stalled_until.max(process.frozen_until.unwrap_or_default()) + MAX_OVERLAP_ELSEWHERE;
-        if let Some(end_by) = end_by.filter(|end_by| self.now > *end_by && self.now > held_up_until) {
+        let blocked_until = self.stalled_until.max(process.frozen_until.unwrap_or_default()) + MAX_OVERLAP_ELSEWHERE;
+        if let Some(end_by) = end_by.filter(|end_by| self.now > *end_by && self.now > blocked_until) {
             let late = self.now - end_by;
             return Err(format!("overlap: an attempt of {} went on beside the next one, {late:?} too long", job.id));
         }

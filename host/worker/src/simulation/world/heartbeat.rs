@@ -48,10 +48,10 @@ impl World<'_> {
     }
 
     /// A rescue was answered: how many jobs were rescued, and whether any job runs now.
-    pub(super) fn rescued(&mut self, daemon: usize, answer: Option<(usize, bool)>) {
+    pub(super) fn rescued(&mut self, daemon: usize, reply: Option<(usize, bool)>) {
         let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return };
-        match answer {
+        match reply {
             None => process.heartbeat.failed(now),
             Some((rescued, has_running)) => {
                 process.heartbeat.set_idle(process.leases.all().is_empty() && !has_running);

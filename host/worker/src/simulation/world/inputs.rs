@@ -26,9 +26,9 @@ impl World<'_> {
             }
             Input::SetClock { by } => self.set_clock(self.clock.0 + by),
             Input::PowerCut { down, clock } => self.power_cut(down, clock),
-            Input::Lock { pause } => self.trouble(pause, |world, until| world.locked_until = until),
-            Input::Fail { pause } => self.trouble(pause, |world, until| world.failing_until = until),
-            Input::LoseAnswers { pause } => self.trouble(pause, |world, until| world.losing_until = until),
+            Input::Lock { pause } => self.inject_fault(pause, |world, until| world.locked_until = until),
+            Input::Fail { pause } => self.inject_fault(pause, |world, until| world.failing_until = until),
+            Input::LoseReplies { pause } => self.inject_fault(pause, |world, until| world.losing_until = until),
             Input::Unserve { daemon, kind, pause } => {
                 self.serve(daemon, kind, false);
                 self.schedule(self.now + pause, WorldEvent::ServedTypes(daemon, kind));
@@ -37,10 +37,10 @@ impl World<'_> {
         }
     }
 
-    fn trouble(&mut self, pause: Duration, begin: impl Fn(&mut Self, Duration)) {
+    fn inject_fault(&mut self, pause: Duration, begin: impl Fn(&mut Self, Duration)) {
         let until = self.now + pause;
         begin(self, until);
-        self.trouble_until = self.trouble_until.max(until);
+        self.fault_until = self.fault_until.max(until);
         self.stalled_until = self.stalled_until.max(until);
     }
 
@@ -64,7 +64,7 @@ impl World<'_> {
         self.clock_set_at = Some(now);
         self.claimed_at.clear();
         // Earlier leases may expire at once or far too late, which is not the daemons' fault.
-        self.trouble_until = self.trouble_until.max(self.now + LEASE);
+        self.fault_until = self.fault_until.max(self.now + LEASE);
     }
 
     fn enqueue(&mut self, via: Option<usize>, jobs: &[Job]) {
@@ -101,8 +101,8 @@ impl World<'_> {
         let Some((number, claim)) = process.parked.take() else { return };
         let claims = self.table.claim(&claim, self.timestamp());
         let delay = self.micros(20..5_000);
-        let answer = Answer::Claim(number, self.instant(), Some(claims));
-        self.schedule_in(daemon, delay, ProcessEvent::Answer(Box::new(answer)));
+        let reply = Reply::Claim(number, self.instant(), Some(claims));
+        self.schedule_in(daemon, delay, ProcessEvent::Reply(Box::new(reply)));
     }
 
     /// Every daemon notices a change of the queue a little later. One notice stands for all changes before it.

@@ -22,8 +22,8 @@ use jobq_queue::{
 };
 use jobq_sandbox::GuestOutcome as End;
 
-use self::steps::StepTruth;
-use self::store::{Answer, Call};
+use self::steps::ActualStep;
+use self::store::{Call, Reply};
 use super::daemon::{Daemon, Guest, GuestSteps, Key, LEASE, Stopping, job_type, key};
 use super::script::{Gate, Input, Job, Script, TYPES};
 use crate::JobTypeOptions;
@@ -37,10 +37,10 @@ use crate::maintenance::reaper;
 const RECOVERY: Duration = Duration::from_secs(6);
 
 /// How long after the end of the script every job must have ended.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A history with more steps than this is in an endless loop.
-const MOST_STEPS: u64 = 60_000;
+const MAX_STEPS: u64 = 60_000;
 
 enum WorldEvent {
     Input(usize),
@@ -64,7 +64,7 @@ enum ProcessEvent {
     Beat,
     /// The store executes a call that was made at this instant.
     Call(Instant, Box<Call>),
-    Answer(Box<Answer>),
+    Reply(Box<Reply>),
     /// The task of an attempt runs for the first time.
     FirstPoll(Box<Claimed>),
     GuestEnds(Key),
@@ -101,7 +101,7 @@ pub(super) struct World<'s> {
     locked_until: Duration,
     failing_until: Duration,
     losing_until: Duration,
-    trouble_until: Duration,
+    fault_until: Duration,
     /// The end of the last failure that keeps daemons from renewing leases.
     stalled_until: Duration,
     clock_set_at: Option<Instant>,
@@ -115,7 +115,7 @@ pub(super) struct World<'s> {
     /// When jobs with a rate were claimed, by type and group.
     claimed_at: BTreeMap<(usize, Option<String>), Vec<i64>>,
     /// What happened to the steps of each job.
-    steps: BTreeMap<(jobq_queue::JobRef, usize), StepTruth>,
+    steps: BTreeMap<(jobq_queue::JobRef, usize), ActualStep>,
     verbose: bool,
 }
 
@@ -146,15 +146,15 @@ impl<'s> World<'s> {
             world.now = world.now.max(at);
             steps += 1;
             world.step(what)?;
-            if steps > MOST_STEPS {
+            if steps > MAX_STEPS {
                 return Err(format!("spins: {steps} steps in {:?}: {:?}", world.now, world.dispatchers()));
             }
             if world.now > end && world.is_settled() {
                 return world.final_check().map(|()| steps);
             }
-            if world.now > end + PATIENCE {
+            if world.now > end + TIMEOUT {
                 return Err(format!(
-                    "starved: {PATIENCE:?} after the end of the script, not every job has ended: {}",
+                    "starved: {TIMEOUT:?} after the end of the script, not every job has ended: {}",
                     world.unfinished()
                 ));
             }
@@ -187,7 +187,7 @@ impl<'s> World<'s> {
             locked_until: Duration::ZERO,
             failing_until: Duration::ZERO,
             losing_until: Duration::ZERO,
-            trouble_until: Duration::ZERO,
+            fault_until: Duration::ZERO,
             stalled_until: Duration::ZERO,
             clock_set_at: None,
             clock_swung_at: None,
@@ -298,7 +298,7 @@ impl<'s> World<'s> {
             ProcessEvent::Beat if process.next_beat.is_some_and(|next| next <= self.now) => self.beat(daemon),
             ProcessEvent::Beat => return Ok(()),
             ProcessEvent::Call(asked, call) => return self.execute(daemon, asked, *call),
-            ProcessEvent::Answer(answer) => return self.answered(daemon, *answer),
+            ProcessEvent::Reply(reply) => return self.on_reply(daemon, *reply),
             ProcessEvent::FirstPoll(job) => self.start_attempt(daemon, *job)?,
             ProcessEvent::GuestEnds(key) if self.waits_for_steps(daemon, key) => {
                 self.schedule_in(daemon, Duration::from_millis(20), ProcessEvent::GuestEnds(key));

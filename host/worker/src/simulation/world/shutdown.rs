@@ -38,7 +38,7 @@ impl World<'_> {
 
     pub(super) fn stop_if_ended(&mut self, daemon: usize) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
-        if process.stopping.is_some() && process.open == 0 && process.dispatch.is_wound_down() {
+        if process.stopping.is_some() && process.open == 0 && process.dispatch.is_shut_down() {
             return self.stop_event(daemon, StopEvent::AllEnded);
         }
         Ok(())
@@ -56,9 +56,9 @@ impl World<'_> {
             return Err(format!("I13: a stop with a grace of {:?} took {took:?}", stopping.grace));
         }
         let left = self.running_of(&process.name).count();
-        let had_trouble = self.trouble_until + RECOVERY > stopping.since || was_frozen;
+        let had_fault = self.fault_until + RECOVERY > stopping.since || was_frozen;
         // A runtime that is delayed for longer than the shutdown takes has not started these, and cannot give them back.
-        if left > process.unpolled.len() && !had_trouble {
+        if left > process.unpolled.len() && !had_fault {
             return Err(format!("I13: {} left {} jobs running", process.name, left));
         }
         if left > 0 {

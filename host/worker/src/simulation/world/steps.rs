@@ -7,18 +7,18 @@ use jobq_queue::{StepBegin, StepFinish, StepWrite, StoredStep};
 
 use super::*;
 use crate::StepReuse;
-use crate::machine::steps::{Begin, StepBook};
+use crate::machine::steps::{Begin, StepCache};
 
 /// A call of a guest about the step that it is at.
 pub(super) struct StepCall {
     lease: Lease,
     attempt: u32,
     step: usize,
-    what: What,
+    what: StepOperation,
 }
 
 #[derive(Clone, Copy)]
-enum What {
+enum StepOperation {
     Load,
     Begin { position: u32 },
     Finish,
@@ -31,7 +31,7 @@ pub(super) enum StepReply {
 
 /// What really happened to a step, whatever the table says.
 #[derive(Default)]
-pub(super) struct StepTruth {
+pub(super) struct ActualStep {
     /// The attempts that had its effect.
     effects: BTreeSet<i64>,
     /// The attempt that recorded its value, which is its token.
@@ -40,7 +40,7 @@ pub(super) struct StepTruth {
 
 impl World<'_> {
     /// Goes on with the steps of a guest, until it has to wait for the store.
-    pub(super) fn step_on(&mut self, daemon: usize, key: Key) -> Check {
+    pub(super) fn advance_steps(&mut self, daemon: usize, key: Key) -> Check {
         loop {
             let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
             let Some(guest) = process.guests.get_mut(&key) else { return Ok(()) };
@@ -49,7 +49,7 @@ impl World<'_> {
             }
             let (step, has_steps) = (guest.steps.at, guest.job.has_steps);
             if guest.steps.book.is_none() && has_steps {
-                self.call_step(daemon, key, What::Load);
+                self.call_step(daemon, key, StepOperation::Load);
                 return Ok(());
             }
             let book = guest.steps.book.get_or_insert_default();
@@ -63,14 +63,14 @@ impl World<'_> {
                 }
                 Begin::Write { position, started } => {
                     guest.steps.interrupted = started.interrupted;
-                    self.call_step(daemon, key, What::Begin { position });
+                    self.call_step(daemon, key, StepOperation::Begin { position });
                     return Ok(());
                 }
             }
         }
     }
 
-    fn call_step(&mut self, daemon: usize, key: Key, what: What) {
+    fn call_step(&mut self, daemon: usize, key: Key, what: StepOperation) {
         let Some(process) = &self.daemons[daemon] else { return };
         let Some(guest) = process.guests.get(&key) else { return };
         let (lease, attempt, step) = (guest.job.lease.clone(), guest.job.attempt, guest.steps.at);
@@ -82,13 +82,13 @@ impl World<'_> {
         let StepCall { lease, attempt, step, what } = call;
         let name = name(*step);
         Ok(match what {
-            What::Load => StepReply::Loaded(self.table.load_steps(lease)),
-            What::Begin { position } => {
+            StepOperation::Load => StepReply::Loaded(self.table.load_steps(lease)),
+            StepOperation::Begin { position } => {
                 let (lease, attempt, position) = (lease.clone(), *attempt, *position);
                 let begin = StepBegin { lease, attempt, digest: None, name, position };
                 StepReply::Written(self.table.begin_step(begin, now))
             }
-            What::Finish => {
+            StepOperation::Finish => {
                 let value = bytes(lease.token);
                 let finish = StepFinish { lease: lease.clone(), name, value, hold: LEASE };
                 let written = self.table.finish_step(finish, now);
@@ -115,7 +115,7 @@ impl World<'_> {
     }
 
     /// The store has answered; `None` if the call failed or its answer was lost.
-    pub(super) fn step_answered(
+    pub(super) fn on_step_reply(
         &mut self,
         daemon: usize,
         asked: Instant,
@@ -132,28 +132,28 @@ impl World<'_> {
                 Ok(())
             }
             (Some(StepReply::Loaded(Some(stored))), _) => {
-                guest.steps.book = Some(StepBook::load(stored, None, StepReuse::AnyVersion).0);
-                self.step_on(daemon, key)
+                guest.steps.book = Some(StepCache::load(stored, None, StepReuse::AnyVersion).0);
+                self.advance_steps(daemon, key)
             }
             (Some(StepReply::Loaded(None) | StepReply::Written(StepWrite::LeaseLost)), _) => {
                 self.guest_ends(daemon, key, Some(End::Failed { message: "lease lost".into(), after: None }))
             }
             (Some(StepReply::Written(StepWrite::NotBegun)), _) => Err(format!("steps: {key:?} finishes what is gone")),
-            (Some(StepReply::Written(StepWrite::Done)), What::Finish) => {
+            (Some(StepReply::Written(StepWrite::Done)), StepOperation::Finish) => {
                 let book = guest.steps.book.get_or_insert_default();
                 book.finished(&name(call.step), 8);
                 guest.steps.at += 1;
                 process.leases.renewed(std::slice::from_ref(&call.lease), asked, LEASE);
                 process.promises.insert(key, asked + LEASE);
-                self.step_on(daemon, key)
+                self.advance_steps(daemon, key)
             }
-            (Some(StepReply::Written(StepWrite::Done)), What::Begin { position }) => {
+            (Some(StepReply::Written(StepWrite::Done)), StepOperation::Begin { position }) => {
                 guest.steps.book.get_or_insert_default().begun(&name(call.step), position);
                 let delay = self.micros(1..50_000);
                 self.schedule_in(daemon, delay, ProcessEvent::Effect(key));
                 Ok(())
             }
-            (Some(StepReply::Written(StepWrite::Done)), What::Load) => Ok(()),
+            (Some(StepReply::Written(StepWrite::Done)), StepOperation::Load) => Ok(()),
         }
     }
 
@@ -173,11 +173,11 @@ impl World<'_> {
                 "steps: step {step} of {key:?} had {earlier} effects and says interrupted {interrupted}"
             ));
         }
-        self.call_step(daemon, key, What::Finish);
+        self.call_step(daemon, key, StepOperation::Finish);
         Ok(())
     }
 
-    fn truth(&mut self, (job, _): Key, step: usize) -> &mut StepTruth {
+    fn truth(&mut self, (job, _): Key, step: usize) -> &mut ActualStep {
         self.steps.entry((job, step)).or_default()
     }
 

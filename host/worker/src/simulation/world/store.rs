@@ -11,19 +11,19 @@ pub(super) enum Call {
     /// Whether expired leases are rescued too.
     Rescue(bool),
     End(Box<Claimed>, AttemptEnd),
-    Release(Vec<Lease>),
+    Unclaim(Vec<Lease>),
     Step(Box<StepCall>),
 }
 
 /// The answer to a call. `None`: it failed.
-pub(super) enum Answer {
+pub(super) enum Reply {
     Claim(u64, Instant, Option<Claims>),
     Renew(Instant, Vec<Lease>, Option<Vec<StaleLease>>),
     StaleLease(Option<Vec<StaleLease>>),
     /// How many jobs were rescued, and whether any job runs now.
     Rescue(Option<(usize, bool)>),
     End(Box<Claimed>, AttemptEnd, bool),
-    Release(Vec<Lease>, bool),
+    Unclaim(Vec<Lease>, bool),
     Step(Instant, Box<StepCall>, Option<StepReply>),
 }
 
@@ -44,23 +44,17 @@ impl World<'_> {
         }
         let fails = self.failing_until > self.now;
         let is_lost = self.losing_until > self.now && self.rng.bool();
-        let (answer, wrote) = self.transact(asked, call, !fails, !fails && !is_lost)?;
+        let (store_reply, wrote) = self.transact(asked, call, !fails, !fails && !is_lost)?;
         if wrote {
             self.notify_all();
         }
         let delay = self.micros(10..4_000);
-        self.schedule_in(daemon, delay, ProcessEvent::Answer(Box::new(answer)));
+        self.schedule_in(daemon, delay, ProcessEvent::Reply(Box::new(store_reply)));
         Ok(())
     }
 
-    /// Executes a call if it `runs`. Returns the answer, which is lost unless `is_answered`, and whether the queue changed.
-    fn transact(
-        &mut self,
-        asked: Instant,
-        call: Call,
-        runs: bool,
-        is_answered: bool,
-    ) -> Result<(Answer, bool), String> {
+    /// Executes a call if it `runs`. Returns the answer, which is lost unless `has_reply`, and whether the queue changed.
+    fn transact(&mut self, asked: Instant, call: Call, runs: bool, has_reply: bool) -> Result<(Reply, bool), String> {
         let now = self.timestamp();
         Ok(match call {
             Call::Claim(number, claim) => {
@@ -71,22 +65,22 @@ impl World<'_> {
                         self.wake_heartbeats();
                     }
                 }
-                if !is_answered {
+                if !has_reply {
                     self.orphans.extend(claims.iter().flat_map(|claims| &claims.jobs).map(|job| job.id.clone()));
                 }
-                (Answer::Claim(number, asked, claims.filter(|_| is_answered)), false)
+                (Reply::Claim(number, asked, claims.filter(|_| has_reply)), false)
             }
             Call::Renew(leases) => {
                 let stale = runs.then(|| self.table.renew(&leases, LEASE, now));
-                (Answer::Renew(asked, leases, stale.filter(|_| is_answered)), false)
+                (Reply::Renew(asked, leases, stale.filter(|_| has_reply)), false)
             }
             Call::StaleLease(leases) => {
-                (Answer::StaleLease(runs.then(|| self.table.stale(&leases)).filter(|_| is_answered)), false)
+                (Reply::StaleLease(runs.then(|| self.table.stale(&leases)).filter(|_| has_reply)), false)
             }
             Call::Rescue(rescues_expired) => {
                 let rescued = if runs { self.rescue(rescues_expired, asked)? } else { Vec::new() };
-                let answer = (rescued.len(), self.table.running().next().is_some());
-                (Answer::Rescue(is_answered.then_some(answer)), !rescued.is_empty())
+                let store_reply = (rescued.len(), self.table.running().next().is_some());
+                (Reply::Rescue(has_reply.then_some(store_reply)), !rescued.is_empty())
             }
             Call::End(job, verdict) => {
                 if runs {
@@ -94,17 +88,17 @@ impl World<'_> {
                 }
                 // A completed job adds no work, unless others wait for a limit. Otherwise no daemon needs to notice.
                 let makes_work = !matches!(verdict, AttemptEnd::Complete(_)) || TYPES[kind_of(&job)].gate != Gate::None;
-                (Answer::End(job, verdict, is_answered), runs && makes_work)
+                (Reply::End(job, verdict, has_reply), runs && makes_work)
             }
             Call::Step(call) => {
                 let reply = if runs { Some(self.step_transaction(&call, now)?) } else { None };
-                (Answer::Step(asked, call, reply.filter(|_| is_answered)), false)
+                (Reply::Step(asked, call, reply.filter(|_| has_reply)), false)
             }
-            Call::Release(leases) => {
+            Call::Unclaim(leases) => {
                 if runs {
-                    self.table.release(&leases);
+                    self.table.unclaim(&leases);
                 }
-                (Answer::Release(leases, is_answered), runs)
+                (Reply::Unclaim(leases, has_reply), runs)
             }
         })
     }
@@ -118,7 +112,7 @@ impl World<'_> {
             }
             AttemptEnd::Fail(failure) => self.table.fail(receipt, failure.clone(), now),
             AttemptEnd::Snooze(delay) => self.table.snooze(receipt, *delay, now),
-            AttemptEnd::GiveBack => self.table.give_back(receipt, now),
+            AttemptEnd::Requeue => self.table.requeue(receipt, now),
         }
     }
 
@@ -156,29 +150,29 @@ impl World<'_> {
         Ok(rescued)
     }
 
-    pub(super) fn answered(&mut self, daemon: usize, answer: Answer) -> Check {
+    pub(super) fn on_reply(&mut self, daemon: usize, store_reply: Reply) -> Check {
         let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
-        match answer {
-            Answer::Claim(number, asked, claims) => self.claimed(daemon, number, asked, claims),
-            Answer::Renew(asked, leases, stale) => self.renewed(daemon, asked, &leases, stale),
-            Answer::StaleLease(stale) => self.checked(daemon, stale),
-            Answer::Rescue(answer) => self.rescued(daemon, answer),
-            Answer::End(job, _, true) => {
+        match store_reply {
+            Reply::Claim(number, asked, claims) => self.claimed(daemon, number, asked, claims),
+            Reply::Renew(asked, leases, stale) => self.renewed(daemon, asked, &leases, stale),
+            Reply::StaleLease(stale) => self.checked(daemon, stale),
+            Reply::Rescue(store_reply) => self.rescued(daemon, store_reply),
+            Reply::End(job, _, true) => {
                 process.open -= 1;
                 process.leases.remove(&job.lease);
             }
-            Answer::End(job, end, false) => {
+            Reply::End(job, end, false) => {
                 let again = ProcessEvent::Call(now, Box::new(Call::End(job, end)));
                 self.schedule_in(daemon, Duration::from_millis(50), again);
             }
-            Answer::Step(asked, call, reply) => self.step_answered(daemon, asked, call, reply)?,
-            Answer::Release(leases, true) => {
+            Reply::Step(asked, call, reply) => self.on_step_reply(daemon, asked, call, reply)?,
+            Reply::Unclaim(leases, true) => {
                 process.open -= 1;
                 leases.iter().for_each(|lease| process.leases.remove(lease));
             }
-            Answer::Release(leases, false) => {
-                let again = ProcessEvent::Call(now, Box::new(Call::Release(leases)));
+            Reply::Unclaim(leases, false) => {
+                let again = ProcessEvent::Call(now, Box::new(Call::Unclaim(leases)));
                 self.schedule_in(daemon, Duration::from_millis(100), again);
             }
         }

@@ -34,7 +34,7 @@ impl HttpHost for Host {
     async fn send(&mut self, request: Request) -> wasmtime::Result<Result<Response, HttpError>> {
         let end = end(&request, self.http.latest());
         let sent = timeout_at(end.into(), send(&mut self.http, request)).await;
-        self.http.answered();
+        self.http.on_response();
         Ok(sent.unwrap_or(Err(HttpError::TimedOut)))
     }
 }
@@ -114,7 +114,7 @@ impl From<SendError> for HttpError {
             Failure::Denied | Failure::Reserved | Failure::TooManyOpen => Self::Denied(text),
             Failure::Url | Failure::Method => Self::Invalid(text),
             Failure::RequestTooLarge(limit) | Failure::ResponseTooLarge(limit) => Self::TooLarge(limit),
-            Failure::Silence => Self::TimedOut,
+            Failure::ReadTimeout => Self::TimedOut,
             Failure::Dns
             | Failure::DnsTimeout
             | Failure::Refused

@@ -3,15 +3,15 @@
 use http::Uri;
 
 /// Bytes of a URL.
-const LONGEST: usize = 64 << 10;
+const MAX_LEN: usize = 64 << 10;
 
 /// Characters that may not stand in a URL, though people write them. Browsers escape them too.
 const ESCAPED: &[u8] = b" \"<>\\^`{|}";
 
 /// Parses an absolute URL; the error says what is wrong, and quotes nothing, because URLs may contain secrets.
 pub(super) fn parse(text: &str) -> Result<Uri, String> {
-    if text.len() > LONGEST {
-        return Err(format!("the URL has {} bytes; at most {LONGEST} are allowed", text.len()));
+    if text.len() > MAX_LEN {
+        return Err(format!("the URL has {} bytes; at most {MAX_LEN} are allowed", text.len()));
     }
     if text.bytes().any(|byte| byte.is_ascii_control()) {
         return Err(

@@ -31,19 +31,19 @@ fn a_writer_that_holds_the_lock_for_ten_seconds_only_costs_time() {
     let mut daemon = project.daemon();
     project.await_plugin("sleep", "serving");
     let ids: Vec<String> = (0..6).map(|_| project.enqueue("sleep", r#"{"ms": 1000}"#, &[])).collect();
-    let foreign = project.sql();
+    let external = project.sql();
     // By SQL: on a slow machine, a job ends while a command starts.
     eventually("a job to run", || {
         (project.count("SELECT count(*) FROM jobs WHERE status = 'running'") > 0).then_some(())
     });
-    foreign.execute_batch("BEGIN IMMEDIATE").unwrap();
+    external.execute_batch("BEGIN IMMEDIATE").unwrap();
     let locked = Instant::now();
     daemon.await_line("waiting for another process");
     while locked.elapsed() < Duration::from_secs(10) {
         assert_eq!(project.jobq(&["status"]).code, 0, "readers are not blocked");
         std::thread::sleep(Duration::from_millis(500));
     }
-    foreign.execute_batch("COMMIT").unwrap();
+    external.execute_batch("COMMIT").unwrap();
     for id in &ids {
         let job = project.await_status(id, "completed");
         assert_eq!(job["attempts_log"].as_array().unwrap().len(), 1, "no lease was rescued by its own holder: {job}");
@@ -190,15 +190,15 @@ fn checkpoints_by_other_programs_do_not_end_the_daemon() {
 }
 
 #[test]
-fn a_start_that_waits_for_another_process_says_so() {
+fn a_start_that_waits_for_another_process_reports_it() {
     for lock in ["PRAGMA journal_mode = wal; PRAGMA locking_mode = exclusive; BEGIN EXCLUSIVE", "BEGIN EXCLUSIVE"] {
         let project = TestProject::new("");
-        let foreign = project.sql();
-        foreign.execute_batch("CREATE TABLE customers (name)").unwrap();
-        foreign.execute_batch(lock).unwrap();
+        let external = project.sql();
+        external.execute_batch("CREATE TABLE customers (name)").unwrap();
+        external.execute_batch(lock).unwrap();
         let mut daemon = project.spawn();
         daemon.await_line("waiting for another process that holds the database");
-        drop(foreign);
+        drop(external);
         daemon.await_line("ready");
         daemon.stop();
     }

@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::sources;
 
 #[test]
-fn files_do_not_import_each_other_in_circles() {
+fn files_do_not_import_each_other_in_cycles() {
     let mut problems = Vec::new();
     for name in ["queue", "sandbox", "worker", "daemon", "cli"] {
-        if let Some(circle) = find_circle(&imports(&sources(&format!("host/{name}/src")))) {
-            problems.push(format!("{name}: {}", circle.join(" -> ")));
+        if let Some(cycle) = find_cycle(&imports(&sources(&format!("host/{name}/src")))) {
+            problems.push(format!("{name}: {}", cycle.join(" -> ")));
         }
     }
     assert!(problems.is_empty(), "circles of imports:\n{}", problems.join("\n"));
 }
 
 #[test]
-fn the_rule_finds_circles() {
+fn the_rule_finds_cycles() {
     let file = |path: &str, code: &str| (path.to_owned(), code.to_owned());
     let mut files = vec![
         file(
@@ -29,14 +29,14 @@ fn the_rule_finds_circles() {
     ];
     let found = imports(&files);
     assert_eq!(found["queue/a.rs"].iter().collect::<Vec<_>>(), ["queue/b.rs", "queue/c.rs"]);
-    assert_eq!(find_circle(&found), None);
+    assert_eq!(find_cycle(&found), None);
     files.push(file("queue/mod.rs", "mod a;\nmod b;\npub use b::B;\nuse a::A;\npub struct Shared;\n"));
     files.push(file("queue/a.rs", "use super::Shared;\n"));
-    assert_eq!(find_circle(&imports(&files[4..])).unwrap(), ["queue/a.rs", "queue/mod.rs", "queue/a.rs"]);
+    assert_eq!(find_cycle(&imports(&files[4..])).unwrap(), ["queue/a.rs", "queue/mod.rs", "queue/a.rs"]);
     files.truncate(4);
     files[3].1 = "fn c() -> crate::queue::Other { todo!() }\n".to_owned();
-    let circle = find_circle(&imports(&files)).unwrap();
-    assert_eq!(circle, ["queue/a.rs", "queue/c.rs", "queue/a.rs"]);
+    let cycle = find_cycle(&imports(&files)).unwrap();
+    assert_eq!(cycle, ["queue/a.rs", "queue/c.rs", "queue/a.rs"]);
 }
 
 /// The files of a crate, each with the files that it imports.
@@ -144,15 +144,15 @@ fn resolve<'f>(path: &[String], files: &BTreeMap<Vec<String>, (&'f str, &str)>) 
 }
 
 /// A circle, as the files along it.
-fn find_circle(graph: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
+fn find_cycle(graph: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
     graph.keys().find_map(|start| {
         let mut trail = vec![start.clone()];
-        leads_back(start, graph, &mut BTreeSet::new(), &mut trail).then_some(trail)
+        closes_cycle(start, graph, &mut BTreeSet::new(), &mut trail).then_some(trail)
     })
 }
 
 /// Extends the trail until it is back at its start.
-fn leads_back(
+fn closes_cycle(
     start: &str,
     graph: &BTreeMap<String, BTreeSet<String>>,
     seen: &mut BTreeSet<String>,
@@ -164,7 +164,7 @@ fn leads_back(
             continue;
         }
         trail.push(next.clone());
-        if next == start || leads_back(start, graph, seen, trail) {
+        if next == start || closes_cycle(start, graph, seen, trail) {
             return true;
         }
         trail.pop();

@@ -6,20 +6,20 @@ use jobq_sandbox::{GuestOutcome, Kind, Line, Metering, Source};
 
 use super::support::{Run, guest, load};
 
-async fn answer(payload: &str) -> GuestOutcome {
+async fn outcome_of(payload: &str) -> GuestOutcome {
     Run::guest("answers", payload).alone().await.outcome
 }
 
 #[test]
 async fn each_return_value_becomes_an_outcome() {
-    assert_eq!(answer(r#"{"do":"ok","message":"{\"a\":1}"}"#).await, GuestOutcome::Completed(r#"{"a":1}"#.into()));
+    assert_eq!(outcome_of(r#"{"do":"ok","message":"{\"a\":1}"}"#).await, GuestOutcome::Completed(r#"{"a":1}"#.into()));
     let failed = |after| GuestOutcome::Failed { message: "no 🦀\0".into(), after };
-    assert_eq!(answer(r#"{"do":"retry","message":"no 🦀\u0000"}"#).await, failed(None));
+    assert_eq!(outcome_of(r#"{"do":"retry","message":"no 🦀\u0000"}"#).await, failed(None));
     let after = Some(Duration::from_millis(1500));
-    assert_eq!(answer(r#"{"do":"retry-after","message":"no 🦀\u0000","ms":1500}"#).await, failed(after));
-    assert_eq!(answer(r#"{"do":"fatal","message":"never"}"#).await, GuestOutcome::Fatal("never".into()));
+    assert_eq!(outcome_of(r#"{"do":"retry-after","message":"no 🦀\u0000","ms":1500}"#).await, failed(after));
+    assert_eq!(outcome_of(r#"{"do":"fatal","message":"never"}"#).await, GuestOutcome::Fatal("never".into()));
     assert_eq!(
-        answer(r#"{"do":"snooze","ms":18446744073709551615}"#).await,
+        outcome_of(r#"{"do":"snooze","ms":18446744073709551615}"#).await,
         GuestOutcome::Snoozed(Duration::from_millis(u64::MAX))
     );
 }
@@ -48,10 +48,10 @@ async fn a_handler_sees_its_job_and_its_output_is_kept() {
     assert_eq!(run.handle.take_progress(), None);
 
     let lines = run.handle.take_lines();
-    let told: Vec<_> =
+    let reported: Vec<_> =
         lines.iter().map(|Line { source, level, message, .. }| (*source, *level, message.as_str())).collect();
     assert_eq!(
-        told,
+        reported,
         [
             (Source::Log, Some("debug"), "a debug line"),
             (Source::Log, Some("info"), "an info line"),
