@@ -85,3 +85,21 @@ fn every_result_of_a_handler_has_its_documented_effect() {
     assert!((60_000..3_600_000).contains(&delay(&snooze)));
     daemon.stop();
 }
+
+/// With wasmtime 48.0.8, this program aborted the daemon.
+#[test]
+fn an_indirect_call_through_a_supertype_does_not_abort_the_daemon() {
+    let program = r#"(module
+        (type $base (sub (func)))
+        (type $derived (sub $base (func)))
+        (memory (export "memory") 1)
+        (table funcref (elem $callee))
+        (func $callee (type $derived))
+        (func (export "_start") (call_indirect (type $base) (i32.const 0))))"#;
+    let project = TestProject::new("");
+    project.plugin_bytes("subtype", &wat::parse_str(program).unwrap());
+    let id = project.enqueue("subtype", "{}", &[]);
+    let output = project.jobq(&["run", "--drain"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    assert_eq!(project.show(&id)["status"], "completed", "{output:?}");
+}
