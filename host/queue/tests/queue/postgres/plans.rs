@@ -56,6 +56,8 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     assert_few(read.into_iter().filter(|(text, _)| !may_read_index(text)), MAX_PAGES);
 
     // Once the server knows the table, those that read an index read nothing else.
+    // VACUUM marks a page all-visible only once the asynchronous commits that wrote it are flushed.
+    admin.batch_execute("CHECKPOINT").await.unwrap();
     admin.batch_execute(&format!("VACUUM ANALYZE {}.jobs", options.schema)).await.unwrap();
     let start = server.log().len();
     run_every_operation(&store).await;
