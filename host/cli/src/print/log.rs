@@ -17,7 +17,7 @@ use jobq_sandbox::LOG_BOUNDS;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use serde_json::json;
 use tracing::Level;
-use tracing_subscriber::filter::{FilterExt as _, LevelFilter, Targets};
+use tracing_subscriber::filter::{FilterExt as _, LevelFilter, ParseError, Targets};
 use tracing_subscriber::fmt::{self, MakeWriter};
 use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
@@ -139,6 +139,19 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
     }
 }
 
+/// Parses `JOBQ_LOG`. A target may be named by its crate, `jobq_worker`, or as the library exports it, `jobq::worker`.
+fn parse_filter(text: &str) -> Result<Targets, ParseError> {
+    const ALIASES: [(&str, &str); 6] = [
+        ("jobq::queue", "jobq_queue"),
+        ("jobq::sandbox", "jobq_sandbox"),
+        ("jobq::plugins", "jobq_sandbox::plugins"),
+        ("jobq::worker", "jobq_worker"),
+        ("jobq::config", "jobq_daemon::config"),
+        ("jobq::server", "jobq_daemon::server"),
+    ];
+    ALIASES.iter().fold(text.to_owned(), |text, (alias, target)| text.replace(alias, target)).parse()
+}
+
 fn init<W>(default_level: &str, format: LogFormat, writer: W)
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
@@ -146,7 +159,7 @@ where
     FORMAT.get_or_init(|| format);
     let asked = std::env::var("JOBQ_LOG").ok();
     let default = || default_level.parse::<Targets>().unwrap_or_default();
-    let filter = match asked.as_deref().map(str::parse::<Targets>) {
+    let filter = match asked.as_deref().map(parse_filter) {
         Some(Ok(filter)) => filter,
         Some(Err(error)) => {
             write_message(format!(
@@ -270,6 +283,17 @@ mod tests {
     use std::time::Instant;
 
     use super::*;
+
+    #[test]
+    fn a_filter_names_a_crate_in_either_spelling() {
+        for text in ["jobq=info,jobq::worker=debug", "jobq=info,jobq_worker=debug"] {
+            let filter = parse_filter(text).unwrap();
+            assert!(filter.would_enable("jobq_worker::pool", &Level::DEBUG), "{text}");
+            assert!(
+                filter.would_enable("jobq_queue", &Level::INFO) && !filter.would_enable("jobq_queue", &Level::DEBUG)
+            );
+        }
+    }
 
     /// A writer that blocks until the reader takes what was written.
     struct Slow(SyncSender<Vec<u8>>);
