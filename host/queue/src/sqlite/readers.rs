@@ -94,16 +94,16 @@ impl ReaderThread {
             Some(connection) => connection,
             None => open::read_only(self.files.database()).map_err(|error| self.files.record_error(error.into()))?,
         };
-        let reply_rx = snapshot(&Session::new(&connection, &self.table), read);
-        let reply_rx = reply_rx.map_err(|error| self.files.record_error(error.into()))?;
+        let result = snapshot(&Session::new(&connection, &self.table), read);
+        let result = result.map_err(|error| self.files.record_error(error.into()))?;
         self.connection = Some(connection);
-        Ok(reply_rx)
+        Ok(result)
     }
 }
 
 fn snapshot<T>(session: &Session<'_>, read: impl FnOnce(&Session<'_>) -> Result<T>) -> Result<T> {
     session.execute("BEGIN", [])?;
-    let reply_rx = read(session);
+    let result = read(session);
     session.execute("ROLLBACK", [])?;
-    reply_rx
+    result
 }

@@ -132,7 +132,7 @@ impl Reader {
         let mut retries = Retries::default();
         loop {
             match self.try_to_transact(mode, &run).await {
-                Ok(reply_rx) => return Ok(reply_rx),
+                Ok(result) => return Ok(result),
                 Err(error) => retries.pause(&mut self.link, error).await?,
             }
         }
@@ -141,8 +141,8 @@ impl Reader {
     async fn try_to_transact<T>(&mut self, mode: Mode, run: impl AsyncFn(&Session) -> Result<T>) -> Result<T> {
         let connection = self.link.connection().await?;
         let db = Session::begin(connection, mode.begin, Rc::<Shared>::default(), "".into()).await?;
-        let reply_rx = run(&db).await;
-        db.connection().batch(if reply_rx.is_ok() { mode.end } else { "ROLLBACK" }).await?;
-        reply_rx
+        let result = run(&db).await;
+        db.connection().batch(if result.is_ok() { mode.end } else { "ROLLBACK" }).await?;
+        result
     }
 }
