@@ -6,11 +6,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
-use jobq_harness::{Backend, TIMEOUT, eventually, guest, postgres};
+use jobq_harness::{Backend, TIMEOUT, eventually, guest, postgres, skip};
 use rusqlite::Connection;
 use serde_json::Value;
 use tempfile::TempDir;
+
+/// The path of the binary under test.
+pub(crate) const JOBQ: &str = env!("CARGO_BIN_EXE_jobq");
 
 /// A directory with `jobq.toml` and `plugins/`.
 pub(crate) struct TestProject {
@@ -101,8 +105,14 @@ impl TestProject {
 
     /// A command that has not been started, in an environment that changes nothing about what it prints.
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_jobq"));
-        command.args(args).current_dir(self.dir.path()).env_remove("JOBQ_CONFIG").env_remove("JOBQ_LOG");
+        let mut command = Command::new(JOBQ);
+        command.args(args);
+        self.prepare(command)
+    }
+
+    /// Gives a command the directory and the environment of this project.
+    pub(crate) fn prepare(&self, mut command: Command) -> Command {
+        command.current_dir(self.dir.path()).env_remove("JOBQ_CONFIG").env_remove("JOBQ_LOG");
         command.env("NO_COLOR", "1").env("TZ", "UTC").env("COLUMNS", "100");
         // Many daemons run at the same time. Those that serve HTTP do so at a free port.
         command.env("JOBQ_SERVER__LISTEN", "off");
@@ -110,6 +120,21 @@ impl TestProject {
             command.env("JOBQ_QUEUE__DATABASE", url).env("JOBQ_QUEUE__SCHEMA", schema);
         }
         command
+    }
+
+    /// A command that runs `program` with a private tmpfs at `disk`. Skips the test if mounting isn't allowed.
+    pub(crate) fn with_tmpfs(&self, mount_options: &str, program: &str) -> Command {
+        fs::create_dir_all(self.path("disk")).unwrap();
+        let script = format!(r#"mount -t tmpfs -o {mount_options} tmpfs disk && exec "$@""#);
+        let command = |program| {
+            let mut command = Command::new("unshare");
+            command.args(["--user", "--map-root-user", "--mount", "sh", "-c", &script, "sh", program]);
+            self.prepare(command)
+        };
+        if !command("true").output().is_ok_and(|output| output.status.success()) {
+            skip("cannot mount a tmpfs in a user namespace");
+        }
+        command(program)
     }
 
     /// Runs a command to its end.
@@ -260,6 +285,14 @@ impl Daemon {
         self.signal("TERM");
         let status = self.await_end();
         assert!(status.success(), "{status:?}\n{}", self.log());
+    }
+
+    /// Asks it to stop, and asserts that it does within `grace` plus one second (I13).
+    pub(crate) fn stop_within(&mut self, grace: Duration) {
+        self.signal("TERM");
+        let asked = Instant::now();
+        let (status, took) = (self.await_end(), asked.elapsed());
+        assert!(status.success() && took <= grace + Duration::from_secs(1), "{status} after {took:?}\n{}", self.log());
     }
 
     /// Kills it, as a crash would.

@@ -2,7 +2,7 @@
 
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
-use crate::project::TestProject;
+use crate::project::{CommandOutput, JOBQ, TestProject};
 
 /// `flaky.wasm` is the plugin of `mailer`, so that no daemon serves `flaky`.
 fn renamed() -> TestProject {
@@ -134,26 +134,13 @@ fn check_notes_a_cache_that_cannot_be_written() {
     assert!(captured.contains("jobq.toml:2: the cache directory `/sys/kernel/cache` is not used"), "{captured}");
 }
 
-/// A directory that can be written, on a file system that is mounted noexec; not every machine has one.
-fn noexec_dir() -> Option<tempfile::TempDir> {
-    let mounts = std::fs::read_to_string("/proc/mounts").unwrap();
-    let noexec = mounts.lines().filter_map(|line| {
-        let mut fields = line.split(' ').skip(1);
-        let (path, options) = (fields.next()?, fields.nth(1)?);
-        options.split(',').any(|option| option == "noexec").then_some(path)
-    });
-    noexec.into_iter().find_map(|path| tempfile::tempdir_in(path).ok())
-}
-
 #[test]
 fn check_notes_a_cache_that_is_mounted_noexec() {
-    let Some(dir) = noexec_dir() else { return };
     let project = TestProject::new("");
     project.plugin("echo", "echo");
-    let cache = dir.path().join("cache");
-    std::fs::write(project.path("jobq.toml"), format!("[plugins]\ncache_dir = {cache:?}\n")).unwrap();
-    let captured = notes(&project);
-    assert!(captured.contains("its file system is mounted noexec"), "{captured}");
+    let mut check = project.with_tmpfs("noexec,mode=700", JOBQ);
+    let output = CommandOutput::from(check.arg("check").env("JOBQ_PLUGINS__CACHE_DIR", "disk/cache").output().unwrap());
+    assert!(output.code == 0 && output.stdout.contains("its file system is mounted noexec"), "{output:?}");
 }
 
 #[test]

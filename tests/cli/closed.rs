@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use super::standing;
 use crate::project::{CommandOutput, TestProject};
@@ -94,7 +95,7 @@ fn full() -> (std::io::PipeReader, Stdio) {
 
 #[test]
 fn a_daemon_keeps_working_and_ends_in_time_when_its_log_is_full() {
-    let project = TestProject::new("");
+    let project = TestProject::new("[worker]\nshutdown_grace = \"1s\"\n");
     project.plugin("echo", "echo");
     let (reader, stderr) = full();
     let mut daemon = project.spawn_with_stderr(stderr, &[("JOBQ_LOG", "trace")]);
@@ -102,8 +103,7 @@ fn a_daemon_keeps_working_and_ends_in_time_when_its_log_is_full() {
         let output = project.jobq(&["enqueue", "echo", "1", "--wait=100s"]);
         assert_eq!((output.code, output.stdout.as_str()), (0, "1\n"), "{output:?}");
     }
-    daemon.signal("TERM");
-    assert!(daemon.await_end().success());
+    daemon.stop_within(Duration::from_secs(1));
     assert_eq!(project.count("SELECT count(*) FROM jobs__daemons"), 0, "it has signed off");
     drop(reader);
 }

@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use jobq_harness::skip;
+
 use crate::project::TestProject;
 
 #[test]
@@ -23,7 +25,7 @@ fn bash_takes_its_script() {
     fs::write(project.path("jobq.bash"), project.jobq(&["completions", "bash"]).stdout).unwrap();
     let ask = ". ./jobq.bash; COMP_WORDS=(jobq en); COMP_CWORD=1; _jobq jobq en jobq; echo \"${COMPREPLY[@]}\"";
     let Ok(output) = Command::new("bash").args(["-c", ask]).current_dir(project.path("")).output() else {
-        return eprintln!("there is no bash here");
+        skip("bash is not installed");
     };
     assert_eq!(String::from_utf8(output.stdout).unwrap(), "enqueue\n", "{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
-use jobq_harness::guest;
+use jobq_harness::{guest, skip};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::project::TestProject;
@@ -122,12 +122,15 @@ fn a_system_that_forbids_executable_memory_is_named_as_the_reason() {
     let project = TestProject::new("");
     let guest = guest("echo").display().to_string();
     let args = ["-c", FORBID_EXECUTABLE_MEMORY, env!("CARGO_BIN_EXE_jobq"), "plugin", "run", &guest, "1"];
-    let Ok(output) = Command::new("python3").args(args).current_dir(project.path("")).output() else { return };
+    let Ok(output) = Command::new("python3").args(args).current_dir(project.path("")).output() else {
+        skip("python3 is not installed")
+    };
     let stderr = String::from_utf8_lossy(&output.stderr);
-    if output.status.code() != Some(99) {
-        assert_eq!(output.status.code(), Some(5), "{stderr}");
-        assert!(stderr.contains("forbids executable memory") && !stderr.contains("not valid"), "{stderr}");
+    if output.status.code() == Some(99) {
+        skip("forbidding executable memory needs Linux 6.3");
     }
+    assert_eq!(output.status.code(), Some(5), "{stderr}");
+    assert!(stderr.contains("forbids executable memory") && !stderr.contains("not valid"), "{stderr}");
 }
 
 #[test]

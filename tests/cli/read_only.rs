@@ -3,9 +3,12 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use jobq_harness::skip;
 
 use super::standing;
-use crate::project::{CommandOutput, TestProject};
+use crate::project::{CommandOutput, JOBQ, TestProject};
 
 /// A user who owns no files.
 const OTHER_USER: u32 = 65_534;
@@ -14,19 +17,14 @@ fn set_mode(project: &TestProject, name: &str, mode: u32) {
     fs::set_permissions(project.path(name), Permissions::from_mode(mode)).unwrap();
 }
 
-/// Runs a command as another user; `None` where this process may not, or that user cannot reach the program.
-fn as_other_user(project: &TestProject, args: &[&str]) -> Option<CommandOutput> {
+/// Runs a command as another user.
+fn as_other_user(project: &TestProject, args: &[&str]) -> CommandOutput {
     if !rustix::process::geteuid().is_root() {
-        eprintln!("only root can run a program as another user");
-        return None;
+        skip("only root can run a program as another user");
     }
-    let output = project.command(args).uid(OTHER_USER).gid(OTHER_USER).output().ok()?;
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    Some(CommandOutput {
-        code: output.status.code().unwrap_or(-1),
-        stdout: text(output.stdout),
-        stderr: text(output.stderr),
-    })
+    // That user may be unable to reach the target directory, but can execute a file that is already open.
+    let mut command = project.prepare(Command::new("/proc/self/fd/0"));
+    command.stdin(fs::File::open(JOBQ).unwrap()).args(args).uid(OTHER_USER).gid(OTHER_USER).output().unwrap().into()
 }
 
 /// A queue that others may read and not write.
@@ -63,12 +61,12 @@ fn a_user_who_may_only_read_sees_everything_while_the_queue_is_open() {
         &["delete", "--all", "--dry-run"],
         &["cleanup", "--older-than", "0s", "--dry-run"],
     ] {
-        let Some(output) = as_other_user(&project, args) else { return };
+        let output = as_other_user(&project, args);
         let expected = project.jobq(args);
         let (actual_out, expected_out) = (without_ages(&output.stdout), without_ages(&expected.stdout));
         assert_eq!((output.code, actual_out, output.stderr), (0, expected_out, expected.stderr), "{args:?}");
     }
-    let output = as_other_user(&project, &["retry", &jobs.dead]).unwrap();
+    let output = as_other_user(&project, &["retry", &jobs.dead]);
     assert!(
         output.code == 1 && output.stderr.contains("jobq.db` belongs to root, and nobody may not write it"),
         "{output:?}"
@@ -80,7 +78,7 @@ fn a_user_who_may_only_read_sees_everything_while_the_queue_is_open() {
 fn a_user_who_cannot_read_is_told_why() {
     let (project, _) = readable();
     let refused = |expected: &str| {
-        let Some(output) = as_other_user(&project, &["status"]) else { return };
+        let output = as_other_user(&project, &["status"]);
         assert!(output.code == 1 && output.stderr.contains(expected), "lacks {expected:?}: {output:?}");
         assert!(!output.stderr.contains("create it"), "{output:?}");
     };
@@ -107,7 +105,7 @@ fn a_database_that_root_has_created_by_accident_is_explained() {
     }
     project.enqueue("report", "{}", &["--force"]);
     for args in [&["run"][..], &["check"]] {
-        let Some(output) = as_other_user(&project, args) else { return };
+        let output = as_other_user(&project, args);
         let output = (output.stdout + &output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(output.contains("belongs to root") && output.contains("run `chown nobody "), "{args:?}: {output}");
     }

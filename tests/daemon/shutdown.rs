@@ -6,9 +6,6 @@ use jobq_harness::eventually;
 
 use crate::project::TestProject;
 
-/// What a busy machine may take on top of what is promised.
-const SLACK: Duration = Duration::from_secs(20);
-
 fn assert_requeued(project: &TestProject, spinning: i64) {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running'"), 0);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending' AND attempts = 0"), spinning);
@@ -35,8 +32,7 @@ fn guests_that_never_yield_are_requeued_after_the_grace_period() {
     let mut daemon = project.daemon();
     await_running(&project, 4);
     let asked = Instant::now();
-    daemon.signal("TERM");
-    assert!(daemon.await_end().success());
+    daemon.stop_within(Duration::from_secs(1));
     assert!(asked.elapsed() >= Duration::from_secs(1), "the grace was theirs");
     assert_requeued(&project, 4);
 }
@@ -49,8 +45,7 @@ fn a_second_signal_ends_it_at_once() {
     await_running(&project, 2);
     daemon.signal("INT");
     daemon.await_line("stopping");
-    daemon.signal("TERM");
-    assert!(daemon.await_end().success());
+    daemon.stop_within(Duration::ZERO);
     let log = daemon.log();
     assert!(log.contains("asked to stop at once: stopping 2 running attempts"), "{log}");
     assert!(!log.contains("grace period is over") && !log.contains("0ns"), "{log}");
@@ -64,8 +59,7 @@ fn a_guest_blocked_in_a_host_call_is_requeued_too() {
     project.enqueue("sleep", r#"{"ms": 3000000}"#, &[]);
     let mut daemon = project.daemon();
     await_running(&project, 1);
-    daemon.signal("TERM");
-    assert!(daemon.await_end().success());
+    daemon.stop_within(Duration::from_millis(100));
     assert_requeued(&project, 1);
 }
 
@@ -123,9 +117,6 @@ fn many_guests_with_debug_information_are_requeued_in_time() {
     (0..16).for_each(|_| _ = project.enqueue("spin", "{}", &[]));
     let mut daemon = project.daemon();
     await_running(&project, 16);
-    let asked = Instant::now();
-    daemon.signal("TERM");
-    assert!(daemon.await_end().success());
-    assert!(asked.elapsed() < grace + Duration::from_secs(1) + SLACK, "{:?}", asked.elapsed());
+    daemon.stop_within(grace);
     assert_requeued(&project, 16);
 }

@@ -3,33 +3,17 @@
 use std::fs::File;
 use std::io::Write;
 use std::path::PathBuf;
-use std::process::Command;
 
 use jobq_harness::eventually;
 
 use super::client::Served;
-use crate::project::TestProject;
-
-/// Runs the rest of its arguments with a file system of 4 MiB at `disk` that only they see.
-const ON_A_SMALL_DISK: [&str; 7] =
-    ["--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=4m small disk && exec \"$@\"", "sh"];
+use crate::project::{JOBQ, TestProject};
 
 #[test]
 fn a_daemon_on_a_full_disk_is_not_ready_and_reports_why() {
     let project = TestProject::new("");
-    std::fs::create_dir(project.path("disk")).unwrap();
-    let on_a_small_disk = || {
-        let mut command = Command::new("unshare");
-        command.args(ON_A_SMALL_DISK).current_dir(project.path("."));
-        command
-    };
-    if !on_a_small_disk().arg("true").status().is_ok_and(|status| status.success()) {
-        eprintln!("this machine allows no mount");
-        return;
-    }
-    let run = project.command(&["run"]);
-    let mut command = on_a_small_disk();
-    command.arg(run.get_program()).args(run.get_args());
+    let mut command = project.with_tmpfs("size=4m", JOBQ);
+    command.arg("run");
     command.env("JOBQ_QUEUE__DATABASE", "disk/jobq.db").env("JOBQ_SERVER__LISTEN", "127.0.0.1:0");
     let daemon = project.start(command);
     let served = Served::by(project, daemon);

@@ -1,15 +1,12 @@
 //! Clients can't keep a daemon from stopping (I13).
 
 use std::io::Write;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jobq_harness::eventually;
 use serde_json::Value;
 
 use super::client::Served;
-
-/// What a busy machine may take on top of what is promised.
-const SLACK: Duration = Duration::from_secs(20);
 
 #[test]
 fn clients_that_hang_do_not_delay_the_end() {
@@ -20,10 +17,7 @@ fn clients_that_hang_do_not_delay_the_end() {
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h"]);
     let mut long = served.connect();
     long.write_all(format!("GET /v1/jobs/{waiting}?wait=60s HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes()).unwrap();
-    let asked = Instant::now();
-    served.daemon.signal("TERM");
-    assert!(served.daemon.await_end().success());
-    assert!(asked.elapsed() < SLACK, "{:?}", asked.elapsed());
+    served.daemon.stop_within(Duration::ZERO);
 }
 
 #[test]

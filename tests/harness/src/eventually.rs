@@ -3,9 +3,10 @@
 use std::time::{Duration, Instant};
 
 /// How long anything may take before a test gives up. Generous: a slow machine must pass.
-pub const TIMEOUT: Duration = Duration::from_secs(300);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Polls until there is an answer.
+#[track_caller]
 pub fn eventually<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let started = Instant::now();
     loop {

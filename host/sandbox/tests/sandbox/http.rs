@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jobq_harness::{ReservedPort, skip};
 use jobq_sandbox::{GuestOutcome, HttpGrant, Source};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -14,6 +15,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 
+use super::http_send::resolves;
 use super::server::{ConnectionHandler, Server, head_of, ok, until_closed};
 use super::support::Run;
 
@@ -140,7 +142,7 @@ async fn an_ipv6_address_can_be_granted() {
         })
     });
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).await.is_err() {
-        return; // A machine without IPv6.
+        skip("the loopback interface has no IPv6 address");
     }
     let server = Server::at(Ipv6Addr::LOCALHOST, conduct).await;
     assert_eq!(
@@ -149,27 +151,16 @@ async fn an_ipv6_address_can_be_granted() {
     );
 }
 
-/// Names that resolve only to addresses of this machine.
-fn loopback_names() -> Vec<String> {
-    let own = std::fs::read_to_string("/etc/hostname").unwrap_or_default().trim().to_owned();
-    let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
-    let listed =
-        hosts.lines().filter_map(|line| line.split('#').next()).flat_map(|line| line.split_whitespace().skip(1));
-    let names = listed.map(str::to_owned).chain([own]).filter(|name| name != "localhost" && !name.is_empty());
-    let is_own = |name: &String| {
-        let found = std::net::ToSocketAddrs::to_socket_addrs(&(name.as_str(), 0));
-        found.is_ok_and(|mut found| found.all(|address| address.ip().is_loopback()))
-    };
-    names.filter(is_own).collect()
-}
-
 #[test]
 async fn a_name_that_resolves_to_loopback_is_refused_until_the_address_is_granted() {
     let server = Server::responding(ok("reached")).await;
     let port = server.address.port();
-    for name in loopback_names() {
+    for (name, address) in
+        [("loopback4.test", Ipv4Addr::LOCALHOST.into()), ("loopback6.test", Ipv6Addr::LOCALHOST.into())]
+    {
+        resolves(name, &[&[address]]);
         let grant = format!("http://{name}:{port}");
-        let Ok(parsed) = HttpGrant::parse(&grant) else { continue };
+        let parsed = HttpGrant::parse(&grant).expect("a grant");
         let (error, log) = refused(json!({"url": grant}), &[&grant]).await;
         assert!(error.contains("DestinationIpProhibited"), "{error}");
         assert!(log.contains("a loopback address, which needs a grant of its own"), "{log}");
@@ -264,9 +255,8 @@ async fn a_response_that_is_not_http_is_an_error() {
 async fn a_refused_connection_is_a_descriptive_error() {
     let server = Server::responding("").await;
     let address = server.http();
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
-    let closed = format!("http://{}", listener.local_addr().expect("an address"));
-    drop(listener);
+    let port = ReservedPort::any();
+    let closed = format!("http://{}", port.address());
     assert_ne!(address, closed);
     let (error, log) = refused(json!({"url": closed}), &[&closed]).await;
     assert!(error.contains("ConnectionRefused") && log.is_empty(), "{error} {log}");

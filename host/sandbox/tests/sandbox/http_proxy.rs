@@ -1,8 +1,8 @@
 //! Requests through a proxy, which is set in the settings and nowhere else.
 
-use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
 
+use jobq_harness::ReservedPort;
 use jobq_sandbox::{GuestOutcome, HttpProxy, Metering, NetworkOptions, Sandbox, SandboxOptions, Services};
 use serde_json::{Value, json};
 use tokio::io::{AsyncWriteExt, copy_bidirectional};
@@ -91,7 +91,8 @@ async fn a_proxy_that_does_not_help_is_named() {
     let refused = responses_through(&server.http(), request.clone(), &["https://api.test"]).await;
     let text = format!("the proxy {} opens no tunnel to https://api.test: it answered 403 Forbidden", server.http());
     assert_eq!(refused[0], json!({"error": "connect", "text": text}));
-    let free = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port").local_addr().expect("an address");
+    let port = ReservedPort::any();
+    let free = port.address();
     let absent = responses_through(&format!("http://{free}"), request, &["https://api.test"]).await;
     let text = format!("cannot connect to the proxy http://{free}: connection refused");
     assert_eq!(absent[0], json!({"error": "connect", "text": text}));

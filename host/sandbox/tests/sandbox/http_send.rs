@@ -7,10 +7,10 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jobq_harness::ReservedPort;
 use jobq_sandbox::{GuestOutcome, HttpGrant, NetworkOptions, Resolver, Secret, SystemResolver};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpListener;
 
 use super::server::{Server, head_of, header, ok};
 use super::support::Run;
@@ -272,9 +272,8 @@ async fn a_broken_response_is_an_error_that_names_the_origin() {
 
 #[test]
 async fn without_a_connection_the_error_reports_why() {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
-    let closed = format!("http://{}", listener.local_addr().expect("an address"));
-    drop(listener);
+    let port = ReservedPort::any();
+    let closed = format!("http://{}", port.address());
     let text = format!("cannot connect to {closed}: connection refused");
     assert_failed(&response(json!({"url": closed}), &[&closed]).await, "connect", &text);
     let unknown = response(json!({"url": "http://nowhere.invalid"}), &["http://*.invalid"]).await;
