@@ -23,7 +23,7 @@ daemon=$!
 "$jobq" enqueue flaky '{}' --wait=60s >/dev/null
 url=$(grep -o 'http://127[^ ]*' log | head -1)
 
-# The stream of events has no end. A drained daemon isn't ready, and says so with a status that counts as an internal error.
-"$tools/bin/schemathesis" run "$url/openapi.json" --exclude-path /v1/events --exclude-path '/v1/daemons/{worker}/drain' --no-color --continue-on-failure \
+# The stream of events has no end. A quiet daemon isn't ready, and says so with a status that counts as an internal error.
+"$tools/bin/schemathesis" run "$url/openapi.json" --exclude-path /v1/events --exclude-path '/v1/daemons/{worker}/quiet' --no-color --continue-on-failure \
   --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance \
   --max-examples 15 --max-time 30 --request-timeout 60

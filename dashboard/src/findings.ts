@@ -76,8 +76,8 @@ function daemons({ status, now }: Observed): Finding[] {
     const found = { key: `daemon ${daemon.worker}`, href: '/daemons' };
     if (silent >= SILENT_MS) return [{ ...found, severity: 'bad', text: `Daemon ${daemon.worker} has been silent for ${age(silent)}` }];
     if (!daemon.drained_at) return [];
-    const drained = age(now - Date.parse(daemon.drained_at));
-    return [{ ...found, severity: 'warn', text: `Daemon ${daemon.worker} was drained ${drained} ago and claims no jobs` }];
+    const quiet = age(now - Date.parse(daemon.drained_at));
+    return [{ ...found, severity: 'warn', text: `Daemon ${daemon.worker} has been quiet for ${quiet} and claims no jobs` }];
   });
 }
 

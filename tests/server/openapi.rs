@@ -10,7 +10,7 @@ const OPERATIONS: &[&str] = &[
     "get /metrics",
     "get /readyz",
     "get /v1/daemons",
-    "post /v1/daemons/{worker}/drain",
+    "post /v1/daemons/{worker}/quiet",
     "post /v1/daemons/{worker}/resume",
     "get /v1/dead",
     "post /v1/dead/{fingerprint}/retry",
@@ -101,7 +101,7 @@ fn every_route_is_described_and_responds_as_described() {
         check("get", path, path, "");
     }
     let worker = served.get("/v1/daemons")["daemons"][0]["worker"].as_str().unwrap().to_owned();
-    for operation in ["drain", "resume"] {
+    for operation in ["quiet", "resume"] {
         check("post", &format!("/v1/daemons/{{worker}}/{operation}"), &format!("/v1/daemons/{worker}/{operation}"), "");
     }
     for id in [&dead, &waiting] {

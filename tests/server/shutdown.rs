@@ -58,23 +58,25 @@ fn a_quiet_daemon_claims_nothing_whichever_daemon_is_asked() {
     let (own, others) = (name(served.daemon.pid()), name(other.pid()));
     let ask = |worker: &str, operation: &str| served.post(&format!("/v1/daemons/{worker}/{operation}"), "");
 
-    assert!(ask(&others, "drain").json()["drained_at"].is_string());
-    other.await_line("drained by an operator");
+    assert!(ask(&others, "quiet").json()["drained_at"].is_string());
+    other.await_line("quieted by an operator");
     for _ in 0..20 {
         let job = served.project.enqueue("echo", "1", &[]);
         assert_eq!(served.project.await_status(&job, "completed")["worker"], Value::from(own.as_str()));
     }
-    ask(&own, "drain");
+    ask(&own, "quiet");
     eventually("the daemon to be not ready", || {
         Some(()).filter(|()| served.send("GET", "/readyz", &[], "").status == 503)
     });
-    eventually("the daemon to notice", || Some(()).filter(|()| served.daemon.log().contains("drained by an operator")));
+    eventually("the daemon to notice", || Some(()).filter(|()| served.daemon.log().contains("quieted by an operator")));
     let waiting = served.project.enqueue("echo", "1", &[]);
     let why = served.get(&format!("/v1/jobs/{waiting}/why"));
-    assert!(why.to_string().contains("is drained and claims no jobs"), "{why}");
+    assert!(why.to_string().contains("is quiet and claims no jobs"), "{why}");
     ask(&others, "resume");
     assert_eq!(served.project.await_status(&waiting, "completed")["worker"], Value::from(others.as_str()));
-    ask("nobody", "drain").problem(404, "not_found");
+    ask("nobody", "quiet").problem(404, "not_found");
+    let renamed = ask(&own, "drain").problem(404, "not_found");
+    assert_eq!(renamed["hint"], "use `POST /v1/daemons/{worker}/quiet`");
     other.stop();
 }
 

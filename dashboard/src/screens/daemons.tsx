@@ -48,7 +48,7 @@ export function Daemons() {
                     <tr key={daemon.worker} data-row>
                       <th scope="row">
                         {daemon.worker}
-                        {daemon.drained_at && <State icon="paused" tone="warn" text="drained" />}
+                        {daemon.drained_at && <State icon="paused" tone="warn" text="quiet" />}
                       </th>
                       <td class="number">
                         {count(daemon.busy)}
@@ -68,8 +68,8 @@ export function Daemons() {
                         <Versions plugins={(plugins.data.value?.plugins ?? []).filter((plugin) => plugin.worker === daemon.worker)} />
                       </td>
                       <td class="buttons">
-                        <button type="button" onClick={() => (daemon.drained_at ? act(() => resume(daemon)) : askDrain(daemon))}>
-                          {daemon.drained_at ? 'Resume' : 'Drain…'}
+                        <button type="button" onClick={() => (daemon.drained_at ? act(() => resume(daemon)) : askQuiet(daemon))}>
+                          {daemon.drained_at ? 'Resume' : 'Quiet…'}
                         </button>
                       </td>
                     </tr>
@@ -91,13 +91,13 @@ async function resume(daemon: Daemon): Promise<string> {
   return `${daemon.worker} claims jobs again`;
 }
 
-function askDrain(daemon: Daemon): void {
+function askQuiet(daemon: Daemon): void {
   ask({
-    title: `Drain ${daemon.worker}?`,
+    title: `Quiet ${daemon.worker}?`,
     body: <p>It finishes the jobs that it runs and claims no others, until somebody resumes or restarts it.</p>,
-    action: 'Drain',
+    action: 'Quiet',
     run: async () => {
-      await post(`${pathOf(daemon)}/drain`);
+      await post(`${pathOf(daemon)}/quiet`);
       return `${daemon.worker} claims no more jobs`;
     },
   });

@@ -35,11 +35,11 @@ test('daemons show their slots', async ({ page }) => {
   await expect(page.getByRole('cell', { name: /\/ 4$/ })).toBeVisible();
 });
 
-test('a daemon is drained and resumed', async ({ page, daemon }) => {
+test('a daemon is quieted and resumed', async ({ page, daemon }) => {
   await page.goto('/daemons');
-  await page.getByRole('button', { name: 'Drain…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Drain' }).click();
-  await expect(page.getByText('drained', { exact: true })).toBeVisible();
+  await page.getByRole('button', { name: 'Quiet…' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Quiet' }).click();
+  await expect(page.getByText('quiet', { exact: true })).toBeVisible();
   const id = await daemon.enqueue({});
   expect(await daemon.get(`/v1/jobs/${id}?wait=2s`)).toMatchObject({ status: 'pending' });
   await page.getByRole('button', { name: 'Resume' }).click();

@@ -19,7 +19,7 @@
 //! - `spans`: attempts for a tracing system.
 //! - `trials`: which version of a plugin serves; `counted_versions`: those whose attempts are counted.
 //! - `reaper`, `cleaner`, `daemon_status`: lost jobs, retention, and the daemon's row in the database.
-//! - `drained`: claims nothing while an operator wants that; `oldest_due`: how late the queue is;
+//! - `quiet`: claims nothing while an operator wants that; `oldest_due`: how late the queue is;
 //!   `hooks`: tells others what goes wrong.
 
 mod attempt;

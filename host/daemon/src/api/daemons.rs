@@ -30,7 +30,7 @@ pub struct DaemonObject {
     slots: u32,
     /// Attempts that it was running.
     busy: u32,
-    /// Since when it claims no more jobs, because it was drained; `null` if it wasn't.
+    /// When it became quiet and stopped claiming jobs; `null` if it isn't quiet.
     drained_at: Option<Instant>,
 }
 
@@ -72,7 +72,7 @@ pub fn describe(daemons: &[Daemon]) -> String {
 fn describe_one(daemon: &Daemon) -> String {
     let worker = cell(&daemon.worker, 80);
     if daemon.quiet_since.is_some() {
-        return format!("{worker} is drained and claims no jobs");
+        return format!("{worker} is quiet and claims no jobs");
     }
     let types: Vec<String> = served(daemon).map(|plugin| format!("`{}`", cell(&plugin.job_type, 64))).collect();
     if types.is_empty() {
@@ -244,7 +244,7 @@ mod tests {
     fn a_quiet_daemon_serves_nothing() {
         let quiet = Daemon { quiet_since: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
         let advice = Service::of("a", &[quiet]).advice("a").unwrap();
-        assert!(advice.ends_with("1 daemon is running: one is drained and claims no jobs"), "{advice}");
+        assert!(advice.ends_with("1 daemon is running: one is quiet and claims no jobs"), "{advice}");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use axum::handler::Handler;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, get, on};
+use axum::routing::{MethodFilter, get, on, post};
 use axum::{Json, Router};
 
 use super::app::App;
@@ -90,6 +90,7 @@ pub(super) fn router(app: Arc<App>) -> Router {
     let document = Json(description.document());
     router
         .route("/openapi.json", get(move || std::future::ready(document.clone())))
+        .route("/v1/daemons/{worker}/drain", post(daemons::renamed_to_quiet))
         .fallback(elsewhere)
         .method_not_allowed_fallback(wrong_method)
         .layer(from_fn_with_state(app.clone(), guard))
@@ -269,14 +270,14 @@ fn changing(routes: Routes) -> Routes {
         )
         .post("/v1/types/{type}/resume", "End a pause", |it| it.responds_with::<PauseObject>(), types::resume)
         .post(
-            "/v1/daemons/{worker}/drain",
+            "/v1/daemons/{worker}/quiet",
             "Let a daemon claim no more jobs, until it is resumed or restarted",
             |it| it.responds_with::<DaemonObject>(),
             daemons::quiet,
         )
         .post(
             "/v1/daemons/{worker}/resume",
-            "Let a drained daemon claim jobs again",
+            "Let a quiet daemon claim jobs again",
             |it| it.responds_with::<DaemonObject>(),
             daemons::resume,
         )

@@ -19,7 +19,7 @@ pub struct Daemon {
     pub slots: u32,
     /// Attempts it was running.
     pub busy: u32,
-    /// Since when it claims no more jobs, because an operator has drained it. The store sets it.
+    /// Since when it claims no more jobs, because an operator has quieted it. The store sets it.
     pub quiet_since: Option<Timestamp>,
     /// The plugins it knows.
     pub plugins: Vec<PluginReport>,

@@ -82,12 +82,12 @@ impl ExternalWorkers {
         self.options.borrow().lease
     }
 
-    /// Whether an operator has drained this daemon. Then it gives out no jobs.
+    /// Whether an operator has quieted this daemon. Then it gives out no jobs.
     pub fn is_quiet(&self) -> bool {
         *self.pool.is_quiet.borrow()
     }
 
-    /// Waits until an operator drains this daemon.
+    /// Waits until an operator quiets this daemon.
     pub async fn wait_until_quiet(&self) {
         _ = self.pool.is_quiet.subscribe().wait_for(|is_quiet| *is_quiet).await;
     }

@@ -1,4 +1,4 @@
-//! When a pool that drains has nothing left to do: it was quiet, claimed once more, and was quiet again without having run
+//! When a pool that drains has nothing left to do: it was idle, claimed once more, and was idle again without having run
 //! anything in between.
 //!
 //! The second claim finds what the last attempts left: follow-ups and retries without delay, of which the pool may not have
@@ -18,8 +18,8 @@ pub(crate) enum Step {
 /// The state machine.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Drain {
-    /// The attempts recorded when the pool was quiet for the last time.
-    quiet_at: Option<u64>,
+    /// The attempts recorded when the pool was idle for the last time.
+    idle_at: Option<u64>,
 }
 
 impl Drain {
@@ -29,10 +29,10 @@ impl Drain {
         if !is_quiescent {
             return Step::Wait;
         }
-        if self.quiet_at == Some(recorded) {
+        if self.idle_at == Some(recorded) {
             return Step::Drained;
         }
-        self.quiet_at = Some(recorded);
+        self.idle_at = Some(recorded);
         Step::Claim
     }
 }

@@ -38,7 +38,7 @@ pub(crate) enum Action {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Shutdown {
     /// Running attempts may end by themselves.
-    Draining {
+    Grace {
         /// The end of the grace period.
         until: Instant,
     },
@@ -53,13 +53,13 @@ pub(crate) enum Shutdown {
 
 impl Shutdown {
     pub(crate) fn begin(grace: Duration, now: Instant) -> Self {
-        Self::Draining { until: now + grace }
+        Self::Grace { until: now + grace }
     }
 
     /// When to send [`Event::Tick`], or `None` once shutdown is over.
     pub(crate) fn wake_at(&self) -> Option<Instant> {
         match self {
-            Self::Draining { until } | Self::Recording { until } => Some(*until),
+            Self::Grace { until } | Self::Recording { until } => Some(*until),
             Self::Over => None,
         }
     }
@@ -71,7 +71,7 @@ impl Shutdown {
                 *self = Self::Over;
                 Action::Leave
             }
-            (Self::Draining { until }, event) if event == Event::ForceStop || now >= until => {
+            (Self::Grace { until }, event) if event == Event::ForceStop || now >= until => {
                 *self = Self::Recording { until: now + FINAL_FLUSH_TIMEOUT };
                 Action::StopGuests
             }

@@ -1,4 +1,4 @@
-//! A drained daemon claims no more jobs, until it is resumed or restarted. Operators ask for it in the queue, so that any daemon
+//! A quiet daemon claims no more jobs, until it is resumed or restarted. Operators ask for it in the queue, so that any daemon
 //! can take the request.
 
 use std::sync::Arc;
@@ -38,11 +38,11 @@ fn set(pool: &PoolState, is_quiet: bool) {
     }
     match (is_quiet, pool.leases().all().len()) {
         (true, 0) => {
-            tracing::info!("drained by an operator: no job runs, and none is claimed until this daemon is resumed")
+            tracing::info!("quieted by an operator: no job runs, and none is claimed until this daemon is resumed")
         }
         (true, running) => {
             tracing::info!(
-                "drained by an operator: jobs claimed before go on ({running}), others wait for another daemon"
+                "quieted by an operator: jobs claimed before go on ({running}), others wait for another daemon"
             );
         }
         (false, _) => tracing::info!("resumed by an operator: this daemon claims jobs again"),

@@ -1,4 +1,4 @@
-//! `/v1/daemons`: the daemons of the queue, and which of them are drained.
+//! `/v1/daemons`: the daemons of the queue, and which of them are quiet.
 
 use std::sync::Arc;
 
@@ -36,13 +36,18 @@ pub(crate) async fn quiet(
     set_quiet(&app, &worker, true, author).await
 }
 
-/// Let a drained daemon claim jobs again
+/// Let a quiet daemon claim jobs again
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
     author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
     set_quiet(&app, &worker, false, author).await
+}
+
+/// Points clients of the former `/drain` route to its new name.
+pub(crate) async fn renamed_to_quiet() -> Problem {
+    Problem::not_found("`drain` has been renamed to `quiet`").hint("use `POST /v1/daemons/{worker}/quiet`")
 }
 
 async fn set_quiet(app: &App, worker: &str, is_quiet: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {

@@ -15,7 +15,7 @@ pub(crate) async fn livez() -> &'static str {
     "ok\n"
 }
 
-/// Whether the daemon runs jobs: the database can be written, the plugins are loaded, and it is neither stopping nor drained
+/// Whether the daemon runs jobs: the database can be written, the plugins are loaded, and it is neither stopping nor quiet
 pub(crate) async fn readyz(State(app): State<Arc<App>>) -> HealthResponse {
     match obstacle(&app).await {
         None => (StatusCode::OK, "ok\n".to_owned()),
@@ -40,7 +40,7 @@ async fn obstacle(app: &App) -> Option<String> {
         return Some("the daemon is starting".to_owned());
     };
     if own.quiet_since.is_some() {
-        return Some("it was drained, and claims no jobs until it is resumed or restarted".to_owned());
+        return Some("it is quiet, and claims no jobs until it is resumed or restarted".to_owned());
     }
     if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the database has not been written for a while".to_owned());

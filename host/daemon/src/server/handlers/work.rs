@@ -122,7 +122,7 @@ pub(crate) async fn claim(
         return Err(Problem::unavailable("this daemon is stopping, and gives out no jobs", 1));
     }
     if app.external.is_quiet() {
-        return Err(Problem::unavailable("this daemon is drained, and gives out no jobs", 5));
+        return Err(Problem::unavailable("this daemon is quiet, and gives out no jobs", 5));
     }
     let jobs = tokio::select! {
         claimed = app.external.claim(&wanted, app.pulse.listen()) => claimed?,
