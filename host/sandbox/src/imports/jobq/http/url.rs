@@ -1,12 +1,21 @@
 //! The URL of a request, and where a redirect leads.
+//!
+//! Requests use [`Uri`], because [`Url`] normalises what it parses. It turns hosts that grants refuse, such as `2130706433`, into
+//! ones that they allow, and rewrites `..` in a path and `'` in a query, which breaks signed URLs.
 
 use http::Uri;
+use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use url::{ParseError, Url};
 
 /// Bytes of a URL.
 const MAX_LEN: usize = 64 << 10;
 
 /// Characters that may not stand in a URL, though people write them. Browsers escape them too.
-const ESCAPED: &[u8] = b" \"<>\\^`{|}";
+const ESCAPED: &AsciiSet =
+    &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'\\').add(b'^').add(b'`').add(b'{').add(b'|').add(b'}');
+
+/// Characters that play no part in joining paths.
+const OPAQUE: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.');
 
 /// Parses an absolute URL; the error says what is wrong, and quotes nothing, because URLs may contain secrets.
 pub(super) fn parse(text: &str) -> Result<Uri, String> {
@@ -30,7 +39,7 @@ pub(super) fn parse(text: &str) -> Result<Uri, String> {
         return Err("the URL has no host".into());
     }
     let slash = if path.starts_with('/') { "" } else { "/" };
-    let url = format!("{}://{authority}{slash}{}", scheme.to_ascii_lowercase(), escaped(path));
+    let url = format!("{}://{authority}{slash}{}", scheme.to_ascii_lowercase(), utf8_percent_encode(path, ESCAPED));
     Uri::try_from(url).map_err(|error| format!("the URL is malformed: {error}"))
 }
 
@@ -38,8 +47,7 @@ pub(super) fn parse(text: &str) -> Result<Uri, String> {
 pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     let location = location.trim_matches([' ', '\t']);
     let (scheme, authority) = (base.scheme_str().unwrap_or_default(), base.authority().map_or("", |a| a.as_str()));
-    let colon = location.find(':').filter(|colon| is_scheme(&location[..*colon]));
-    if colon.is_some() {
+    if Url::parse(location) != Err(ParseError::RelativeUrlWithoutBase) {
         return parse(location);
     }
     if location.starts_with("//") {
@@ -49,11 +57,7 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     let (path, suffix) = location.split_at(end);
     let path = match path {
         "" => base.path().to_owned(),
-        path if path.starts_with('/') => without_dots(path),
-        path => {
-            let directory = base.path().rsplit_once('/').map_or("", |(directory, _)| directory);
-            without_dots(&format!("{directory}/{path}"))
-        }
+        path => join_paths(base.path(), path).map_err(|error| format!("the URL is malformed: {error}"))?,
     };
     // An empty reference, and one with only a fragment, keep the query.
     let keeps_query = location.is_empty() || location.starts_with('#');
@@ -61,38 +65,11 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     parse(&format!("{scheme}://{authority}{path}{query}{suffix}"))
 }
 
-fn is_scheme(text: &str) -> bool {
-    text.starts_with(|first: char| first.is_ascii_alphabetic())
-        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'.'))
-}
-
-/// Removes the segments `.` and `..`.
-fn without_dots(path: &str) -> String {
-    let mut kept: Vec<&str> = Vec::new();
-    for segment in path.split('/').skip(1) {
-        match segment {
-            "." => {}
-            ".." => _ = kept.pop(),
-            segment => kept.push(segment),
-        }
-    }
-    let is_directory = path.ends_with('/') || path.ends_with("/.") || path.ends_with("/..");
-    if is_directory && kept.last().is_none_or(|last| !last.is_empty()) {
-        kept.push("");
-    }
-    format!("/{}", kept.join("/"))
-}
-
-fn escaped(path: &str) -> String {
-    let mut text = String::with_capacity(path.len());
-    for byte in path.bytes() {
-        if byte.is_ascii() && !ESCAPED.contains(&byte) {
-            text.push(char::from(byte));
-        } else {
-            text.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    text
+/// Joins two paths and resolves `.` and `..`. Everything else is escaped meanwhile, so that [`Url`] leaves it as it is.
+fn join_paths(base: &str, path: &str) -> Result<String, ParseError> {
+    let [base, path] = [base, path].map(|path| utf8_percent_encode(path, OPAQUE).to_string());
+    let joined = Url::parse(&format!("http://host{base}"))?.join(&path)?;
+    Ok(percent_decode_str(joined.path()).decode_utf8_lossy().into_owned())
 }
 
 #[cfg(test)]
@@ -106,6 +83,8 @@ mod tests {
             ("HTTP://example.com?q=1", "http://example.com/?q=1"),
             ("https://example.com/a#fragment", "https://example.com/a"),
             ("https://example.com/a b/ü?q=\"{}\"", "https://example.com/a%20b/%C3%BC?q=%22%7B%7D%22"),
+            ("https://example.com/a/../%2e?q='", "https://example.com/a/../%2e?q='"),
+            ("http://2130706433/a\\b", "http://2130706433/a%5Cb"),
             ("https://example.com/%20", "https://example.com/%20"),
         ] {
             assert_eq!(parse(text).expect(text).to_string(), wanted);
@@ -162,6 +141,11 @@ mod tests {
             ("g?y/../x", "http://a/b/c/g?y/../x"),
             (" /g\t", "http://a/g"),
             ("/ü x", "http://a/%C3%BC%20x"),
+            ("%2e%2e/g%2f?q='", "http://a/b/c/%2e%2e/g%2f?q='"),
+            ("/\\other", "http://a/%5Cother"),
+            ("//0x7f.1", "http://0x7f.1/"),
+            ("g\th", ""),
+            ("http:g", ""),
             ("a:8/x", ""),
         ] {
             let resolved = resolve(&base, location).map(|uri| uri.to_string()).unwrap_or_default();
