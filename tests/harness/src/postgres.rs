@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::{Mutex, OnceLock};
 
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
 use crate::{ReservedPort, skip};
 
 /// The URL of the server that all tests share.
@@ -21,8 +23,18 @@ pub fn url() -> &'static str {
 
 /// Where the workers of this run keep their files: a directory that is deleted with the server.
 pub fn worker_files() -> PathBuf {
-    let server = PathBuf::from(url().split(['@', '/']).nth(3).unwrap_or_default().replace("%2F", "/"));
-    if server.is_absolute() { server } else { std::env::temp_dir() }.join("jobq-workers")
+    socket_directory(url()).unwrap_or_else(std::env::temp_dir).join("jobq-workers")
+}
+
+/// The directory of the server's socket, if `url` has one as its host.
+pub fn socket_directory(url: &str) -> Option<PathBuf> {
+    let host = percent_decode_str(url.split(['@', '/']).nth(3)?).decode_utf8().ok()?;
+    Some(PathBuf::from(&*host)).filter(|directory| directory.is_absolute())
+}
+
+/// Percent-encodes a host or an option of a URL.
+pub fn encode(text: &str) -> String {
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
 /// A server in a temporary directory.
@@ -107,7 +119,7 @@ impl Server {
         let replies = BufReader::new(shell.stdout.take().unwrap());
         let mut process = Process { shell, replies };
         let is_ready = process.is_ready();
-        let url = format!("postgres://jobq@{}/postgres", directory.to_string_lossy().replace('/', "%2F"));
+        let url = format!("postgres://jobq@{}/postgres", encode(&directory.to_string_lossy()));
         let server = Self { url, directory, process: Some(Mutex::new(process)) };
         assert!(is_ready, "PostgreSQL did not start: {}", server.log());
         server
@@ -119,7 +131,7 @@ impl Server {
             skip("PgBouncer is not installed");
         }
         self.command("pool");
-        let directory = self.directory.join("pool").to_string_lossy().replace('/', "%2F");
+        let directory = encode(&self.directory.join("pool").to_string_lossy());
         format!("postgres://jobq@{directory}:6432/postgres?pgbouncer=true")
     }
 

@@ -6,6 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use percent_encoding::percent_decode_str;
 use tokio_postgres::Config;
 use tokio_postgres::config::TargetSessionAttrs;
 
@@ -86,6 +87,7 @@ impl PostgresUrl {
         if !self.0.starts_with("postgres://") && !self.0.starts_with("postgresql://") {
             return Err(PostgresUrlError("it has another scheme".to_owned()));
         }
+        // The `url` crate refuses libpq's `host:port,host:port`, and reads `+` in an option as a space.
         let (location, options) = self.0.split_once('?').unwrap_or((&self.0, ""));
         if location.matches('@').count() > 1 {
             return Err(PostgresUrlError("it has several `@`; one in a password is written as %40".to_owned()));
@@ -94,7 +96,9 @@ impl PostgresUrl {
         for option in options.split('&') {
             match option.split_once('=') {
                 Some(("sslmode", value)) => mode = Some(value),
-                Some(("sslrootcert", value)) => roots = Some(PathBuf::from(value.replace("%2F", "/"))),
+                Some(("sslrootcert", value)) => {
+                    roots = Some(PathBuf::from(&*percent_decode_str(value).decode_utf8_lossy()))
+                }
                 Some(("pgbouncer", value)) => is_pooled = value == "true",
                 _ => others.push(option),
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_harness::postgres::Server;
+use jobq_harness::postgres::{Server, encode};
 use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
@@ -42,7 +42,7 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     // It would come at any time, and what it does changes the plans and the pages that the last part looks at.
     admin.batch_execute("ALTER SYSTEM SET autovacuum = off").await.unwrap();
     admin.batch_execute("SELECT pg_reload_conf()").await.unwrap();
-    let url = format!("{}?options={}", server.url(), EXPLAIN.replace(' ', "%20").replace('=', "%3D"));
+    let url = format!("{}?options={}", server.url(), encode(EXPLAIN));
     options.url = PostgresUrl::parse(&url).unwrap();
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
     // Statements are planned on an empty table, and keep their plans.

@@ -3,10 +3,11 @@
 use std::io::{Read, Write};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
+
+use jobq_harness::postgres;
 
 /// The message that asks for a commit.
 const COMMIT: &[u8] = b"Q\0\0\0\x0bCOMMIT\0";
@@ -29,8 +30,7 @@ pub(super) struct Proxy {
 impl Proxy {
     /// `url` has the directory of the server's socket as its host.
     pub(super) fn start(url: &str) -> Self {
-        let host = url.split(['@', '/']).find(|part| part.starts_with("%2F")).unwrap();
-        let server = PathBuf::from(host.replace("%2F", "/")).join(".s.PGSQL.5432");
+        let server = postgres::socket_directory(url).unwrap().join(".s.PGSQL.5432");
         let directory = tempfile::tempdir().unwrap();
         let listener = UnixListener::bind(directory.path().join(".s.PGSQL.5432")).unwrap();
         let cut = Arc::<Mutex<Option<Cut>>>::default();
@@ -45,7 +45,7 @@ impl Proxy {
     }
 
     pub(super) fn url(&self) -> String {
-        format!("postgres://jobq@{}/postgres", self.directory.path().to_string_lossy().replace('/', "%2F"))
+        format!("postgres://jobq@{}/postgres", postgres::encode(&self.directory.path().to_string_lossy()))
     }
 
     /// Cuts the connection of the next commit.
