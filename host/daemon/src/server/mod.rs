@@ -22,6 +22,7 @@ mod operation;
 mod problem;
 mod pulse;
 mod request;
+mod response;
 mod routes;
 mod transport;
 

@@ -1,4 +1,4 @@
-//! The table of routes: what each does, takes and answers, and its handler.
+//! The table of routes: what each does, who may call it, and its handler.
 
 use std::sync::Arc;
 
@@ -11,25 +11,16 @@ use axum::routing::{MethodFilter, get, on, post};
 use axum::{Json, Router};
 
 use super::app::App;
-use super::handlers::changes::{Changed, RetryOptions, Selection};
 use super::handlers::{
     changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, metrics, plugins, schedules, status,
     types, work, work_steps,
 };
+use super::operation::signature::Signature;
 use super::operation::{Description, Operation};
 use super::problem::Problem;
 use super::request::access::require;
 use super::request::guard::guard;
 use super::request::parameters::Parameters;
-use crate::api::change::{ChangedJob, ChangedJobs};
-use crate::api::daemons::DaemonObject;
-use crate::api::dead_groups::DeadGroups;
-use crate::api::edit::EditFields;
-use crate::api::job::{Job, JobDetails};
-use crate::api::new_job::{EnqueuedObject, JobFields};
-use crate::api::pauses::PauseObject;
-use crate::api::schedules::ScheduleObject;
-use crate::api::why::Why;
 use crate::config::Role;
 
 const FORCE: &str = "`true` enqueues types that nothing serves yet";
@@ -46,7 +37,8 @@ struct Routes {
 }
 
 impl Routes {
-    fn add<T: 'static>(mut self, operation: Operation, handler: impl Handler<T, Arc<App>>) -> Self {
+    fn add<T: 'static, A, H: Handler<T, Arc<App>> + Signature<A>>(mut self, operation: Operation, handler: H) -> Self {
+        let operation = H::describe(operation);
         self.description.add(&operation);
         let takes_parameters = operation.takes_parameters();
         let method = MethodFilter::try_from(operation.method).unwrap_or(MethodFilter::GET);
@@ -60,28 +52,28 @@ impl Routes {
         self
     }
 
-    fn get<T: 'static>(
+    fn get<T: 'static, A>(
         self,
         path: &'static str,
         about: &'static str,
         describe: Describe,
-        handler: impl Handler<T, Arc<App>>,
+        handler: impl Handler<T, Arc<App>> + Signature<A>,
     ) -> Self {
         self.add(describe(Operation::new(Method::GET, path, about)), handler)
     }
 
-    fn post<T: 'static>(
+    fn post<T: 'static, A>(
         self,
         path: &'static str,
         about: &'static str,
         describe: Describe,
-        handler: impl Handler<T, Arc<App>>,
+        handler: impl Handler<T, Arc<App>> + Signature<A>,
     ) -> Self {
         self.add(describe(Operation::new(Method::POST, path, about)), handler)
     }
 }
 
-/// Adds to an operation what it takes and answers.
+/// Adds what the handler's signature doesn't say: the role, query parameters and headers.
 type Describe = fn(Operation) -> Operation;
 
 /// Every route.
@@ -99,60 +91,24 @@ pub(super) fn router(app: Arc<App>) -> Router {
 
 fn reading(routes: Routes) -> Routes {
     routes
-        .get(
-            "/livez",
-            "Whether the daemon answers",
-            |it| it.unauthenticated().responds_with_text("text/plain"),
-            health::livez,
-        )
-        .get(
-            "/readyz",
-            "Whether the daemon runs jobs",
-            |it| it.unauthenticated().responds_with_text("text/plain"),
-            health::readyz,
-        )
-        .get(
-            "/v1/status",
-            "The number of jobs in each state, pauses and daemons",
-            |it| it.responds_with::<status::QueueStatus>(),
-            status::status,
-        )
-        .get("/v1/types", "The job types", |it| it.responds_with::<types::Types>(), types::types)
-        .get(
-            "/v1/plugins",
-            "What serves each type, in each daemon",
-            |it| it.responds_with::<plugins::Plugins>(),
-            plugins::plugins,
-        )
-        .get(
-            "/v1/daemons",
-            "The daemons that run on the queue",
-            |it| it.responds_with::<daemons::Daemons>(),
-            daemons::daemons,
-        )
-        .get(
-            "/v1/schedules",
-            "The schedules with their next times",
-            |it| it.responds_with::<schedules::Schedules>(),
-            schedules::schedules,
-        )
-        .get(
-            "/metrics",
-            "The queue in numbers, for Prometheus",
-            |it| it.responds_with_text("text/plain"),
-            metrics::metrics,
-        )
+        .get("/livez", "Whether the daemon answers", |it| it.unauthenticated(), health::livez)
+        .get("/readyz", "Whether the daemon runs jobs", |it| it.unauthenticated(), health::readyz)
+        .get("/v1/status", "The number of jobs in each state, pauses and daemons", |it| it, status::status)
+        .get("/v1/types", "The job types", |it| it, types::types)
+        .get("/v1/plugins", "What serves each type, in each daemon", |it| it, plugins::plugins)
+        .get("/v1/daemons", "The daemons that run on the queue", |it| it, daemons::daemons)
+        .get("/v1/schedules", "The schedules with their next times", |it| it, schedules::schedules)
+        .get("/metrics", "The queue in numbers, for Prometheus", |it| it, metrics::metrics)
         .get(
             "/v1/history",
             "What happened, with the jobs of all daemons and programs, as points of charts",
             |it| {
                 it.query("range", "how far back: `15m`, `1h` (the default), `24h` or `7d`")
                     .query("type", "only jobs of this type")
-                    .responds_with::<history::History>()
             },
             history::history,
         )
-        .get("/v1/dead", "Dead jobs in groups of the same error", |it| it.responds_with::<DeadGroups>(), dead::dead)
+        .get("/v1/dead", "Dead jobs in groups of the same error", |it| it, dead::dead)
         .get(
             "/v1/jobs",
             "List jobs: finished ones by their end, others by their creation, the latest first",
@@ -161,58 +117,43 @@ fn reading(routes: Routes) -> Routes {
                     .query("sort", "`created`, `ended` (latest first) or `scheduled` (earliest first)")
                     .query("cursor", "`next` of the page before")
                     .query("limit", "the most jobs, 1 to 200; default 50")
-                    .responds_with::<jobs::Jobs>()
             },
             jobs::list,
         )
-        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.filter().responds_with::<jobs::Count>(), jobs::count)
+        .get("/v1/jobs/count", "Count jobs, up to 10,000", |it| it.filter(), jobs::count)
         .get(
             "/v1/jobs/{id}",
             "A job with its attempts, steps, changes, parents and children",
-            |it| {
-                it.query("wait", "answer when the job has ended, or after this time, at most `60s`")
-                    .responds_with::<JobDetails>()
-            },
+            |it| it.query("wait", "answer when the job has ended, or after this time, at most `60s`"),
             jobs::one,
         )
         .get(
             "/v1/jobs/{id}/logs",
             "The log of a job; with `Accept: text/event-stream` as it is written",
-            |it| it.query("after", "`next` of the request before").responds_with::<jobs::Logs>(),
+            |it| it.query("after", "`next` of the request before"),
             jobs::logs,
         )
-        .get(
-            "/v1/jobs/{id}/why",
-            "Why a job doesn't run, and what to do about it",
-            |it| it.responds_with::<Why>(),
-            jobs::why,
-        )
+        .get("/v1/jobs/{id}/why", "Why a job doesn't run, and what to do about it", |it| it, jobs::why)
         .get(
             "/v1/events",
             "What changes in the queue, as server-sent events",
-            |it| {
-                it.header("Last-Event-ID", "the id of the last event that was received")
-                    .responds_with_text("text/event-stream")
-            },
+            |it| it.header("Last-Event-ID", "the id of the last event that was received"),
             events::events,
         )
 }
 
 fn changing(routes: Routes) -> Routes {
-    let edit = Operation::new(Method::PATCH, "/v1/jobs/{id}", "Change a waiting job").takes::<EditFields>();
-    let delete = Operation::new(Method::DELETE, "/v1/jobs/{id}", "Delete a job that doesn't run").with_status(204);
+    let edit = Operation::new(Method::PATCH, "/v1/jobs/{id}", "Change a waiting job");
+    let delete = Operation::new(Method::DELETE, "/v1/jobs/{id}", "Delete a job that doesn't run");
     routes
         .post(
             "/v1/jobs",
             "Enqueue a job; 200 if another job holds its key",
             |it| {
                 it.for_role(Role::Enqueue)
-                    .takes::<JobFields>()
                     .query("force", FORCE)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
-                    .responds_with::<EnqueuedObject>()
-                    .with_status(201)
             },
             enqueue::add,
         )
@@ -221,84 +162,47 @@ fn changing(routes: Routes) -> Routes {
             "Enqueue many jobs, all or none: an array, or an object a line as `application/x-ndjson`",
             |it| {
                 it.for_role(Role::Enqueue)
-                    .takes::<Vec<JobFields>>()
                     .query("force", FORCE)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
-                    .responds_with::<enqueue::EnqueuedJobs>()
             },
             enqueue::add_many,
         )
-        .add(edit.responds_with::<Job>(), changes::edit)
+        .add(edit, changes::edit)
         .add(delete, changes::delete)
-        .post(
-            "/v1/jobs/{id}/retry",
-            "Run a failed, dead or cancelled job again, now",
-            |it| it.takes::<RetryOptions>().responds_with::<ChangedJob>(),
-            changes::retry,
-        )
-        .post("/v1/jobs/{id}/cancel", "Stop an unfinished job", |it| it.responds_with::<ChangedJob>(), changes::cancel)
+        .post("/v1/jobs/{id}/retry", "Run a failed, dead or cancelled job again, now", |it| it, changes::retry)
+        .post("/v1/jobs/{id}/cancel", "Stop an unfinished job", |it| it, changes::cancel)
         .post(
             "/v1/jobs/retry",
             "Run the jobs of a filter again; without states, the dead ones",
-            |it| it.takes::<Selection>().responds_with::<Changed>(),
+            |it| it,
             changes::retry_many,
         )
         .post(
             "/v1/jobs/cancel",
             "Stop the jobs of a filter; without states, all unfinished ones",
-            |it| it.takes::<Selection>().responds_with::<Changed>(),
+            |it| it,
             changes::cancel_many,
         )
         .post(
             "/v1/jobs/delete",
             "Delete the jobs of a filter; without states, the finished ones",
-            |it| it.takes::<Selection>().responds_with::<Changed>(),
+            |it| it,
             changes::delete_many,
         )
-        .post(
-            "/v1/dead/{fingerprint}/retry",
-            "Run the dead jobs of a group again",
-            |it| it.responds_with::<ChangedJobs>(),
-            dead::retry,
-        )
-        .post(
-            "/v1/types/{type}/pause",
-            "Stop claiming the jobs of a type, or of all with `*`",
-            |it| it.takes::<types::PauseOptions>().responds_with::<PauseObject>(),
-            types::pause,
-        )
-        .post("/v1/types/{type}/resume", "End a pause", |it| it.responds_with::<PauseObject>(), types::resume)
+        .post("/v1/dead/{fingerprint}/retry", "Run the dead jobs of a group again", |it| it, dead::retry)
+        .post("/v1/types/{type}/pause", "Stop claiming the jobs of a type, or of all with `*`", |it| it, types::pause)
+        .post("/v1/types/{type}/resume", "End a pause", |it| it, types::resume)
         .post(
             "/v1/daemons/{worker}/quiet",
             "Let a daemon claim no more jobs, until it is resumed or restarted",
-            |it| it.responds_with::<DaemonObject>(),
+            |it| it,
             daemons::quiet,
         )
-        .post(
-            "/v1/daemons/{worker}/resume",
-            "Let a quiet daemon claim jobs again",
-            |it| it.responds_with::<DaemonObject>(),
-            daemons::resume,
-        )
-        .post(
-            "/v1/schedules/{name}/run",
-            "Enqueue a job of a schedule now",
-            |it| it.responds_with::<EnqueuedObject>(),
-            schedules::run,
-        )
-        .post(
-            "/v1/schedules/{name}/pause",
-            "Stop a schedule",
-            |it| it.responds_with::<ScheduleObject>(),
-            schedules::pause,
-        )
-        .post(
-            "/v1/schedules/{name}/resume",
-            "Let a schedule go on",
-            |it| it.responds_with::<ScheduleObject>(),
-            schedules::resume,
-        )
+        .post("/v1/daemons/{worker}/resume", "Let a quiet daemon claim jobs again", |it| it, daemons::resume)
+        .post("/v1/schedules/{name}/run", "Enqueue a job of a schedule now", |it| it, schedules::run)
+        .post("/v1/schedules/{name}/pause", "Stop a schedule", |it| it, schedules::pause)
+        .post("/v1/schedules/{name}/resume", "Let a schedule go on", |it| it, schedules::resume)
 }
 
 /// The routes of workers outside the daemon.
@@ -309,58 +213,36 @@ fn working(routes: Routes) -> Routes {
             "Take jobs to run, of types with `handler = \"external\"`",
             |it| {
                 it.for_role(Role::Work)
-                    .takes::<work::ClaimBody>()
                     .query("wait", "answer when a job is due, or after this time, at most `60s`; default 0")
-                    .responds_with::<work::WorkJobs>()
             },
             work::claim,
         )
         .post(
             "/v1/work/renew",
             "Keep jobs that take long, and hear which to stop",
-            |it| it.for_role(Role::Work).takes::<work::RenewBody>().responds_with::<work::Renewed>(),
+            |it| it.for_role(Role::Work),
             work::renew,
         )
-        .post(
-            "/v1/work/log",
-            "Add to the log of an attempt",
-            |it| it.for_role(Role::Work).takes::<work::LogBody>().with_status(204),
-            work::log,
-        )
-        .post(
-            "/v1/work/progress",
-            "Say how far an attempt is",
-            |it| it.for_role(Role::Work).takes::<work::ProgressBody>().with_status(204),
-            work::progress,
-        )
+        .post("/v1/work/log", "Add to the log of an attempt", |it| it.for_role(Role::Work), work::log)
+        .post("/v1/work/progress", "Say how far an attempt is", |it| it.for_role(Role::Work), work::progress)
         .post(
             "/v1/work/step/begin",
             "Begin a step, or get the result that an earlier attempt has stored",
-            |it| it.for_role(Role::Work).takes::<work_steps::BeginBody>().responds_with::<work_steps::Begun>(),
+            |it| it.for_role(Role::Work),
             work_steps::begin,
         )
-        .post(
-            "/v1/work/step/finish",
-            "Store the result of a step",
-            |it| it.for_role(Role::Work).takes::<work_steps::FinishBody>().with_status(204),
-            work_steps::finish,
-        )
+        .post("/v1/work/step/finish", "Store the result of a step", |it| it.for_role(Role::Work), work_steps::finish)
         .post(
             "/v1/work/complete",
             "End an attempt with a result, and perhaps with new jobs",
-            |it| it.for_role(Role::Work).takes::<work::CompleteBody>().with_status(204),
+            |it| it.for_role(Role::Work),
             work::complete,
         )
-        .post(
-            "/v1/work/fail",
-            "End an attempt with an error",
-            |it| it.for_role(Role::Work).takes::<work::FailBody>().with_status(204),
-            work::fail,
-        )
+        .post("/v1/work/fail", "End an attempt with an error", |it| it.for_role(Role::Work), work::fail)
         .post(
             "/v1/work/snooze",
             "Run a job again later, without counting the attempt",
-            |it| it.for_role(Role::Work).takes::<work::SnoozeBody>().with_status(204),
+            |it| it.for_role(Role::Work),
             work::snooze,
         )
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::response::NoContent;
 use jobq_queue::{DropSteps, Filter, JobTime, Payload};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -92,9 +92,9 @@ pub(crate) async fn delete(
     State(app): State<Arc<App>>,
     Path(id): Path<String>,
     author: Author,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     one(&app, &id, author, Change::Delete).await?;
-    Ok(StatusCode::NO_CONTENT)
+    Ok(NoContent)
 }
 
 /// Run a failed, dead or cancelled job again, now

@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Request, State};
-use axum::http::StatusCode;
+use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
-use axum::response::{IntoResponse, Response};
 use jobq_queue::{Enqueued, NewJob, Status, TraceParent};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,9 +16,10 @@ use crate::api::status::count;
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::{ItemProblem, Problem};
-use crate::server::request::body::{read, read_json, require_type};
+use crate::server::request::body::{LazyBody, read, require_type};
 use crate::server::request::idempotency::RequestKey;
 use crate::server::request::parameters::Parameters;
+use crate::server::response::Created;
 
 /// Bytes of the longest body with many jobs.
 const MAX_BULK: usize = 64 << 20;
@@ -44,13 +43,14 @@ pub(crate) struct EnqueuedJobs {
 pub(crate) async fn add(
     State(app): State<Arc<App>>,
     mut parameters: Parameters,
-    request: Request,
-) -> Result<Response, Problem> {
+    body: LazyBody<JobFields>,
+) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(request.headers())?, trace_of(request.headers()));
-    let body = read_json(request, &app).await?;
-    let fields = JobFields::parse(&body).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
+    let (key, trace) = (RequestKey::of(body.request.headers())?, trace_of(body.request.headers()));
+    let parse =
+        |bytes: &[u8]| JobFields::parse(bytes).map_err(|error| Problem::bad_request(format!("the body: {error}")));
+    let (fields, body) = body.read(app.settings().queue.max_payload, parse).await?;
     let settings = app.settings();
     let mut job = fields.job(fields.payload(), &settings)?;
     known(force, &settings).require(&job.job_type, &settings)?;
@@ -60,12 +60,10 @@ pub(crate) async fn add(
     let (results, is_replay) = enqueue(&app, vec![job], key.as_ref(), &body).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue did not answer", 1)) };
     let object = EnqueuedObject::from(result);
-    let status = if object.added { StatusCode::CREATED } else { StatusCode::OK };
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
-    let mut response = (status, Json(object)).into_response();
-    response.headers_mut().extend(location.ok().map(|location| (LOCATION, location)));
-    mark(response.headers_mut(), is_replay);
-    Ok(response)
+    let mut headers = replay_headers(is_replay);
+    headers.extend(location.ok().map(|location| (LOCATION, location)));
+    Ok((headers, Created { is_new: object.added, object }))
 }
 
 /// Enqueue many jobs in one transaction, all or none
@@ -74,23 +72,21 @@ pub(crate) async fn add(
 pub(crate) async fn add_many(
     State(app): State<Arc<App>>,
     mut parameters: Parameters,
-    request: Request,
-) -> Result<Response, Problem> {
+    body: LazyBody<Vec<JobFields>>,
+) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(request.headers())?, trace_of(request.headers()));
-    let form = require_type(request.headers(), &["application/x-ndjson", "application/json"])?;
+    let (key, trace) = (RequestKey::of(body.request.headers())?, trace_of(body.request.headers()));
+    let form = require_type(body.request.headers(), &["application/x-ndjson", "application/json"])?;
     // Such bodies are held in memory, so only a few at once.
     let _permit = app.large_bodies.acquire().await;
-    let body = read(request.into_body(), MAX_BULK.max(app.settings().queue.max_payload)).await?;
+    let body = read(body.request.into_body(), MAX_BULK.max(app.settings().queue.max_payload)).await?;
     let mut jobs = parse(&body, form, force, &app.settings())?;
     jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
     require_capacity(&app).await?;
     let (results, is_replay) = enqueue(&app, jobs, key.as_ref(), &body).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
-    let mut response = Json(EnqueuedJobs { jobs }).into_response();
-    mark(response.headers_mut(), is_replay);
-    Ok(response)
+    Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
 }
 
 /// The trace of a request, which jobs without one of their own continue. What isn't valid is ignored, as the standard wants it.
@@ -106,10 +102,8 @@ fn known(force: bool, settings: &Settings) -> KnownTypes {
     if force { KnownTypes::All } else { KnownTypes::of(settings, FORCE) }
 }
 
-fn mark(headers: &mut HeaderMap, is_replay: bool) {
-    if is_replay {
-        headers.insert(REPLAYED, HeaderValue::from_static("true"));
-    }
+fn replay_headers(is_replay: bool) -> HeaderMap {
+    HeaderMap::from_iter(is_replay.then_some((REPLAYED, HeaderValue::from_static("true"))))
 }
 
 /// Parses many jobs. An error names each bad one by its number, from 0.

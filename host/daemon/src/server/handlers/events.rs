@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use futures_util::stream::unfold;
 use jobq_queue::{Id, StoreError};
 use serde::Serialize;
@@ -20,6 +20,7 @@ use crate::server::app::App;
 use crate::server::feed::{FeedReader, event};
 use crate::server::problem::Problem;
 use crate::server::request::parameters::Parameters;
+use crate::server::response::Events;
 
 const EVENT_STREAM: &str = "text/event-stream";
 
@@ -38,7 +39,7 @@ pub(crate) async fn events(
     State(app): State<Arc<App>>,
     parameters: Parameters,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
+) -> Result<Events, Problem> {
     parameters.end()?;
     let permit = acquire_permit(&app)?;
     let last = headers.get(LAST_EVENT_ID).and_then(|last| last.to_str().ok());
@@ -52,7 +53,7 @@ pub(crate) fn wants_events(headers: &HeaderMap) -> bool {
 }
 
 /// The log of a job: `line` for each line, as it is written, and `end` with the state of the job when it has ended.
-pub(crate) fn log(app: Arc<App>, id: Id) -> Result<Response, Problem> {
+pub(crate) fn log(app: Arc<App>, id: Id) -> Result<Events, Problem> {
     let permit = acquire_permit(&app)?;
     Ok(respond(EventStream { app, _permit: permit, source: Source::Log(id, LogReader::default()) }))
 }
@@ -62,14 +63,14 @@ fn acquire_permit(app: &App) -> Result<OwnedSemaphorePermit, Problem> {
     permit.map_err(|_| Problem::unavailable("too many clients follow the events of this daemon", 10))
 }
 
-fn respond(stream: EventStream) -> Response {
+fn respond(stream: EventStream) -> Events {
     let next = |stream: Option<EventStream>| async {
         stream?.next().await.map(|(text, rest)| (Ok::<_, Infallible>(text), rest))
     };
     // The first bytes tell the client that the stream is open.
     let start = unfold(Some(()), |start| async move { start.map(|()| (Ok(COMMENT), None)) });
     let body = futures_util::StreamExt::chain(start, unfold(Some(stream), next));
-    ([(CONTENT_TYPE, EVENT_STREAM)], Body::from_stream(body)).into_response()
+    Events(([(CONTENT_TYPE, EVENT_STREAM)], Body::from_stream(body)).into_response())
 }
 
 struct EventStream {

@@ -8,18 +8,16 @@ use jobq_queue::{Daemon, Timestamp};
 
 use crate::server::app::App;
 
-type HealthResponse = (StatusCode, String);
-
 /// Whether the daemon answers
-pub(crate) async fn livez() -> &'static str {
-    "ok\n"
+pub(crate) async fn livez() -> String {
+    "ok\n".to_owned()
 }
 
 /// Whether the daemon runs jobs: the database can be written, the plugins are loaded, and it is neither stopping nor quiet
-pub(crate) async fn readyz(State(app): State<Arc<App>>) -> HealthResponse {
+pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (StatusCode, String)> {
     match obstacle(&app).await {
-        None => (StatusCode::OK, "ok\n".to_owned()),
-        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+        None => Ok("ok\n".to_owned()),
+        Some(reason) => Err((StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n"))),
     }
 }
 

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Response};
 use jobq_queue::{Filter, Id, JobTime, Order, Position};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -21,6 +20,7 @@ use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::job_filter::JobFilter;
 use crate::server::request::parameters::Parameters;
+use crate::server::response::JsonOrEvents;
 
 /// The most jobs of a page.
 const MAX_PAGE_SIZE: usize = 200;
@@ -163,15 +163,15 @@ pub(crate) async fn logs(
     Path(id): Path<String>,
     mut parameters: Parameters,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
+) -> Result<JsonOrEvents<Logs>, Problem> {
     let after = parameters.parsed("after", str::parse::<usize>)?.unwrap_or(0);
     parameters.end()?;
     let id = resolve(&app, &id).await?;
     if wants_events(&headers) {
-        return events::log(app, id);
+        return events::log(app, id).map(JsonOrEvents::Events);
     }
     let lines: Vec<LogLine> = app.reads.logs(&id, after).await?.iter().take(LINES).map(LogLine::from).collect();
-    Ok(Json(Logs { next: after + lines.len(), lines }).into_response())
+    Ok(JsonOrEvents::Json(Logs { next: after + lines.len(), lines }))
 }
 
 /// Why a job doesn't run, and what to do about it

@@ -9,9 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use axum::response::IntoResponse;
+use axum::http::{HeaderName, StatusCode};
 use jobq_queue::{
     Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypeStates,
     VersionRecord, VersionState, WriteTimes,
@@ -27,7 +26,7 @@ use crate::server::problem::Problem;
 /// The queue in numbers, for Prometheus
 ///
 /// `docs/monitoring.md` explains them.
-pub(crate) async fn metrics(State(app): State<Arc<App>>) -> Result<impl IntoResponse, Problem> {
+pub(crate) async fn metrics(State(app): State<Arc<App>>) -> Result<([(HeaderName, &'static str); 1], String), Problem> {
     let text = Facts::read(&app).await?.render();
     let text = text.map_err(|error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", error.to_string()))?;
     Ok(([(CONTENT_TYPE, TEXT_FORMAT)], text))

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Request, State};
+use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::NoContent;
 use jobq_queue::{JobType, NewJob};
 use jobq_worker::{ExternalJob, Over, Report, Reported, Wanted};
 use schemars::JsonSchema;
@@ -24,7 +25,7 @@ use crate::server::app::App;
 use crate::server::problem::{ItemProblem, Problem};
 use crate::server::request::access::Client;
 use crate::server::request::body;
-use crate::server::request::body::JsonBody;
+use crate::server::request::body::{JsonBody, LazyBody};
 use crate::server::request::parameters::Parameters;
 
 /// The longest wait for a job.
@@ -276,7 +277,7 @@ impl Level {
 pub(crate) async fn log(
     State(app): State<Arc<App>>,
     JsonBody(LogBody { lease, lines }): JsonBody<LogBody>,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
     to_response(app.external.progress(lease.0, lines, None).await?)
 }
@@ -296,7 +297,7 @@ pub(crate) struct ProgressBody {
 pub(crate) async fn progress(
     State(app): State<Arc<App>>,
     JsonBody(ProgressBody { lease, percent, message }): JsonBody<ProgressBody>,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     let whole = (0..=100_u8).rev().find(|whole| f64::from(*whole) <= percent).filter(|_| percent <= 100.0);
     let Some(percent) = whole else {
         return Err(Problem::bad_request(format!("`percent` is {percent}: expected 0 to 100")));
@@ -322,14 +323,13 @@ pub(crate) struct CompleteBody {
 }
 
 /// End an attempt with a result
-pub(crate) async fn complete(State(app): State<Arc<App>>, request: Request) -> Result<StatusCode, Problem> {
+pub(crate) async fn complete(State(app): State<Arc<App>>, body: LazyBody<CompleteBody>) -> Result<NoContent, Problem> {
     let settings = app.settings();
     let job_types = &settings.worker.job_types;
     let limit = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
     let limit = limit.unwrap_or(job_types.default.limits.max_result).saturating_add(settings.queue.max_payload);
-    let client = request.extensions().get().cloned().unwrap_or(Client::Anonymous);
-    let body = body::read_json_up_to(limit, request).await?;
-    let CompleteBody { lease, result, enqueue } = body::parse(&body)?;
+    let client = body.request.extensions().get().cloned().unwrap_or(Client::Anonymous);
+    let (CompleteBody { lease, result, enqueue }, _) = body.read(limit, body::parse).await?;
     let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
     let follow_ups = if enqueue.is_empty() {
         Vec::new()
@@ -378,7 +378,7 @@ pub(crate) struct FailBody {
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
     JsonBody(body): JsonBody<FailBody>,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     let report = match (body.retry, body.retry_in_ms.map(Duration::from_millis)) {
         (Some(false), None) => Report::Fatal(body.error),
         (Some(false), Some(_)) => return Err(Problem::bad_request("`retry_in_ms` has no effect with `retry`: false")),
@@ -401,13 +401,13 @@ pub(crate) struct SnoozeBody {
 pub(crate) async fn snooze(
     State(app): State<Arc<App>>,
     JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     to_response(app.external.report(&lease.0, Report::Snoozed(Duration::from_millis(for_ms))).await?)
 }
 
-fn to_response(reported: Reported) -> Result<StatusCode, Problem> {
+fn to_response(reported: Reported) -> Result<NoContent, Problem> {
     match reported {
-        Reported::Recorded => Ok(StatusCode::NO_CONTENT),
+        Reported::Recorded => Ok(NoContent),
         Reported::TooLarge { limit } => {
             let detail = format!("the result has more than the {limit} bytes that `max_result` of its type allows");
             let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::response::NoContent;
 use jobq_worker::StepResponse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -64,9 +64,9 @@ pub(crate) struct FinishBody {
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     JsonBody(FinishBody { lease, name, value }): JsonBody<FinishBody>,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     let value = value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned());
-    to_response(app.external.finish_step(&lease.0, &name, value).await?).map(|()| StatusCode::NO_CONTENT)
+    to_response(app.external.finish_step(&lease.0, &name, value).await?).map(|()| NoContent)
 }
 
 fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {

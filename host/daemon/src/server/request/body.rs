@@ -1,5 +1,6 @@
 //! Bodies of requests: of the right type, not too long, and not too slow.
 
+use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,7 +27,9 @@ impl<T: DeserializeOwned> FromRequest<Arc<App>> for JsonBody<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, app: &Arc<App>) -> Result<Self, Problem> {
-        parse(&read_json(request, app).await?).map(Self)
+        let body = LazyBody { request, parsed: PhantomData };
+        let (value, _) = body.read(app.settings().queue.max_payload, parse).await?;
+        Ok(Self(value))
     }
 }
 
@@ -36,19 +39,34 @@ pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     serde_json::from_slice(text).map_err(|error| Problem::bad_request(format!("the body is not as expected: {error}")))
 }
 
-/// Reads a JSON body that may have the payload of one job.
-pub(crate) async fn read_json(request: Request, app: &App) -> Result<Bytes, Problem> {
-    read_json_up_to(app.settings().queue.max_payload, request).await
+/// A JSON body that is still unread, for handlers that choose the limit or need the bytes.
+pub(crate) struct LazyBody<T> {
+    pub(crate) request: Request,
+    parsed: PhantomData<fn() -> T>,
 }
 
-/// Reads a JSON body that may have one value of `limit` bytes.
-pub(crate) async fn read_json_up_to(limit: usize, request: Request) -> Result<Bytes, Problem> {
-    let (head, body) = request.into_parts();
-    let bytes = read(body, limit.saturating_add(OTHER_FIELDS)).await?;
-    if !bytes.is_empty() {
-        require_type(&head.headers, &["application/json"])?;
+impl<T, S: Sync> FromRequest<S> for LazyBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        Ok(Self { request, parsed: PhantomData })
     }
-    Ok(bytes)
+}
+
+impl<T> LazyBody<T> {
+    /// Reads and parses the body, which may have one value of `limit` bytes. Also returns its bytes.
+    pub(crate) async fn read(
+        self,
+        limit: usize,
+        parse: fn(&[u8]) -> Result<T, Problem>,
+    ) -> Result<(T, Bytes), Problem> {
+        let (head, body) = self.request.into_parts();
+        let bytes = read(body, limit.saturating_add(OTHER_FIELDS)).await?;
+        if !bytes.is_empty() {
+            require_type(&head.headers, &["application/json"])?;
+        }
+        Ok((parse(&bytes)?, bytes))
+    }
 }
 
 /// Reads a body of at most `limit` bytes.

@@ -1,4 +1,7 @@
-//! Describes the routes for `/openapi.json`: what each does, takes and answers. The schemas are those of the types themselves.
+//! Describes the routes for `/openapi.json`: what each does, takes and answers. Bodies and responses come from the
+//! handler's [`signature`].
+
+pub(super) mod signature;
 
 use axum::http::Method;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -83,17 +86,17 @@ impl Operation {
     }
 
     /// The body is a JSON value of this type.
-    pub(super) fn takes<T: JsonSchema>(self) -> Self {
+    fn takes<T: JsonSchema>(self) -> Self {
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
     /// The answer is a JSON value of this type.
-    pub(super) fn responds_with<T: JsonSchema>(self) -> Self {
+    fn responds_with<T: JsonSchema>(self) -> Self {
         Self { response: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
     /// The answer is text of this type.
-    pub(super) fn responds_with_text(self, text: &'static str) -> Self {
+    fn responds_with_text(self, text: &'static str) -> Self {
         Self { text: Some(text), ..self }
     }
 
@@ -103,7 +106,7 @@ impl Operation {
     }
 
     /// The status of a success, if it isn't 200.
-    pub(super) fn with_status(self, status: u16) -> Self {
+    fn with_status(self, status: u16) -> Self {
         Self { status, ..self }
     }
 }

@@ -1,0 +1,43 @@
+//! Responses that axum has no type for. Each tells `/openapi.json` what a handler returns.
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use serde::Serialize;
+
+/// JSON with status 201, or 200 if the object already existed.
+pub(crate) struct Created<T> {
+    pub(super) is_new: bool,
+    pub(super) object: T,
+}
+
+impl<T: Serialize> IntoResponse for Created<T> {
+    fn into_response(self) -> Response {
+        let status = if self.is_new { StatusCode::CREATED } else { StatusCode::OK };
+        (status, Json(self.object)).into_response()
+    }
+}
+
+/// A stream of server-sent events.
+pub(crate) struct Events(pub(super) Response);
+
+impl IntoResponse for Events {
+    fn into_response(self) -> Response {
+        self.0
+    }
+}
+
+/// JSON, unless the client asked for a stream.
+pub(crate) enum JsonOrEvents<T> {
+    Json(T),
+    Events(Events),
+}
+
+impl<T: Serialize> IntoResponse for JsonOrEvents<T> {
+    fn into_response(self) -> Response {
+        match self {
+            Self::Json(object) => Json(object).into_response(),
+            Self::Events(events) => events.into_response(),
+        }
+    }
+}
