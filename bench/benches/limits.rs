@@ -58,7 +58,7 @@ async fn types_with_limits() {
 
 /// A claim of one job beside groups at their limit.
 async fn full_groups() {
-    println!("a claim of one job, per_key = {{ max_running = 1 }}");
+    println!("a claim of one job, per_group = {{ max_running = 1 }}");
     let mut floor = None;
     for full in [0, 10, 9_990] {
         let queue = Queue::new();
@@ -89,7 +89,7 @@ async fn full_groups() {
 
 /// Claims and completes jobs of one type. The cases take turns, and what counts is CPU time, so that other programs matter little.
 async fn throughput() {
-    println!("CPU time to claim and complete a job, per_key = {{ max_running = {BATCH} }}");
+    println!("CPU time to claim and complete a job, per_group = {{ max_running = {BATCH} }}");
     let cases = [0, 1, 100, 10_000];
     let mut times = [Duration::ZERO; 4];
     for _ in 0..PASSES {

@@ -637,7 +637,7 @@ export interface components {
             after_settled: string[];
             /** @description Earliest start: RFC 3339, or a local time such as `2026-12-01 03:00`. */
             at?: string | null;
-            /** @description Jobs of a type take turns by group, and share the limits `per_key` of their group. */
+            /** @description Jobs of a type take turns by group, and share the limits `per_group` of their group. */
             group?: string | null;
             /** @description Earliest start from now, such as `10s` or `2h`. */
             in?: string | null;

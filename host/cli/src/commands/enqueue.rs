@@ -89,7 +89,7 @@ struct Options {
     /// Cancel the job if its first attempt has not started this long after it is due [default: the type's]
     #[arg(long, value_name = "DURATION")]
     start_within: Option<String>,
-    /// Jobs of a type take turns by group, and share the limits per_key of their group
+    /// Jobs of a type take turns by group, and share the limits per_group of their group
     #[arg(long)]
     group: Option<String>,
     /// Start after these jobs have completed. If one of them is dead or cancelled, this job is cancelled
@@ -133,7 +133,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if job.group.is_none()
         && settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group != Quota::default()
     {
-        print_stderr(format!("the limits per_key of `{}` don't count this job: it has no `--group`", job.job_type));
+        print_stderr(format!("the limits per_group of `{}` don't count this job: it has no `--group`", job.job_type));
     }
     let key = job.key.clone();
     let store = context.open(&settings, OpenMode::Create)?;

@@ -52,7 +52,7 @@ pub struct JobFields {
     pub tags: BTreeMap<String, String>,
     /// Cancel the job if its first attempt has not started this long after it is due. Default: that of the type.
     pub start_within: Option<String>,
-    /// Jobs of a type take turns by group, and share the limits `per_key` of their group.
+    /// Jobs of a type take turns by group, and share the limits `per_group` of their group.
     pub group: Option<String>,
     /// Of many jobs that are enqueued together: a name for later ones, to be used in `after` and `after_settled`.
     pub r#ref: Option<String>,

@@ -58,7 +58,7 @@ fn it_documents_every_key_once() {
             "defaults.backoff" => ("defaults", Some("backoff")),
             "defaults.trial" => ("defaults", Some("trial")),
             "jobs.invoice.dirs" => ("jobs.invoice", Some("dirs")),
-            "jobs.invoice.per_key" => ("jobs.invoice", Some("per_key")),
+            "jobs.invoice.per_group" => ("jobs.invoice", Some("per_group")),
             "jobs.invoice" if key == "handler" => ("jobs.sync_crm", None),
             "schedules.invoice" if key == "every" => ("schedules.sync", None),
             "schedules.invoice" => ("schedules.nightly_invoices", None),

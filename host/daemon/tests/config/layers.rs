@@ -123,7 +123,7 @@ fn described(key: &str) -> (Value, Value) {
 
 #[test]
 fn every_key_changes_something_by_its_variable() {
-    let is_inner = |key: &str| ["jobs.NAME.dirs.", "jobs.NAME.per_key."].iter().any(|table| key.starts_with(table));
+    let is_inner = |key: &str| ["jobs.NAME.dirs.", "jobs.NAME.per_group."].iter().any(|table| key.starts_with(table));
     for key in keys().iter().filter(|key| *key != "server.listen" && !is_inner(key)) {
         let variable = format!("JOBQ_{}", key.replace('.', "__").to_uppercase());
         let (schema, default) = described(key);

@@ -1,4 +1,4 @@
-//! The limits of a job type that count the jobs of all daemons: `max_running`, `rate`, `burst` and `per_key`.
+//! The limits of a job type that count the jobs of all daemons: `max_running`, `rate`, `burst` and `per_group`.
 
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
@@ -20,7 +20,7 @@ const PAUSE: &str = "`jobq pause` stops a type altogether";
 pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
     let mut limits = TypeLimits::default();
     quota(section, &mut limits.total);
-    section.key("per_key", section::table(quota), &mut limits.per_group);
+    section.key("per_group", section::table(quota), &mut limits.per_group);
     limits
 }
 
