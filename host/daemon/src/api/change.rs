@@ -50,6 +50,7 @@ pub struct OperationWords {
     pub default: &'static [Status],
 }
 
+/// The wording of messages about retries.
 pub const RETRY: OperationWords = OperationWords {
     name: "retry",
     done: "retried",
@@ -60,9 +61,11 @@ pub const RETRY: OperationWords = OperationWords {
 
 const UNFINISHED: &[Status] = &[Status::Pending, Status::Running, Status::Failed];
 
+/// The wording of messages about cancellations.
 pub const CANCEL: OperationWords =
     OperationWords { name: "cancel", done: "cancelled", now: "cancelled", from: UNFINISHED, default: UNFINISHED };
 
+/// The wording of messages about deletions.
 pub const DELETE: OperationWords = OperationWords {
     name: "delete",
     done: "deleted",
@@ -74,6 +77,7 @@ pub const DELETE: OperationWords = OperationWords {
 /// What jobs are changed with.
 #[derive(Clone)]
 pub struct Queue {
+    /// The store that changes are written to.
     pub store: Arc<dyn Store>,
     /// Those of the settings.
     pub policies: Arc<RetryPolicies>,
@@ -111,6 +115,7 @@ impl From<Deleted> for Batch {
 }
 
 impl Change {
+    /// Returns the words that messages use for this operation.
     pub const fn operation(&self) -> &'static OperationWords {
         match self {
             Self::Retry(_) => &RETRY,
@@ -295,6 +300,7 @@ async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
 /// What became of a job that was named by its id.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ChangedJob {
+    /// The job's id.
     pub id: String,
     /// The state it was in; `null` if nothing was done.
     pub was: Option<&'static str>,
@@ -315,8 +321,11 @@ impl ChangedJob {
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum ChangedJobs {
+    /// The result of a bulk retry.
     Retried(RetriedJobs),
+    /// The result of a bulk cancellation.
     Cancelled(CancelledJobs),
+    /// The result of a bulk deletion.
     Deleted(DeletedJobs),
 }
 

@@ -33,13 +33,16 @@ pub struct DeadGroups {
 /// Dead jobs of one type with the same error.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct DeadGroup {
+    /// The job type.
     pub r#type: String,
     /// The first line of the latest one. Errors that differ only in numbers and ids are the same.
     pub error: String,
     /// Names the group.
     fingerprint: String,
+    /// The number of dead jobs in the group.
     pub count: usize,
     first_at: Instant,
+    /// When the most recent job died.
     pub last_at: Instant,
     /// The id of the job that died last.
     pub example: String,

@@ -164,15 +164,21 @@ impl JobDetails {
 /// An attempt that has ended.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Attempt {
+    /// The attempt number, starting at 1.
     pub attempt: u32,
+    /// How the attempt ended.
     pub outcome: AttemptOutcome,
+    /// The error message, or `null` if there was none.
     pub error: Option<String>,
     /// Its fencing token.
     lease: i64,
+    /// When the attempt started.
     pub started_at: Instant,
+    /// How long the attempt ran, in milliseconds.
     pub duration_ms: u64,
     /// `null` for a type with unlimited fuel.
     pub fuel: Option<u64>,
+    /// The guest's peak memory use in bytes, or `null` if it wasn't measured.
     pub peak_memory_bytes: Option<u64>,
     /// SHA-256 of the `.wasm` that ran.
     pub digest: Option<String>,
@@ -197,6 +203,7 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
 /// A step: a result that a handler has stored, so that a later attempt doesn't repeat the work.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Step {
+    /// The name that the handler gave the step, unique within the job.
     pub name: String,
     /// `finished`, `running` or `interrupted`.
     pub state: &'static str,
@@ -206,8 +213,10 @@ pub struct Step {
     attempts: u32,
     /// How many of those ended without a result.
     pub interrupted: u32,
+    /// When the step began.
     pub begun_at: Instant,
     finished_at: Option<Instant>,
+    /// The size of the stored value in bytes, or `null` if the step hasn't finished.
     pub size_bytes: Option<u64>,
     /// SHA-256 of the `.wasm` that began it.
     digest: Option<String>,
@@ -243,11 +252,13 @@ impl Step {
 /// What somebody did to a job by hand.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Change {
+    /// When the change was made.
     pub time: Instant,
     /// The user and the host, such as `ana@web-1`.
     pub who: String,
     /// `edited`, `retried` or `cancelled`.
     pub action: String,
+    /// A human-readable description of what changed.
     pub detail: String,
 }
 
@@ -261,7 +272,9 @@ impl From<jobq_queue::ManualChange> for Change {
 /// A parent or a child of a job.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Relative {
+    /// The related job's id.
     pub id: String,
+    /// The related job's current status.
     pub status: JobStatus,
     dependency: Dependency,
 }

@@ -155,6 +155,7 @@ pub struct ManyJobs<'s> {
 }
 
 impl<'s> ManyJobs<'s> {
+    /// Starts an empty batch whose jobs are validated against `settings` and the `known` types.
     pub fn new(settings: &'s Settings, known: &'s KnownTypes) -> Self {
         Self { settings, known, refs: HashMap::new() }
     }

@@ -35,6 +35,7 @@ impl PauseObject {
         }
     }
 
+    /// Describes a pause of one job type, or of all types.
     pub fn of(scope: &PauseScope, pause: &Pause) -> Self {
         match scope {
             PauseScope::AllTypes => Self::new(None, pause),

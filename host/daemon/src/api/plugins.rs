@@ -13,6 +13,7 @@ use crate::config::Settings;
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[schemars(rename = "PluginState")]
 pub struct PluginObject {
+    /// The job type that the plugin serves.
     pub r#type: String,
     /// Its name in the plugin directory; `(external workers)` if programs outside the daemon run the jobs.
     pub file: String,
@@ -49,10 +50,12 @@ pub struct PluginFacts {
     pub daemons: Vec<Daemon>,
     /// Those that have served.
     pub(crate) versions: Vec<VersionRecord>,
+    /// The pauses and limits of each job type.
     pub states: TypeStates,
 }
 
 impl PluginFacts {
+    /// Reads the current state from `store`. Fails if any query fails.
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
         let daemons = daemons::running(store).await?;
         Ok(Self { daemons, versions: store.versions().await?, states: store.types().await? })

@@ -20,13 +20,17 @@ const SHOWN: usize = 5;
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[schemars(rename = "Schedule")]
 pub struct ScheduleObject {
+    /// The schedule's unique name.
     pub name: String,
     /// `toml` for the settings, `sql` for other programs.
     source: &'static str,
+    /// The type of the jobs that it enqueues.
     pub r#type: String,
     /// The payload of its jobs, as JSON text.
     payload: String,
+    /// The cron expression, or `null` for an interval schedule.
     pub cron: Option<String>,
+    /// The interval in milliseconds, or `null` for a cron schedule.
     pub every_ms: Option<i64>,
     /// The time zone of `cron`.
     pub zone: String,
@@ -39,6 +43,7 @@ pub struct ScheduleObject {
     pub next_at: Option<Instant>,
     /// The latest time that has passed.
     pub last_at: Option<Instant>,
+    /// When the schedule was paused, or `null` if it isn't paused.
     pub paused_at: Option<Instant>,
     /// Why it enqueues nothing.
     pub error: Option<String>,
@@ -50,6 +55,7 @@ pub struct ScheduleObject {
 }
 
 impl ScheduleObject {
+    /// Describes `schedule`, with its upcoming occurrences as of `now`.
     pub fn new(schedule: Schedule, now: Timestamp) -> Self {
         let Schedule { spec, is_from_settings, next_at, last_at, paused_at, error } = schedule;
         let plan = Plan::of(&spec);

@@ -62,6 +62,7 @@ pub struct TypeCounts {
 }
 
 impl StatusObject {
+    /// Builds the status from the job counts, the `running` daemons and the state of each type.
     pub fn new(overview: &Overview, running: &[Daemon], states: &TypeStates, settings: &Settings) -> Self {
         let of_type = |found: &TypeOverview| TypeCounts {
             r#type: found.job_type.clone(),

@@ -19,7 +19,9 @@ use crate::config::Settings;
 /// The object of `jobq status --types`.
 #[derive(Debug, Serialize)]
 pub struct Types {
+    /// One entry per job type.
     pub types: Vec<TypeObject>,
+    /// The running daemons.
     pub daemons: Vec<DaemonObject>,
 }
 
@@ -27,8 +29,11 @@ pub struct Types {
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[schemars(rename = "JobType")]
 pub struct TypeObject {
+    /// The name of the job type.
     pub r#type: String,
+    /// The number of pending jobs.
     pub pending: u64,
+    /// The number of running jobs, across all daemons.
     pub running: u64,
     /// The most jobs that all daemons run at once, if the type has such a limit.
     pub max_running: Option<u32>,
@@ -36,7 +41,9 @@ pub struct TypeObject {
     pub rate: Option<String>,
     /// How many more jobs the rate lets start now.
     pub starts_left: Option<usize>,
+    /// The number of jobs that are waiting for a retry.
     pub failed: u64,
+    /// The number of jobs that have failed permanently.
     pub dead: u64,
     /// Since when the job that waits longest has been due; `null` if none is due.
     pub oldest_due: Option<Instant>,
@@ -63,6 +70,8 @@ pub struct TypeFacts {
 }
 
 impl TypeFacts {
+    /// Reads the current state from `store`, in several queries that don't share a snapshot. Fails if any of them
+    /// fails.
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
         let (types, daemons) = (store.backlog().await?, daemons::running(store).await?);
         Ok(Self { types, daemons, versions: store.versions().await?, states: store.types().await? })

@@ -180,6 +180,7 @@ pub enum Order {
 pub struct Position {
     /// The instant that decides the order; `None` in order of insertion, or if the job has none.
     pub at: Option<Timestamp>,
+    /// The job's row, which breaks ties.
     pub job: JobRef,
 }
 

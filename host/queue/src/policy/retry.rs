@@ -170,7 +170,9 @@ impl RetryPolicies {
 /// Why an attempt is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LossCause {
+    /// The worker didn't renew its lease in time.
     LeaseExpired,
+    /// The worker's process is known to have exited.
     WorkerDied,
 }
 

@@ -18,8 +18,11 @@ const PAUSE: Duration = Duration::from_millis(5);
 /// A waiting job that has a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
+    /// The job's priority. Higher values run first.
     pub priority: i64,
+    /// When the job is due.
     pub scheduled_at: Timestamp,
+    /// The job's row.
     pub job: JobRef,
 }
 

@@ -235,9 +235,11 @@ impl Trial {
 /// The bad attempts of one job on one version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpentAttempts {
+    /// The job's row.
     pub job: JobRef,
     /// The fencing token of the latest of them.
     pub token: i64,
+    /// The number of attempts to refund if the version is quarantined.
     pub attempts: u32,
     /// When the job was due before the first of them.
     pub scheduled_at: Timestamp,

@@ -150,6 +150,7 @@ impl Expired {
 pub struct ChangeCursor(u64);
 
 impl ChangeCursor {
+    /// Returns the cursor that follows one more change.
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }

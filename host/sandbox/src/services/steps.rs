@@ -120,10 +120,17 @@ pub struct StepGate {
 }
 
 impl StepGate {
+    /// Wraps `steps` for a new attempt. Step names and values must not contain any of `secrets`.
     pub fn new(steps: Arc<dyn Steps>, secrets: Secrets) -> Self {
         Self { steps, secrets, begun: BTreeSet::new() }
     }
 
+    /// Begins the step `name` and returns what earlier attempts recorded for it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
+    /// underlying [`Steps`] fails.
     pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
         self.check_text("name", name.as_bytes())?;
         check_name(&name)?;
@@ -135,6 +142,12 @@ impl StepGate {
         Ok(started)
     }
 
+    /// Stores `value` as the result of the step `name`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this attempt hasn't begun the step, if the value exceeds [`StepLimits::VALUE`] bytes or contains a
+    /// secret, or if the underlying [`Steps`] fails.
     pub async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         if !self.begun.contains(name) {
             let name = self.secrets.redact(name.chars().take(StepLimits::NAME).collect());

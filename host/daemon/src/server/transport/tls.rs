@@ -55,6 +55,7 @@ pub struct Certificate {
     chain: Vec<CertificateDer<'static>>,
     file: PathBuf,
     valid_from: Timestamp,
+    /// When the certificate expires.
     pub valid_until: Timestamp,
 }
 
