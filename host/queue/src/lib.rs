@@ -1,7 +1,9 @@
-//! The queue: what a job is, its state machine, and the backends that store it.
+//! A durable job queue, stored in SQLite or PostgreSQL.
 //!
-//! Start with [`Store`], the interface of every backend, and [`NewJob`], what is enqueued.
-//! This module knows nothing about WebAssembly, settings files or the command line.
+//! Call [`open()`] to get a [`Store`], then pass a [`NewJob`] to [`Producer::enqueue`]. Workers claim jobs and record
+//! their outcomes through [`Executor`]. [`model`] defines the data, and [`policy`] the rules that all backends share.
+//!
+//! This crate only stores jobs; `jobq-worker` runs them. PostgreSQL support requires the `postgres` feature.
 
 mod liveness;
 pub mod model;

@@ -1,11 +1,13 @@
-//! Runs one guest safely: a fresh instance for each attempt, with limits on time, fuel, memory and output, and nothing but its grants.
+//! Runs untrusted WebAssembly job handlers.
 //!
-//! Start with [`Sandbox`]. This module knows nothing about the queue: a [`Call`] goes in, an [`AttemptReport`] comes out.
-//! While the guest runs, the caller follows and stops it through an [`AttemptHandle`].
+//! Each attempt gets a fresh instance, with [`Limits`] on time, fuel, memory and output, and access to nothing but its
+//! [`Grants`]. This crate is independent of the queue.
 //!
-//! How a file becomes a running guest: [`componentize`] turns it into a component, the caller compiles that for
-//! [`Sandbox::engine`], [`Sandbox::link`] checks it and returns a [`Plugin`], [`Sandbox::run`] runs one attempt on it.
-//! What wasmtime returns becomes a [`GuestOutcome`] in one place, `guest_outcome`.
+//! Start with [`Sandbox`]. To run a `.wasm` file, convert it with [`componentize`], compile it for [`Sandbox::engine`],
+//! and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`] and returns an
+//! [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
+//!
+//! [`plugins`] loads a whole directory, with caching and hot reloading.
 
 mod attempt;
 mod attempt_handle;

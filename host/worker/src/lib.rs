@@ -1,26 +1,11 @@
-//! Claims jobs, runs their handlers and records the outcomes. The only module that uses both the queue and the sandbox.
+//! A worker pool that claims jobs from a queue, runs their handlers and records the outcomes.
 //!
-//! Start with [`Pool`]. What each file holds:
-//! - `pool`: starting, waking, reconfiguring and stopping a pool; `pool_state`: what its tasks share.
-//!   `final_flush`: how long the last writes of a stopping daemon may take.
-//! - `dispatcher`: the loop that claims jobs and starts attempts.
-//! - `machine`: the decisions of all loops as pure state machines; `simulation` tests them with a fake clock.
-//! - `run`: one attempt from its lease to its outcome; `attempt`: what an outcome means for the job.
-//! - `record`: the writes that end an attempt, retried until they succeed; `outbox`: the jobs that a handler enqueues;
-//!   `job_options`: options of new jobs that are written as text; `steps`: the results that it stores.
-//! - `handlers`: what an attempt runs: a plugin in the sandbox, or (`native`) a function of the application.
-//! - `cpu_runtime`: separate threads for long computations, so that short jobs don't wait for them.
-//! - `heartbeat`: renews leases, stores logs and progress, stops cancelled guests.
-//! - `external`: jobs that programs outside the daemon run; `external_claims`: how they get them;
-//!   `external_attempts`: how those end; `external_steps`: the results that they store; `waiting_line`: who is next;
-//!   `demand`: when they last asked.
-//! - `scheduler`: enqueues the jobs of schedules; `schedule`: what they are and when.
-//! - `events`: the log about jobs; `headline`: texts of handlers in one line.
-//! - `spans`: attempts for a tracing system.
-//! - `trials`: which version of a plugin serves; `counted_versions`: those whose attempts are counted.
-//! - `reaper`, `cleaner`, `daemon_status`: lost jobs, retention, and the daemon's row in the database.
-//! - `quiet`: claims nothing while an operator wants that; `oldest_due`: how late the queue is;
-//!   `hooks`: tells others what goes wrong.
+//! Start with [`Pool`]. Handlers are either sandboxed plugins ([`PluginHandlers`]) or your own functions
+//! ([`NativeHandlers`]). In the background, a pool also renews leases, rescues the jobs of dead workers, enqueues
+//! scheduled jobs and deletes old ones.
+//!
+//! Decisions are made by pure state machines, separate from the tasks that do I/O, so that they can be tested in a
+//! deterministic simulation.
 
 mod attempt;
 mod external;

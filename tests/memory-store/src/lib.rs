@@ -1,7 +1,7 @@
-//! A queue in memory, for tests of applications and of the worker. It behaves like the one in a file.
+//! An in-memory queue for tests. It passes the same conformance suite as the SQLite and PostgreSQL backends.
 //!
-//! [`Table`] is the queue as a value, without clock, randomness or I/O, so that a simulation can drive it. [`MemoryStore`]
-//! implements [`Store`](jobq_queue::Store) with it.
+//! Start with [`MemoryStore`], which implements [`Store`](jobq_queue::Store). It wraps a [`Table`], which uses no
+//! clock, randomness or I/O, so a simulation can drive it directly.
 
 mod cancel;
 mod claim;

@@ -1,4 +1,4 @@
-//! Parses words of the command line. What HTTP accepts too is in `api::parse`.
+//! Parsers for command-line values. Those shared with the HTTP API are in [`jobq_daemon::api::parse`].
 
 use std::str::FromStr;
 

@@ -1,4 +1,4 @@
-//! Jobs, attempts and log lines as text for people. Their JSON is in `api`.
+//! Formats jobs, attempts and log lines as text. Their JSON forms are in [`jobq_daemon::api`].
 
 use std::time::Duration;
 

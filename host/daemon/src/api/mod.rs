@@ -1,13 +1,8 @@
-//! What the command line and the HTTP interface have in common: the objects of `docs/json.md`, the input that both accept, and
-//! the errors that both report.
+//! The requests, JSON objects and errors that the command line and the HTTP API share.
 //!
-//! - `job`, `status`, `types`, `plugins`, `schedules`, `pauses`, `daemons`: the queue as JSON objects, made of `words` and
-//!   `instant`s.
-//! - `parse`, `lookup`, `known_types`: what users type, with errors that say what was expected ([`Failure`]).
-//! - `external`: whether programs outside the daemon ask for the jobs that are left to them.
-//! - `new_job`, `edit`, `change`: what users do to jobs, checked and carried out.
-//! - `why`: why a job doesn't run.
-//! - `cell`, `when`: text and times for people.
+//! Both validate input and build responses here, so they behave the same. Start with [`new_job`] for a request and
+//! [`job`] for a response. User errors are reported as a [`Failure`]. The JSON formats are documented in
+//! `docs/json.md`.
 
 pub mod cell;
 pub mod change;

@@ -1,4 +1,4 @@
-//! Why a job doesn't run, and what to do about it. `decide` is pure: all it looks at is in [`Facts`].
+//! Explains why a job isn't running, and what to do about it.
 
 use std::num::NonZeroU32;
 

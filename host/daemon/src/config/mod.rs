@@ -1,12 +1,13 @@
-//! `jobq.toml` and the variables, checked into the options of the other modules.
+//! Loads and validates `jobq.toml` and the `JOBQ_*` environment variables.
 //!
-//! Start with [`load`], which returns [`Settings`], or a [`ConfigError`] with every problem at once.
-//! [`Location`] finds the file, `tree` parses it into values with locations, [`Environment`] is laid over it, and `check` reads
-//! each table. `tables`, `server`, `defaults`, `jobs`, `grants`, `schedules` and `hooks` declare the keys: each name with a `kind`, which reads the value and describes
-//! it for the JSON Schema, and the option that it sets. To add a key, declare it there and document it in `jobq.toml`.
+//! Start with [`load`], which returns [`Settings`], or a [`ConfigError`] that lists every problem. [`Location`] finds
+//! the file, and [`Environment`] overrides its values.
 //!
-//! This module opens only the settings file and, for commands that run guests, the secrets that it names
-//! ([`Settings::with_secrets`]). Whether a directory or a plugin exists is checked elsewhere.
+//! To add a key, declare it under `keys/` and document it in `jobq.toml`. The declaration drives both parsing and the
+//! JSON Schema.
+//!
+//! This module reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).
+//! [`preflight`](crate::preflight) checks the other files that the settings refer to.
 
 mod backend;
 mod check;

@@ -92,7 +92,7 @@ impl App {
         }
     }
 
-    /// What [`Monitor::overview`] returns, without counting all completed jobs each time.
+    /// Like [`jobq_queue::Monitor::overview`], but doesn't count all completed jobs each time.
     pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
         let (types, ended) = (self.reads.backlog().await?, self.counts().await?);
         let ended = [Status::Completed, Status::Cancelled].map(|status| (status, count(&ended, status)));

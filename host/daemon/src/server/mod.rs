@@ -1,17 +1,7 @@
-//! The HTTP interface of a daemon: `/v1` for programs, the dashboard for people, `/openapi.json` and health checks.
+//! The daemon's HTTP server: the `/v1` API, the dashboard, `/openapi.json`, metrics and health checks.
 //!
-//! Start with [`Server::start`]. What each file holds:
-//! - `routes`: the table of routes, which `operation` describes for `/openapi.json`. Each handler is a few lines in the file of its subject (`jobs`, `types`, `schedules`, …): it
-//!   parses its `parameters`, asks the store, and answers with the objects of `api`, or with a `problem`.
-//! - `work`: what workers outside the daemon ask and report; `work_steps`: the results that they store; `work_lease`: how they
-//!   name an attempt.
-//! - `connections`: accepts clients, and limits what slow and hostile ones can use up.
-//! - `access`: the tokens of clients, and what each role may do; `tls`: the certificate.
-//! - `guard`: which requests are answered at all, and the headers that tell browsers what they may do.
-//! - `app`: what the handlers share; `cached`: answers that are expensive to read.
-//! - `events`: streams of events; `feed` has them, `announcer` finds them, `pulse` says when to look.
-//! - `history`, `recent`, `metrics`: what happened on the queue, for charts, for people and for Prometheus.
-//! - `dashboard`: the files of the dashboard, which are part of the binary.
+//! Start with the route table in `routes.rs`, which also generates the OpenAPI document. A handler parses its request,
+//! calls the store, and responds with an [`api`](crate::api) object or an RFC 9457 problem.
 
 mod announcer;
 mod app;

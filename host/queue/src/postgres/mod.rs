@@ -1,11 +1,11 @@
-//! The queue in PostgreSQL, for daemons on several hosts.
+//! The PostgreSQL backend, for daemons on several hosts.
 //!
-//! Each family of verbs of [`Store`] has a file with its SQL on top and one function for each verb, which takes a `session`, as
-//! in `queue/sqlite/`. `writer` runs the verbs that write, many in one transaction; `readers` run the others; `watch` notices
-//! commits. All of them are tasks of one thread (`thread`), so that the guests of a daemon never keep them waiting.
+//! Start with [`PostgresStore`]. It batches writes into shared transactions and runs reads on separate connections, all
+//! on a dedicated thread so that busy guests can't delay them. As in the [`sqlite`](crate::sqlite) backend, each
+//! [`Store`](crate::Store) operation is a function that takes a session, defined next to its SQL.
 //!
-//! Unlike SQLite, other daemons write at the same time. A verb that decides by a row locks it (`FOR UPDATE`), or decides in the
-//! `UPDATE` itself.
+//! Other daemons write concurrently, so an operation that depends on a row must either lock it (`FOR UPDATE`) or check
+//! its condition in the `UPDATE` itself.
 
 mod db;
 mod dispatch;

@@ -1,7 +1,7 @@
-//! The queue in a SQLite file.
+//! The SQLite backend, for daemons on a single host.
 //!
-//! Each family of verbs of [`Store`] has a file with its SQL on top and one function for each verb, which takes a `session`.
-//! `writer` runs the verbs that write, many in one transaction; `readers` run the others; `watch` notices commits.
+//! Start with [`SqliteStore`]. It batches writes into shared transactions on one thread and runs reads on separate
+//! connections. Each [`Store`](crate::Store) operation is a function that takes a session, defined next to its SQL.
 
 mod db;
 mod dispatch;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel, WasmBacktraceDetails};
 
-/// Which components [`componentize`](crate::load::componentize) makes of core modules. Compiled code is cached by the digest of the
+/// Which components [`componentize`](crate::componentize) makes of core modules. Compiled code is cached by the digest of the
 /// file, so the cache must know when they change.
 const COMPONENTIZE: u32 = 3;
 

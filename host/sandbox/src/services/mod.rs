@@ -1,4 +1,4 @@
-//! What the caller does for a running guest.
+//! The services that the caller provides to a running guest: follow-up jobs and durable steps.
 
 pub(crate) mod follow_ups;
 pub(crate) mod steps;

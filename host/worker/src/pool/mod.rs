@@ -1,4 +1,4 @@
-//! A pool as its owner sees it: started, woken, reconfigured and stopped.
+//! Starts, wakes, reconfigures and stops a worker pool. Start with [`Pool`].
 
 pub(crate) mod dispatcher;
 pub(crate) mod final_flush;

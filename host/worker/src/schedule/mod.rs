@@ -1,6 +1,6 @@
-//! When a schedule enqueues a job, and which. Pure: the loop that does it is `worker/scheduler.rs`.
+//! Parses schedules and computes their occurrences, called slots. `maintenance::scheduler` enqueues the jobs.
 //!
-//! [`Plan`] is a checked schedule, [`Recurrence`] its slots, [`CronExpression`] the text that most of them come from.
+//! Start with [`Plan`], a validated schedule. Its [`Recurrence`] yields the slots, usually from a [`CronExpression`].
 
 mod cron;
 mod plan;

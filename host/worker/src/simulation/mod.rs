@@ -13,7 +13,7 @@
 //! | `rescue` | jobs that stay `running` after their daemon died, for example because the clock was set back | `world/checks.rs` |
 //! | `slots` | more guests than slots | `world/guests.rs` |
 //! | `steps` | steps that are repeated or change their value | `world/steps.rs` |
-//! | `spins`, `starved` | endless loops, and jobs that never end | `world.rs` |
+//! | `spins`, `starved` | endless loops, and jobs that never end | `world/mod.rs` |
 //!
 //! Dispatchers are told of a commit only if it adds work. The real store reports every commit, which would hide a slot that
 //! waits for the next report.

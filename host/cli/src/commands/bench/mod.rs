@@ -1,4 +1,4 @@
-//! `jobq bench`: the arguments and the output of the benchmarks. What they measure is in `bench/`.
+//! `jobq bench`: arguments and output. The measurements are in [`crate::bench`].
 
 mod latency;
 mod throughput;

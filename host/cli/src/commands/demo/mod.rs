@@ -1,6 +1,4 @@
-//! `jobq demo`: runs a daemon with the shipped plugins and twenty jobs that end in every possible way.
-//!
-//! `jobs` lists the jobs and how each must end, `project` creates the directory, `table` prints the result.
+//! `jobq demo`: runs a daemon with the bundled plugins and twenty jobs that cover every outcome.
 
 mod jobs;
 mod project;

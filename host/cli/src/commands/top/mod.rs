@@ -1,4 +1,4 @@
-//! `jobq top`: the queue in the terminal, redrawn while one looks at it.
+//! `jobq top`: a live view of the queue in the terminal.
 
 mod frame;
 mod screen;

@@ -1,7 +1,7 @@
 //! The change watcher: notices commits by any process, without waking the writer or the runtime when there are none.
 //!
-//! SQLite counts the commits of other connections (`data_version`). This connection never writes, so it sees all of them,
-//! including our own. Its thread sleeps until the log is written to: `file_events` wakes it, `poll_timer` says when to look.
+//! SQLite's `data_version` changes when another connection commits. The watcher's connection never writes, so it sees
+//! every commit, including this process's. Its thread sleeps until the write-ahead log changes or the next poll is due.
 
 pub(crate) mod file_events;
 pub(crate) mod poll_timer;

@@ -1,4 +1,4 @@
-//! The interfaces of `wit/`: `log`, `context` and `queue` here, `http` and `steps` in files of their own.
+//! Host implementations of jobq's own interfaces, which are defined in `wit/`.
 
 mod http;
 mod steps;

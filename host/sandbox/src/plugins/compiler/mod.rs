@@ -1,4 +1,4 @@
-//! Compiles components: in this process, or in a child process for each, which gives its memory back and may crash.
+//! Compiles components, either in-process or in a child process, which isolates crashes and frees its memory on exit.
 
 pub(crate) mod child;
 pub(crate) mod request;
