@@ -13,12 +13,15 @@ use crate::{
 /// Changes jobs and job types on an operator's request.
 #[async_trait]
 pub trait Admin: Send + Sync + 'static {
-    /// pending, failed or running → cancelled. Ends a running attempt; its lease is stale from then on. The verb that ends its
-    /// guest later adds to the attempt what the guest has used and logged.
+    /// Cancels a pending, failed or running job.
+    ///
+    /// A running attempt ends and its lease becomes stale. The worker's final write still adds the guest's resource
+    /// usage and logs to that attempt.
     async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError>;
 
-    /// failed, dead or cancelled → pending, due now, with at least one more attempt. `policies` have the limit for
-    /// jobs without one of their own. Deletes `steps` in the same transaction.
+    /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
+    ///
+    /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
 
     /// [`retry`](Self::retry) with another payload, in one transaction.
@@ -30,7 +33,7 @@ pub trait Admin: Send + Sync + 'static {
         payload: Payload,
     ) -> Result<Retried, StoreError>;
 
-    /// Gives a pending or failed job new values.
+    /// Updates a pending or failed job.
     async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError>;
 
     /// [`cancel`](Self::cancel) for every job of `jobs` that is still in one of the states `from`, in one transaction.
@@ -45,15 +48,17 @@ pub trait Admin: Send + Sync + 'static {
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError>;
 
-    /// Deletes every job of `jobs` that is in one of the states `from`, with its attempts, logs and steps, in one transaction. Running
-    /// jobs are never deleted. Their text may remain in the files of the database until [`erase_deleted`](Self::erase_deleted).
+    /// Deletes those of `jobs` whose status is in `from`, with their attempts, logs and steps, in one transaction.
+    ///
+    /// Running jobs are never deleted. Deleted data may remain on disk until [`erase_deleted`](Self::erase_deleted).
     async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
 
-    /// Erases the text of deleted jobs where it may remain beside the table. Gives up after a second if other programs read.
+    /// Erases leftover data of deleted jobs from the database files. Gives up after a second if readers block it.
     async fn erase_deleted(&self);
 
-    /// Pauses a type or all types, for `length` or until [`resume`](Self::resume): no job of them is claimed, by whatever
-    /// worker. Running attempts go on. Replaces an earlier pause.
+    /// Stops all workers from claiming jobs in `scope`, for `length` or until [`resume`](Self::resume).
+    ///
+    /// Running attempts continue. Replaces any earlier pause of the same scope.
     async fn pause(
         &self,
         scope: PauseScope,

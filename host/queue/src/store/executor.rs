@@ -14,8 +14,12 @@ use crate::{
 /// Every write after the claim carries a [`Lease`]. A write with a stale lease is a no-op, and its result says so.
 #[async_trait]
 pub trait Executor: Send + Sync + 'static {
-    /// Leases due jobs of all wanted types: by priority (higher first), then `scheduled_at`, then insertion. [`Claim`] says how
-    /// many. Groups of a type take turns within a priority. Pauses and limits hold whoever claims. The cost depends on the jobs taken, not on jobs that are finished, due later or of other types.
+    /// Leases due jobs of the types, and up to the counts, that `claim` requests.
+    ///
+    /// Jobs are ordered by priority (highest first), then `scheduled_at`, then insertion. Within a priority, the groups
+    /// of a type are served round-robin. Pauses and limits apply across all workers.
+    ///
+    /// The cost depends on the jobs claimed, not on those that are finished, due later or of other types.
     async fn claim(&self, claim: Claim) -> Result<Claims, StoreError>;
 
     /// Parks a claim until jobs are added through this store. Replaces the previous one. A backend may ignore it, so callers
@@ -24,14 +28,17 @@ pub trait Executor: Send + Sync + 'static {
         _ = claim;
     }
 
-    /// Notes that the guest of this lease starts now. Cheap, without a transaction; survives the process, not the machine.
-    /// If a registered worker dies, guests without a note count as not started.
+    /// Records that the guest for this lease is starting.
+    ///
+    /// The record needs no transaction, and survives a process crash but not a reboot. If a registered worker dies, its
+    /// jobs without such a record are treated as never started.
     fn started(&self, lease: &Lease) {
         _ = lease;
     }
 
-    /// Drops the note of [`started`](Self::started): the end of the attempt was written, or its lease is stale. Must not be
-    /// called if the end could not be written, because the note then proves that the guest had started.
+    /// Clears the record made by [`started`](Self::started), once the outcome is stored or the lease is stale.
+    ///
+    /// Don't call this if storing the outcome failed: the record is then the only proof that the guest ran.
     fn ended(&self, lease: &Lease) {
         _ = lease;
     }
@@ -42,26 +49,28 @@ pub trait Executor: Send + Sync + 'static {
     /// Returns those of `leases` that are no longer valid, without writing.
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError>;
 
-    /// What became of the attempts of these leases, in the same order, without writing.
+    /// Returns the state of each lease, in input order. Never writes.
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError>;
 
     /// Writes the log lines and progress of running attempts. Entries with a stale lease are dropped, except log lines of a
     /// cancelled job.
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError>;
 
-    /// The steps of a running job, in the order in which they were first begun; `None` if the lease is stale.
+    /// Returns a running job's steps in the order they first began, or `None` if the lease is stale.
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError>;
 
-    /// Begins a step of a running job. Counts an attempt once, however often it calls; leaves a finished step alone.
+    /// Begins a step of a running job. Idempotent within an attempt, and a no-op for a finished step.
     async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError>;
 
-    /// Stores the value of a step that was begun, and extends the lease. If the step has a value, that one stays.
+    /// Stores the value of a begun step and extends the lease. An existing value is never overwritten.
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
 
     /// Deletes steps of a running job.
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
 
-    /// running → completed. Deletes the steps if the receipt says so. Adds `follow_ups` in the same transaction, except those whose key is held by then.
+    /// Marks a running job as completed, and deletes its steps if `receipt` requests that.
+    ///
+    /// `follow_ups` are enqueued in the same transaction, except those whose unique key is already held.
     async fn complete(
         &self,
         receipt: Receipt,
@@ -69,19 +78,20 @@ pub trait Executor: Send + Sync + 'static {
         follow_ups: Vec<NewJob>,
     ) -> Result<AttemptWrite, StoreError>;
 
-    /// running → failed, or dead.
+    /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
     async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError>;
 
-    /// running → pending, due after `delay`. The attempt does not count.
+    /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError>;
 
-    /// running → pending at the same position in the queue, with the outcome `given_back`. For an attempt that a shutdown
-    /// interrupted.
+    /// Returns a job that a shutdown interrupted to its original position in the queue.
+    ///
+    /// The attempt is recorded with the outcome `given_back`.
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError>;
 
-    /// running → pending at the same position in the queue, without an attempt. For jobs whose guest never started.
+    /// Returns jobs that never started to their original positions in the queue, without recording an attempt.
     async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError>;
 
-    /// running → cancelled with the error `expired`, for a claimed job that must not start any more and has not.
+    /// Cancels a claimed job that missed its start deadline, with the error `expired`.
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError>;
 }

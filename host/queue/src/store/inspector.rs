@@ -12,56 +12,56 @@ use crate::{
 /// Reads jobs and their history. Never writes.
 #[async_trait]
 pub trait Inspector: Send + Sync + 'static {
-    /// The job whose id this is or, from [`Resolved::MIN_PREFIX`] characters on, the only job whose id begins with it.
+    /// Resolves a full id, or a unique prefix of at least [`Resolved::MIN_PREFIX`] characters.
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError>;
 
-    /// One job.
+    /// Returns the job with this id, or `None` if it doesn't exist.
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError>;
 
-    /// A page of jobs from one snapshot. A long list takes several calls, each with the position that the previous one
-    /// returned, and sees changes between them.
+    /// Returns one page of jobs. Pass the returned position to get the next page. Each page is a separate snapshot.
     ///
-    /// Like [`find`](Self::find), [`history`](Self::history) and [`overview`](crate::Monitor::overview), it shows a leased job as
-    /// pending if its guest has provably not started: a worker has claimed it ahead of a free slot. `lease_until` is set.
+    /// A prefetched job that is known not to have started is reported as pending, with `lease_until` set. The same goes
+    /// for [`find`](Self::find), [`history`](Self::history) and [`overview`](crate::Monitor::overview).
     async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError>;
 
     /// Like [`list`](Self::list), without payloads and results.
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError>;
 
-    /// The number of jobs that match `filter`, whatever its limit, at most `limit`.
+    /// Counts the jobs that match `filter`, up to `limit`. The filter's own limit is ignored.
     async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError>;
 
-    /// The jobs that match `filter` now, for a bulk verb. Takes those first that ended or are due first, and compares every job
-    /// with the filter, in one snapshot.
+    /// Selects the jobs that match `filter` for a bulk operation, from one snapshot, earliest finished or due first.
     async fn select(&self, filter: Filter) -> Result<Selected, StoreError>;
 
-    /// The last 100 attempts of a job that have ended, oldest first.
+    /// Returns a job's last 100 finished attempts, oldest first.
     async fn attempts(&self, id: &Id) -> Result<Vec<AttemptRecord>, StoreError>;
 
-    /// One job and its [`attempts`](Self::attempts), from one snapshot.
+    /// Returns a job and its [`attempts`](Self::attempts) from one snapshot.
     async fn history(&self, id: &Id) -> Result<Option<(Job, Vec<AttemptRecord>)>, StoreError>;
 
-    /// The steps of a job, in the order in which they were first begun.
+    /// Returns a job's steps in the order they first began.
     async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError>;
 
-    /// The last 100 changes of a job by hand, oldest first: every retry, cancellation and edit.
+    /// Returns a job's last 100 manual retries, cancellations and edits, oldest first.
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError>;
 
-    /// The jobs that a job waits for, and those that wait for it.
+    /// Returns a job's dependencies and dependents.
     async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError>;
 
-    /// The log lines of a job's attempts, in order, after the first `skip`.
+    /// Returns a job's log lines in order, skipping the first `skip`.
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError>;
 
-    /// What keeps a pending or failed job from being claimed, apart from its time and from free slots.
+    /// Returns what blocks a pending or failed job from being claimed, other than its due time or a lack of free slots.
     async fn obstacle(&self, id: &Id) -> Result<Option<Obstacle>, StoreError>;
 
-    /// Waits for a write after `since`, by any process including this one. Returns the cursor for the next call. Returns at once
-    /// if there was such a write already, and for [`ChangeCursor::default`]. Dropping the future misses nothing. A backend that
-    /// gets events of writes also polls every `max_poll`; one that doesn't, every `poll`.
+    /// Waits until any process writes to the queue after `since`, and returns the cursor for the next call.
+    ///
+    /// Returns immediately if that has already happened, or if `since` is [`ChangeCursor::default`]. A backend polls
+    /// every `max_poll` if it receives write notifications, and every `poll` otherwise. This method is cancel safe.
     ///
     /// # Errors
-    /// Only those that [are fatal](StoreError::is_fatal), and [`StoreError::Closed`].
+    ///
+    /// Returns only [fatal errors](StoreError::is_fatal) and [`StoreError::Closed`].
     async fn wait_for_change(
         &self,
         since: ChangeCursor,

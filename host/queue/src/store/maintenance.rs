@@ -14,10 +14,12 @@ use crate::{
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
 #[async_trait]
 pub trait Maintenance: Send + Sync + 'static {
-    /// Ends at most `limit` lost attempts: those whose worker is proved dead and, with `max_lease`, those whose lease has expired
-    /// or ends later than `max_lease` from now (no daemon grants such a lease: the clock was set back). They fail with the
-    /// outcome `lost`. If the guest is proved not to have started, the job is pending again at its position, and the attempt
-    /// does not count.
+    /// Fails up to `limit` abandoned attempts with the outcome `lost`.
+    ///
+    /// An attempt is abandoned if its worker is known to be dead. If `max_lease` is set, so is one whose lease has
+    /// expired, or ends more than `max_lease` from now, which means that the clock was set back.
+    ///
+    /// A job that is known not to have started returns to its position in the queue without using an attempt.
     async fn rescue(
         &self,
         policies: Arc<RetryPolicies>,
@@ -25,34 +27,37 @@ pub trait Maintenance: Send + Sync + 'static {
         limit: usize,
     ) -> Result<Vec<Rescued>, StoreError>;
 
-    /// Cancels at most `limit` pending jobs whose first attempt had to start by now, whether or not anything serves them. Their
-    /// error is `expired`. `start_within` has the rules of job types, for jobs without a limit of their own.
+    /// Cancels up to `limit` pending jobs that missed their start deadline, with the error `expired`.
+    ///
+    /// This includes types that no worker serves. `start_within` supplies the deadline for jobs without their own.
     async fn expire(&self, start_within: BTreeMap<JobType, Duration>, limit: usize)
     -> Result<Vec<Expired>, StoreError>;
 
-    /// Deletes at most `limit` finished jobs that are older than their retention, with all that belongs to them. A call may stop
-    /// early, so that other calls don't wait long behind it. The next one continues from there.
+    /// Deletes up to `limit` finished jobs that are past their retention, with their related rows.
+    ///
+    /// May return early to avoid blocking other calls. The next call resumes where this one stopped.
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
 
-    /// The jobs that [`prune`](Self::prune) would delete now without a limit.
+    /// Returns the jobs that [`prune`](Self::prune) would delete now if it had no limit.
     async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError>;
 
-    /// Replaces the limits of these types, for all daemons on the queue. A lowered limit stops no job that runs.
+    /// Replaces the limits of these types for all daemons. Lowering a limit doesn't stop running jobs.
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError>;
 
-    /// Makes jobs with these tags fast to find, and those with others slow. May take seconds if there are millions of jobs.
+    /// Indexes these tags and drops the indexes of all others. May take seconds with millions of jobs.
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {
         _ = tags;
         Ok(())
     }
 
-    /// Adds to the [`activity`](crate::Monitor::activity) how long the oldest due job of each type has been due.
+    /// Records in the [`activity`](crate::Monitor::activity) how long each type's oldest due job has been waiting.
     async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
 
-    /// What a hook has to tell.
+    /// Returns a hook's state and the incidents that it hasn't reported yet.
     async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError>;
 
-    /// Moves a hook on and adds the job that carries its message, in one transaction. Returns `false`, and does nothing, if the
-    /// hook has moved since it was read, so that any number of daemons may try.
+    /// Advances a hook's watermark and enqueues the job that delivers its message, in one transaction.
+    ///
+    /// If another daemon has advanced the hook since it was read, this is a no-op and returns `false`.
     async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError>;
 }

@@ -7,10 +7,12 @@ use crate::{Enqueued, Id, Lease, NewJob, StoreError};
 /// Adds jobs to the queue.
 #[async_trait]
 pub trait Producer: Send + Sync + 'static {
-    /// Adds jobs, all or none. Results are in the same order.
-    /// A job whose key is held by another is not added, unless it [replaces](NewJob::on_held_key) it; its result names the holder.
+    /// Enqueues jobs atomically and returns one result per job, in input order.
+    ///
+    /// If a job's unique key is already held, the job is skipped unless it [replaces](NewJob::on_held_key) the holder.
+    /// Its result contains the holder's id.
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
-    /// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
+    /// Returns the job that holds `key`. Ignores the job leased as `except` if completing it would free the key.
     async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError>;
 }

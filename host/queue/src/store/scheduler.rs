@@ -7,23 +7,27 @@ use crate::{ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
 /// Stores schedules and enqueues their occurrences.
 #[async_trait]
 pub trait Scheduler: Send + Sync + 'static {
-    /// Every schedule, and the time by the clock of the store.
+    /// Returns all schedules and the store's current time.
     async fn schedules(&self) -> Result<Schedules, StoreError>;
 
-    /// Makes the schedules of the settings exactly `specs`: adds, changes and deletes them. Those that programs have added stay,
-    /// unless `specs` has one of the same name. The next slot of a schedule is computed anew if its times have changed.
+    /// Adds, updates and deletes configured schedules so that they match `specs`.
+    ///
+    /// Schedules added through SQL are kept unless `specs` has one with the same name. If a schedule's timing has
+    /// changed, its next occurrence is recomputed.
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError>;
 
-    /// Moves a schedule to its next slot and adds the jobs of those that are due, in one transaction. Does nothing if the
-    /// schedule has moved on, was changed or was paused since it was read, so that any number of daemons may try.
+    /// Advances a schedule and enqueues its due occurrences, in one transaction.
+    ///
+    /// This is a no-op if the schedule was advanced, changed or paused since it was read, so daemons can safely race.
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError>;
 
-    /// Notes why a schedule enqueues nothing; the next [`tick`](Self::tick) clears it. Returns whether this error is new.
+    /// Records why a schedule can't enqueue jobs, until the next [`tick`](Self::tick). Returns whether the error is
+    /// new.
     async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError>;
 
-    /// Pauses a schedule until it is resumed. Returns whether there is one of this name.
+    /// Pauses a schedule until it is resumed. Returns whether the schedule exists.
     async fn pause_schedule(&self, name: &str) -> Result<bool, StoreError>;
 
-    /// Ends a pause. Slots that have passed meanwhile are gone. Returns whether there is a schedule of this name.
+    /// Resumes a schedule, skipping occurrences that passed during the pause. Returns whether the schedule exists.
     async fn resume_schedule(&self, name: &str) -> Result<bool, StoreError>;
 }
