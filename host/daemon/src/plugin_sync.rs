@@ -1,8 +1,7 @@
-//! Keeps the plugin directory as the queue says: fetches plugins that were pushed, and takes back those that were removed. The registry,
-//! which watches the directory, does the rest.
+//! Syncs the plugin directory with the plugins pushed to the queue. The registry then picks up the changed files.
 //!
-//! Files that were put there by hand are the user's. One that a pushed plugin replaces is kept beside it, and comes back when that is
-//! removed.
+//! Manually installed files are preserved: one that a pushed plugin replaces is set aside, and restored when that
+//! plugin is removed.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -86,7 +85,7 @@ struct Fetched {
 }
 
 impl Fetched {
-    /// Lines of another form are left out: their plugins stay, and count as put there by hand.
+    /// Lines of another form are left out: their plugins stay, and count as put there manually.
     fn read(dir: PathBuf) -> Self {
         let entry = |line: &str| {
             let mut words = line.split_whitespace();

@@ -63,7 +63,7 @@ impl AttemptHandle {
         self.output().progress.take()
     }
 
-    /// Gives back what was taken and could not be stored. It comes before what was written since.
+    /// Restores output that was taken but couldn't be stored, ahead of anything written since.
     pub fn put_back(&self, lines: Vec<Line>, progress: Option<(u8, String)>) {
         let mut output = self.output();
         output.lines.splice(..0, lines);

@@ -147,7 +147,7 @@ impl JobTypes {
         self.by_type.get(job_type).unwrap_or(&self.default)
     }
 
-    /// The types whose jobs programs outside the daemon run.
+    /// The types handled by external workers.
     pub fn external(&self) -> impl Iterator<Item = &JobType> {
         self.by_type.iter().filter(|(_, options)| options.is_external).map(|(name, _)| name)
     }
@@ -174,7 +174,7 @@ impl JobTypes {
 /// The options of one job type.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobTypeOptions {
-    /// Whether programs outside the daemon run its jobs: they claim them over HTTP, and no daemon starts any. Default: no.
+    /// Whether external workers run its jobs: they claim them over HTTP, and no daemon starts any. Default: no.
     pub is_external: bool,
     /// The resources that one attempt may use.
     pub limits: Limits,

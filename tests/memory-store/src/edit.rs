@@ -1,4 +1,4 @@
-//! Edit by hand: new values for a job that waits.
+//! Edit manually: new values for a job that waits.
 
 use std::time::Duration;
 

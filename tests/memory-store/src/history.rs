@@ -22,7 +22,7 @@ pub(crate) struct Step {
     pub(crate) value: Option<Vec<u8>>,
 }
 
-/// The attempts and log lines of one job, and what was changed by hand.
+/// The attempts and log lines of one job, and its manual changes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     pub(crate) attempts: Vec<AttemptRecord>,

@@ -1,4 +1,4 @@
-//! The verbs for incidents and hooks.
+//! The operations for incidents and hooks.
 
 use jobq_queue::{HookAdvance, HookState, PendingHookEvents, StoreError, Timestamp};
 

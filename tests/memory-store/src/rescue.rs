@@ -1,4 +1,4 @@
-//! The reaper's verb: running → failed, or dead; → pending if the guest never started.
+//! The reaper's operation: running → failed, or dead; → pending if the guest never started.
 
 use std::time::Duration;
 

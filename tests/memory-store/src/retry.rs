@@ -1,4 +1,4 @@
-//! Retry by hand: failed, dead, cancelled → pending.
+//! Manual retry: failed, dead, cancelled → pending.
 
 use jobq_queue::model::manual_change::retry_detail;
 use jobq_queue::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};

@@ -6,7 +6,7 @@ use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Row {
-    /// How many steps a retry by hand keeps. If there is no such step, the names of all.
+    /// How many steps a manual retry keeps. If there is no such step, the names of all.
     pub(crate) fn kept_steps(&self, drop: &DropSteps) -> Result<usize, Vec<String>> {
         match drop {
             DropSteps::None => Ok(self.steps.len()),

@@ -1,4 +1,4 @@
-//! The rows, and what the verbs share: find a row, check its lease, change it.
+//! The rows, and what the operations share: find a row, check its lease, change it.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::incident_rows::Incidents;
 use crate::indexes::Indexes;
 use crate::version_rows::Versions;
 
-/// A queue as a value. Each verb of [`Store`](jobq_queue::Store) is a method that takes the time.
+/// A queue as a value. Each operation of [`Store`](jobq_queue::Store) is a method that takes the time.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) rows: BTreeMap<JobRef, Row>,

@@ -69,7 +69,8 @@ impl Table {
         self.limits.retain(|_, limits| !limits.is_unlimited());
     }
 
-    /// When jobs of a paused type may be claimed again, `Some(None)`: when it is resumed by hand. `None`: it is not paused.
+    /// When jobs of a paused type may be claimed again, `Some(None)`: when it is resumed manually. `None`: it is not
+    /// paused.
     pub(crate) fn paused_until(&self, job_type: &str, now: Timestamp) -> Option<Option<Timestamp>> {
         let pauses = [job_type, PauseScope::ALL].into_iter().filter_map(|name| self.pauses.get(name));
         pauses.filter(|pause| pause.holds(now)).reduce(Pause::longer).map(|pause| pause.until)

@@ -1,4 +1,4 @@
-//! The verbs for versions of plugins.
+//! The operations for versions of plugins.
 
 use std::cmp::Reverse;
 
@@ -101,7 +101,7 @@ impl Table {
             .any(|ended| attempt.rules.on.contains(&ended.outcome) && ended.digest.is_some_and(is_good))
     }
 
-    /// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
+    /// Refunds the attempts that a version has spent. Leaves those of jobs that are running for a later call.
     pub fn refund_attempts(&mut self, job_type: &JobType, digest: Digest) -> Refund {
         let key = (job_type.as_str().to_owned(), digest);
         let mut refund = Refund::default();

@@ -68,7 +68,7 @@ impl Table {
         }
     }
 
-    /// For a retry by hand: a job whose parents are retried too waits for them again. Otherwise it runs without them.
+    /// For a manual retry: a job whose parents are retried too waits for them again. Otherwise it runs without them.
     pub(crate) fn wait_again(&mut self, child: JobRef) {
         let is_unfinished = |parent: &JobRef| self.rows.get(parent).is_some_and(|row| !row.job.status.is_terminal());
         let broken = self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Broken);

@@ -1,4 +1,4 @@
-//! `jobq dead`: what dead jobs have died of.
+//! `jobq dead`: dead jobs, grouped by error.
 
 use comfy_table::Cell;
 use jobq_daemon::api::dead_groups::{DeadGroup, DeadGroups};

@@ -1,4 +1,4 @@
-//! `jobq edit`: new values for a job that waits.
+//! `jobq edit`: updates a waiting job.
 
 use jobq_daemon::api::edit::EditFields;
 use jobq_daemon::api::job;

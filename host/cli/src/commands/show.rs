@@ -1,4 +1,4 @@
-//! `jobq show ID`: one job with its attempts, its steps, and what was changed by hand.
+//! `jobq show ID`: one job with its attempts, its steps, and its manual changes.
 
 use jobq_daemon::api::job::{JobDetails, Relative};
 use jobq_daemon::api::lookup::job_id;

@@ -1,5 +1,4 @@
-//! Retries, cancellations and deletions by hand: of one job, or of all that match a filter. Many jobs are changed in batches,
-//! each a transaction.
+//! Manual retries, cancellations and deletions, by id or by filter. Bulk changes use one transaction per batch.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

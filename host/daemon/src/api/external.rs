@@ -1,4 +1,4 @@
-//! Types whose jobs programs outside the daemon run: whether any of them asks for jobs.
+//! Reports whether external workers are polling for the job types assigned to them.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::config::Settings;
 /// A worker asks at least once a minute, and daemons report it within another.
 const SILENT: Duration = Duration::from_secs(180);
 
-/// Whether the settings leave the jobs of this type to programs outside the daemon.
+/// Whether the settings leave the jobs of this type to external workers.
 pub fn is_external(job_type: &str, settings: &Settings) -> bool {
     settings.worker.job_types.of(job_type).is_external
 }

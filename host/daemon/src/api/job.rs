@@ -1,4 +1,4 @@
-//! A job as JSON, with what belongs to it: attempts, steps, changes by hand, parents, children and log lines.
+//! A job as JSON, with what belongs to it: attempts, steps, manual changes, parents, children and log lines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -132,7 +132,7 @@ pub struct JobDetails {
     pub attempts_log: Vec<Attempt>,
     /// The results that its handler has stored, in the order in which they were first begun.
     pub steps: Vec<Step>,
-    /// The last 100 changes by hand, oldest first.
+    /// The last 100 manual changes, oldest first.
     pub changes: Vec<Change>,
     /// The first 100 jobs that it waits for.
     pub parents: Vec<Relative>,
@@ -249,7 +249,7 @@ impl Step {
     }
 }
 
-/// What somebody did to a job by hand.
+/// A manual change to a job.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Change {
     /// When the change was made.

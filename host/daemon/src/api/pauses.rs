@@ -20,7 +20,7 @@ pub struct PauseObject {
     /// `null`: all types.
     r#type: Option<String>,
     paused_at: Instant,
-    /// When it ends by itself; `null`: when it is resumed by hand.
+    /// When it ends by itself; `null`: when it is resumed manually.
     resume_at: Option<Instant>,
     reason: Option<String>,
 }

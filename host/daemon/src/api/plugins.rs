@@ -15,7 +15,7 @@ use crate::config::Settings;
 pub struct PluginObject {
     /// The job type that the plugin serves.
     pub r#type: String,
-    /// Its name in the plugin directory; `(external workers)` if programs outside the daemon run the jobs.
+    /// Its name in the plugin directory; `(external workers)` if external workers run the jobs.
     pub file: String,
     /// `compiling`, `serving`, `refused`, `broken`, `missing` or `external`; without a daemon `present`, `missing` or `external`.
     pub state: String,

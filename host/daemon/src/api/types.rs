@@ -52,7 +52,7 @@ pub struct TypeObject {
     /// The state of that version.
     pub version: Option<PluginVersionState>,
     paused_at: Option<Instant>,
-    /// Whether programs outside the daemon run its jobs.
+    /// Whether external workers run its jobs.
     external: bool,
     /// Why its due jobs do not run; `null` if they do or none is due.
     pub unserved: Option<String>,

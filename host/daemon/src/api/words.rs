@@ -1,4 +1,4 @@
-//! The words of the queue that JSON contains: states, outcomes, sources. Their schemas list what is possible.
+//! The string enums of the JSON API: statuses, outcomes and log sources.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Looks what has changed in the queue and adds it to the feed, while somebody reads it.
+//! Polls the queue for changes and publishes them to the event feed while it has subscribers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// How often to check whether somebody still reads.
 const CHECK: Duration = Duration::from_secs(5);
 
-/// Jobs that are announced after a look. More only are counted.
+/// The maximum number of jobs announced per poll. The rest are only counted.
 const MAX_ANNOUNCED: usize = 5;
 
 /// Jobs that have ended are looked for up to here.
@@ -73,7 +73,7 @@ pub(super) async fn run(app: Arc<App>) {
         app.feed.joined().await;
         let (mut pulse, mut seen) = (app.pulse.listen(), Seen::new(app.failures.subscribe()));
         while app.feed.has_readers() {
-            // The next look finds what this one has missed.
+            // The next poll finds what this one has missed.
             _ = seen.announce(&app).await;
             tokio::time::sleep(PAUSE).await;
             tokio::select! {

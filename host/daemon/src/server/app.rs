@@ -35,7 +35,7 @@ pub(crate) struct Setup {
     pub(crate) worker: String,
     /// The attempts of the daemon that fail.
     pub(crate) failures: Failures,
-    /// The workers outside the daemon.
+    /// The external workers.
     pub(crate) external: ExternalWorkers,
     /// The plugins of the daemon.
     pub(crate) plugins: Arc<Registry>,
@@ -63,7 +63,7 @@ pub(super) struct App {
     /// What clients of `/v1/events` read.
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
-    /// The workers outside the daemon.
+    /// The external workers.
     pub(super) external: ExternalWorkers,
     /// The plugins of the daemon.
     pub(super) plugins: Arc<Registry>,

@@ -1,4 +1,4 @@
-//! Answers that are expensive to read. However many clients ask, reading them takes at most a twentieth of the time.
+//! Caches expensive queries, so that they run at most 5% of the time regardless of the number of clients.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! The latest events, written once for any number of readers. A reader that is slow misses events; it costs nothing.
+//! Broadcasts recent events. A slow subscriber misses events instead of delaying the others.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Tells the requests that wait for a change of the queue that there is one. One task follows the store for all of them.
+//! Wakes requests that are waiting for the queue to change. One task watches the store for all of them.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Which leased jobs have not started, by the start notes in the files of their workers: they were claimed ahead of a free slot.
+//! Finds prefetched jobs, which are leased but have no start record in their worker's file.
 
 use std::cell::RefCell;
 use std::collections::HashMap;

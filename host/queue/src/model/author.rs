@@ -1,4 +1,4 @@
-//! Who changes jobs by hand: the user of this process, unless it acts for somebody else.
+//! The author of manual changes. Defaults to the user running this process.
 
 use std::sync::{Arc, LazyLock};
 
@@ -6,8 +6,8 @@ tokio::task_local! {
     static AUTHOR: Arc<str>;
 }
 
-/// Runs `change`. What it changes by hand is recorded under the name `who`, such as `ana@10.0.0.7`. Tasks that it spawns act for
-/// the user of this process.
+/// Runs `change`. Its manual changes are recorded under the name `who`, such as `ana@10.0.0.7`. Tasks that it spawns
+/// act for the user of this process.
 pub async fn acting_for<T>(who: Arc<str>, change: impl Future<Output = T>) -> T {
     AUTHOR.scope(who, change).await
 }

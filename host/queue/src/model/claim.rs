@@ -85,7 +85,7 @@ pub struct Claimed {
     pub id: Id,
     /// Its type.
     pub job_type: JobType,
-    /// The input of the handler; `Err` if a foreign program stored bytes that are not UTF-8.
+    /// The input of the handler; `Err` if another process stored bytes that are not UTF-8.
     pub payload: Result<String, std::str::Utf8Error>,
     /// Number of the attempt that this lease is for; the first is 1.
     pub attempt: u32,

@@ -54,7 +54,7 @@ pub struct PluginReport {
 }
 
 impl PluginReport {
-    /// The state of a type whose jobs programs outside the daemon run.
+    /// The state of a type handled by external workers.
     pub const EXTERNAL: &'static str = "external";
 
     /// What such a type has instead of a file.

@@ -1,4 +1,4 @@
-//! Which jobs: for lists and for verbs that change many.
+//! Job filters for lists and bulk operations.
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -1,7 +1,7 @@
-//! What operators want to be told: jobs that died, and plugin versions that were quarantined.
+//! Incidents that hooks report: dead jobs and quarantined plugin versions.
 //!
-//! The store notes incidents in the transactions that cause them, and how far each hook has told them. So each is told once,
-//! whatever crashes and however many daemons run.
+//! An incident is recorded in the transaction that causes it, and each hook keeps a watermark. Each incident is
+//! therefore reported once, even with crashes and multiple daemons.
 
 use crate::{NewJob, Timestamp};
 
@@ -61,7 +61,7 @@ pub struct HookState {
     pub watermark: i64,
     /// When its last message was enqueued.
     pub last_at: Option<Timestamp>,
-    /// Whether it has told that jobs wait too long, and they still did at the last look.
+    /// Whether the hook has reported that jobs wait too long, and they still did at the last poll.
     pub is_late: bool,
 }
 

@@ -7,7 +7,7 @@ use crate::{Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
 /// A row of the jobs table.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Job {
-    /// Identifies it in bulk verbs. In order of insertion.
+    /// Identifies it in bulk operations. In order of insertion.
     pub reference: JobRef,
     /// Public id.
     pub id: Id,

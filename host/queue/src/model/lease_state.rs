@@ -1,5 +1,4 @@
-//! What became of a lease, for workers that are told so by somebody else: the daemon that answers them may have been restarted
-//! since it claimed their jobs.
+//! The stored state of a lease. External workers need it because their daemon may have restarted since the claim.
 
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ pub enum LeaseState {
     Held(Box<HeldJob>),
     /// It has ended like this.
     Ended(Outcome),
-    /// The job was deleted or given back unstarted, or there never was such a lease.
+    /// The job was deleted or unclaimed, or there never was such a lease.
     Unknown,
 }
 

@@ -1,10 +1,10 @@
-//! What people change by hand: who, when and what. And what they can edit.
+//! Job edits, and the audit log of manual changes.
 
 use std::time::Duration;
 
 use crate::{DropSteps, Due, Group, Payload, Priority, Status, Timestamp};
 
-/// A change of a job by hand.
+/// A manual change to a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ManualChange {
     /// When.
@@ -22,7 +22,7 @@ impl ManualChange {
     pub const KEPT: usize = 100;
 }
 
-/// What a retry by hand does to a job that `was` in this state.
+/// What a manual retry does to a job that `was` in this state.
 pub fn retry_detail(was: Status, steps: &DropSteps) -> String {
     match steps {
         DropSteps::None => format!("was {was}"),

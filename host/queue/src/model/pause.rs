@@ -42,7 +42,7 @@ impl fmt::Display for PauseScope {
 pub struct Pause {
     /// When it began.
     pub since: Timestamp,
-    /// When it ends by itself; `None`: when it is resumed by hand.
+    /// When it ends by itself; `None`: when it is resumed manually.
     pub until: Option<Timestamp>,
     /// Why, in the words of the operator.
     pub reason: Option<String>,

@@ -88,7 +88,7 @@ pub enum StepWrite {
     NotBegun,
 }
 
-/// The stored steps that a retry by hand deletes.
+/// The stored steps that a manual retry deletes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum DropSteps {
     /// None: the job goes on where it stopped.

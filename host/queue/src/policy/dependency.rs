@@ -51,7 +51,7 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
     }
 }
 
-/// The error of a job that was cancelled because its dependencies form a circle.
+/// The error of a job that was cancelled because its dependencies form a cycle.
 pub(crate) const CYCLE: &str = "it waits for itself: its parents form a circle";
 
 /// Why a job is not deleted.

@@ -1,7 +1,7 @@
-//! Limits of job types that count the jobs of all daemons: how many run at once, and how many start in a time.
+//! Concurrency and rate limits that apply across all daemons.
 //!
-//! A claim looks at them in its transaction. Running jobs are counted from their rows, so no crash can leave a count wrong.
-//! Rates follow GCRA (the generic cell rate algorithm): one instant for each rate says how far ahead of its pace it is.
+//! A claim checks them in its transaction. Running jobs are counted from their rows, so a crash can't corrupt a count.
+//! Rates use the generic cell rate algorithm (GCRA), which stores one timestamp per rate.
 
 use std::fmt;
 use std::num::NonZeroU32;

@@ -140,7 +140,7 @@ impl RetryPolicy {
         Next::Retry(asked.unwrap_or_else(backoff))
     }
 
-    /// The job's own limit of attempts after a retry by hand, which allows at least one more.
+    /// The job's own limit of attempts after a manual retry, which allows at least one more.
     pub fn limit_for_retry(&self, attempts: u32, own: Option<u32>) -> Option<u32> {
         let one_more = attempts.saturating_add(1);
         match own {
@@ -161,7 +161,7 @@ pub struct RetryPolicies {
 }
 
 impl RetryPolicies {
-    /// The policy of `job_type`, which may be any text that a foreign program stored.
+    /// The policy of `job_type`, which may be any text that another process stored.
     pub fn of(&self, job_type: &str) -> &RetryPolicy {
         self.by_type.get(job_type).unwrap_or(&self.default)
     }

@@ -1,7 +1,7 @@
-//! Jobs with a group take turns: within a priority, the groups of a type are served round robin.
+//! Fairness between groups: within a priority, the groups of a type are served round-robin.
 //!
-//! So one group with many waiting jobs delays another by one turn, and a group at its limit delays nobody. A claim looks at a
-//! bounded number of groups that it can't serve, and the next one goes on behind them.
+//! A group with a large backlog delays another by only one turn, and a group at its limit delays none. Each claim
+//! visits a bounded number of blocked groups, and the next claim resumes after them.
 
 use std::collections::VecDeque;
 use std::time::Duration;

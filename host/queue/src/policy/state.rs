@@ -5,7 +5,7 @@ use std::fmt;
 /// The state of a job. The words are a contract: the `status` column of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Status {
-    /// Waits until it is due and a worker claims it. Entered by enqueue, snooze, give back and retry by hand.
+    /// Waits until it is due and a worker claims it. Entered by enqueue, snooze, requeue and manual retry.
     Pending,
     /// Leased by a worker. If that worker crashes, a daemon rescues the job.
     Running,
@@ -14,9 +14,9 @@ pub enum Status {
     /// Waits for its next attempt; claimed like a pending job once its backoff is over.
     Failed,
     /// Dead letter: its attempts are used up, its handler returned a fatal error, or `dead_on` names the outcome. Only a retry
-    /// by hand leaves it.
+    /// by an operator leaves it.
     Dead,
-    /// Stopped on request. Only a retry by hand leaves it.
+    /// Stopped on request. Only a manual retry leaves it.
     Cancelled,
 }
 
@@ -85,7 +85,7 @@ pub enum Event {
     Requeue,
     /// It is cancelled on request.
     Cancel,
-    /// It is retried by hand.
+    /// It is retried manually.
     Retry,
 }
 

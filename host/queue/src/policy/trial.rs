@@ -2,7 +2,7 @@
 //!
 //! A new version is on trial until enough of its attempts have completed. If its attempts end badly several times in a row, or
 //! for many more jobs than those of the version before, it is quarantined: no daemon of the queue serves it any more, and the
-//! attempts that it has spent are given back.
+//! attempts that it has spent are refunded.
 //!
 //! A job that has crashed a proven version too says nothing about the new one, so its bad attempts aren't counted.
 
@@ -97,7 +97,7 @@ pub struct TrialAttempt {
 }
 
 impl TrialAttempt {
-    /// Whether an attempt that ended with `outcome` is given back if the version is quarantined.
+    /// Whether an attempt that ended with `outcome` is refunded if the version is quarantined.
     pub fn is_refundable(&self, outcome: Outcome) -> bool {
         self.rules.then != AfterTrip::Report && self.rules.on.contains(&outcome) && !self.dead_on.contains(&outcome)
     }
@@ -118,7 +118,7 @@ pub struct VersionRecord {
     pub since: Timestamp,
     /// The counts of its trial.
     pub trial: Trial,
-    /// Whether it is quarantined and has spent attempts that were not given back yet.
+    /// Whether it is quarantined and has spent attempts that were not refunded yet.
     pub has_pending_refund: bool,
 }
 
@@ -248,7 +248,7 @@ pub struct SpentAttempts {
 /// What giving back attempts does to their job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restore {
-    /// It is running. Its attempts are given back when it isn't.
+    /// It is running. Its attempts are refunded when it isn't.
     Later,
     /// It is pending again at its old position, as if the attempts had not happened.
     Position,
@@ -270,7 +270,7 @@ impl SpentAttempts {
     }
 }
 
-/// What a quarantined version has given back.
+/// What a quarantined version has refunded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Refund {
     /// Attempts that no longer count.

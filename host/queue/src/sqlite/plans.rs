@@ -1,4 +1,4 @@
-//! Query plans: no statement of a verb scans the jobs or sorts them (I8).
+//! Query plans: no statement of an operation scans the jobs or sorts them (I8).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;

@@ -35,7 +35,7 @@ pub enum Cancelled {
     NotFound,
 }
 
-/// The result of a retry by hand.
+/// The result of a manual retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Retried {
     /// It is pending. It was in this state.
@@ -78,7 +78,7 @@ impl Resolved {
     }
 }
 
-/// The jobs that a bulk verb is to change.
+/// The jobs that a bulk operation is to change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selected {
     /// The jobs. A reference takes an eighth of the memory of an id.
@@ -92,7 +92,7 @@ impl Selected {
     pub const FIRST: usize = 10;
 }
 
-/// The result of a bulk verb.
+/// The result of a bulk operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BulkResult {
     /// Jobs whose state it changed.

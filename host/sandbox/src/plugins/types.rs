@@ -26,7 +26,7 @@ pub(super) fn sources<'a>(
     types
 }
 
-/// The job types that a daemon with these options knows, by one look at the plugin directory.
+/// The job types that a daemon with these options knows, from one scan of the plugin directory.
 #[derive(Clone, Debug)]
 pub struct PluginTypes {
     options: PluginOptions,

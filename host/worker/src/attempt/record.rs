@@ -1,4 +1,4 @@
-//! The writes that end an attempt: its outcome, or giving back a lease whose guest never started.
+//! The writes that end an attempt: recording its outcome, or unclaiming a job that never started.
 //!
 //! A full disk or a locked database must not lose an outcome, so both are retried until they succeed or cannot.
 
@@ -126,7 +126,7 @@ async fn write(
     }
 }
 
-/// Gives back leases whose guests never started: their jobs are pending again, and no attempt is counted.
+/// Unclaims leases whose guests never started: their jobs are pending again, and no attempt is counted.
 pub(crate) async fn unclaim(pool: &PoolState, leases: Vec<Lease>) {
     let what = format!("give back {} jobs", leases.len());
     if until_written(pool, &what, || pool.store.unclaim(leases.clone())).await.is_some() {

@@ -147,7 +147,7 @@ async fn run(
     (report.outcome, receipt)
 }
 
-/// The outcome of a job whose payload a foreign program has stored.
+/// The outcome of a job whose payload another process has stored.
 pub(crate) fn unreadable(error: &Utf8Error) -> GuestOutcome {
     let message = format!("the payload is not UTF-8 text, so no handler can read it: {error}");
     GuestOutcome::Failed { message, after: None }

@@ -1,4 +1,4 @@
-//! The running attempts of workers outside the daemon. Everything about them is in the queue, so that any daemon can end them.
+//! The running attempts of external workers. Everything about them is in the queue, so that any daemon can end them.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Claims of workers outside the daemon: they wait until there is a job, and get none that nobody will run.
+//! Long-polling claims for external workers. Jobs are unclaimed if the worker disconnects before receiving them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,7 +48,7 @@ pub struct ExternalJob {
     pub timeout: Duration,
 }
 
-/// Claimed jobs on their way to a worker. Those that nobody takes are given back.
+/// Claimed jobs on their way to a worker. Those that nobody takes are unclaimed.
 struct Granted {
     pool: Arc<PoolState>,
     jobs: Vec<ExternalJob>,
@@ -70,7 +70,7 @@ impl Drop for Granted {
     }
 }
 
-/// The workers outside the daemon that ask for jobs.
+/// The external workers that ask for jobs.
 pub(crate) struct ExternalClaims {
     pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,
@@ -128,7 +128,7 @@ impl ExternalClaims {
         };
         let (reply, reply_rx) = oneshot::channel();
         let pool = self.pool.clone();
-        // A task of its own: if the worker hangs up meanwhile, its jobs are given back.
+        // A task of its own: if the worker hangs up meanwhile, its jobs are unclaimed.
         tokio::spawn(async move { reply.send(grant(pool, claim).await) });
         let (granted, claims) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.stop_if_fatal(error);

@@ -1,4 +1,4 @@
-//! Steps of jobs that programs outside the daemon run. Nothing about them is kept in memory, so that any daemon can answer.
+//! Steps for external workers. No state is kept in memory, so any daemon can handle a request.
 
 use jobq_queue::{HeldJob, Lease, LeaseState, StepBegin, StepFinish, StepWrite, StoreError};
 use jobq_sandbox::{StartedStep, StepError, StepLimits};

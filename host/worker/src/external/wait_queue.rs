@@ -1,7 +1,7 @@
-//! Workers outside the daemon that wait for jobs of the same types.
+//! A queue of external workers that are waiting for the same job types.
 //!
-//! Only the first in line looks for jobs, so that the others cost nothing, and each gets its turn. While there is more than one
-//! worker can take, nobody has to wait for a turn.
+//! Only the first worker polls, so the others add no load. Workers don't queue while there are more jobs than one can
+//! take.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,7 +1,7 @@
-//! Jobs that programs outside the daemon run: they claim them, and report what happens.
+//! The interface through which external workers claim jobs and report outcomes.
 //!
-//! Their claims go through the same gates as those of the pool, and their attempts end in the same way. A lease belongs to the
-//! worker, not to the daemon that has answered it, and nothing about it is kept in memory.
+//! They are subject to the same pauses and limits as the pool, and their attempts end in the same way. A lease belongs
+//! to the worker, not to the daemon that granted it, and no lease state is kept in memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use super::claims::{ExternalClaims, ExternalJob, Wanted};
 use crate::WorkerOptions;
 use crate::state::PoolState;
 
-/// The workers outside the daemon.
+/// The external workers.
 pub struct ExternalWorkers {
     pub(crate) pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,

@@ -1,4 +1,4 @@
-//! Which jobs to claim, to start, and to give back.
+//! Which jobs to claim, to start, and to unclaim.
 //!
 //! A job is only claimed when a slot is free for it, or ahead of one if it is short. Each type has its own state: after a claim
 //! that took all due jobs of a type, the type is claimed again when the queue changes, when its next job is due, or at the
@@ -12,7 +12,7 @@ use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Want, Worker
 
 use super::prefetch::Prefetch;
 
-/// A job that was claimed ahead and has not started after this time is given back, so that another daemon can run it.
+/// A job that was claimed ahead and has not started after this time is unclaimed, so that another daemon can run it.
 pub(crate) const MAX_WAIT: Duration = Duration::from_millis(100);
 
 /// The pause after a failed claim: the first one and the longest one. It doubles with each failure.
@@ -71,7 +71,7 @@ pub(crate) enum Action {
     Withdraw(u64),
     /// Start a claimed job, and report [`Event::Ended`] or [`Event::NotStarted`].
     Start(Claimed),
-    /// Give back jobs that have not started.
+    /// Unclaim jobs that have not started.
     Unclaim(Vec<Lease>),
 }
 
@@ -367,7 +367,7 @@ impl Dispatch {
         }
     }
 
-    /// Gives back jobs that have waited too long: the slots are taken by jobs that run longer than estimated.
+    /// Unclaims jobs that have waited too long: the slots are taken by jobs that run longer than estimated.
     fn unclaim_overdue(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if self.ready == 0 {
             return;
@@ -471,7 +471,7 @@ impl Dispatch {
         (!wants.is_empty()).then_some(Claim { wants, slots: free, lease, worker })
     }
 
-    /// Gives back waiting jobs and withdraws the parked claim.
+    /// Unclaims waiting jobs and withdraws the parked claim.
     fn shut_down(&mut self, actions: &mut Vec<Action>) {
         let ready = self.types.values_mut().flat_map(|state| state.ready.drain(..));
         let leases: Vec<Lease> = ready.map(|ready| ready.job.lease).collect();

@@ -1,4 +1,4 @@
-//! What a hook has to tell now. Pure: from its state and the incidents since then to its next state and a message.
+//! Computes a hook's next state and message from its current state and the unreported incidents.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp
 
 use crate::options::{HookEvent, HookOptions};
 
-/// Older incidents are no news: the hook was not in the settings for a while.
+/// Older incidents are stale: the hook was not in the settings for a while.
 const STALE: Duration = Duration::from_secs(86_400);
 
 /// What has happened.

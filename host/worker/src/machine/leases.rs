@@ -38,9 +38,9 @@ enum LeaseState<G> {
 pub(crate) enum Start {
     /// Yes. It counts as running from now on.
     Go,
-    /// No: the lease was taken over or the job cancelled. There is nothing to give back.
+    /// No: the lease was taken over or the job cancelled. There is nothing to unclaim.
     Lost,
-    /// No: the lease expired or the pool has stopped its guests. The job must be given back.
+    /// No: the lease expired or the pool has stopped its guests. The job must be unclaimed.
     TooLate,
 }
 
@@ -100,7 +100,7 @@ impl<G: Clone> Leases<G> {
         }
     }
 
-    /// The outcome is recorded, or the lease was given back.
+    /// The outcome is recorded, or the lease was unclaimed.
     pub(crate) fn remove(&mut self, lease: &Lease) {
         self.held.remove(&key(lease));
     }

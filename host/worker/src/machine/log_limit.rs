@@ -1,4 +1,4 @@
-//! Limits how many lines a second the log gets about alike events, so that a flood of failing jobs doesn't flood the log.
+//! Rate-limits similar log lines, so that a burst of failing jobs doesn't flood the log.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;

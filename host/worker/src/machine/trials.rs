@@ -15,7 +15,7 @@ const EARLIER: usize = 4;
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     types: BTreeMap<JobType, Known>,
-    /// Whether attempts of quarantined versions are still to be given back, because their jobs run.
+    /// Whether attempts of quarantined versions are still to be refunded, because their jobs run.
     is_refund_pending: bool,
 }
 
@@ -48,7 +48,7 @@ pub(crate) enum Action {
     Activate(JobType, Digest),
     /// Let these versions serve.
     Admit(JobType, Decision),
-    /// Give back the attempts that this version has spent.
+    /// Refund the attempts that this version has spent.
     Refund(JobType, Digest),
     /// Log that this version has passed its trial.
     Passed(JobType, Digest),

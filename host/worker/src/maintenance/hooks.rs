@@ -1,5 +1,5 @@
-//! Tells the URLs of the settings what has gone wrong. [`decide`] says what and when; the plugin `webhook` delivers it, so with
-//! retries, signature and record.
+//! Reports incidents to the configured URLs. [`decide`] chooses what to send and when. Each message is a `webhook` job,
+//! so it is signed, retried and recorded.
 //!
 //! Every daemon does this. [`Maintenance::advance_hook`](jobq_queue::Maintenance::advance_hook) lets only the first one enqueue a message.
 
@@ -17,7 +17,7 @@ use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 use crate::{HookOptions, WorkerOptions};
 
-/// How long changes of the queue are ignored after a look, and the pause after an error.
+/// How long changes of the queue are ignored after a poll, and the pause after an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause between two looks.

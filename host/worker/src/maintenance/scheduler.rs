@@ -15,7 +15,7 @@ use crate::WorkerOptions;
 use crate::machine::schedule::{Decision, DueSlots, decide};
 use crate::state::PoolState;
 
-/// How long changes of the queue are ignored after a look, and the pause after an error.
+/// How long changes of the queue are ignored after a poll, and the pause after an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause: the clock may be set meanwhile.

@@ -1,7 +1,6 @@
-//! Has the right version of each plugin serve: looks at the versions table and carries out what
-//! [`Trials`](crate::machine::trials::Trials) decides.
+//! Polls the versions table and activates the plugin versions that [`Trials`](crate::machine::trials::Trials) selects.
 //!
-//! While every version is good, nothing is read or written. A version on trial costs a look after each of its attempts.
+//! Nothing is read or written while all versions are good. A version on trial costs one poll after each attempt.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

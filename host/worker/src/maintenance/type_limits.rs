@@ -1,5 +1,4 @@
-//! Limits that count the jobs of all daemons: what this daemon's settings say is written to the queue, where the claims of all
-//! daemons read it.
+//! Writes this daemon's configured limits to the queue, where they apply to the claims of all daemons.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -41,7 +41,7 @@ impl Dispatcher {
         Self { pool, options, handlers, is_quiet, machine, parked: None, drain: None, actions: Vec::new() }
     }
 
-    /// Runs until `stopping` is cancelled, then gives back jobs that have not started.
+    /// Runs until `stopping` is cancelled, then unclaims jobs that have not started.
     pub(crate) async fn run(
         mut self,
         mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>,
@@ -76,7 +76,7 @@ impl Dispatcher {
         self.shut_down(inbox).await;
     }
 
-    /// Waits for the pending claim and gives back its jobs.
+    /// Waits for the pending claim and unclaims its jobs.
     async fn shut_down(mut self, mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>) {
         self.machine.take(Event::Stop, Instant::now());
         self.act();

@@ -98,7 +98,7 @@ impl Pool {
         Waker(self.state.clone())
     }
 
-    /// What workers outside the daemon use to run jobs.
+    /// What external workers use to run jobs.
     pub fn external_workers(&self) -> ExternalWorkers {
         ExternalWorkers::new(self.state.clone(), self.options.subscribe())
     }
@@ -155,8 +155,8 @@ impl Pool {
         self.options.send_replace(Arc::new(options));
     }
 
-    /// Stops claiming, gives back jobs that have not started, and waits for running attempts. Those that have not ended
-    /// after `shutdown_grace`, or when `at_once` is cancelled, are stopped and their jobs given back.
+    /// Stops claiming, unclaims jobs that have not started, and waits for running attempts. Those that have not ended
+    /// after `shutdown_grace`, or when `at_once` is cancelled, are stopped and their jobs requeued.
     ///
     /// Returns within the grace plus one second, whatever the guests do.
     pub async fn stop(self, at_once: CancellationToken) {

@@ -1,5 +1,5 @@
 //! A simulation of the worker: several daemons on one store in memory, with a fake clock, crashes, freezes, clock jumps and
-//! lost answers, generated from a seed. A violation begins with the name of what it violates:
+//! lost replies, generated from a seed. A violation begins with the name of what it violates:
 //!
 //! | | finds, among others | checked in |
 //! |---|---|---|
@@ -15,8 +15,8 @@
 //! | `steps` | steps that are repeated or change their value | `world/steps.rs` |
 //! | `spins`, `starved` | endless loops, and jobs that never end | `world/mod.rs` |
 //!
-//! Dispatchers are told of a commit only if it adds work. The real store reports every commit, which would hide a slot that
-//! waits for the next report.
+//! Dispatchers are notified of a commit only if it adds work. The real store reports every commit, which would hide a
+//! slot that waits for the next report.
 //!
 //! `JOBQ_SIMULATION=10000..60000` runs other seeds; `JOBQ_SIMULATION=4711` runs one and prints its events.
 

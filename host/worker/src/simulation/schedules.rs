@@ -1,4 +1,5 @@
-//! Several daemons and one schedule, with kills, freezes, lost answers and clocks that are set: each slot has exactly one job.
+//! Several daemons and one schedule, with kills, freezes, lost replies and clocks that are set: each slot has exactly
+//! one job.
 
 use std::time::Duration;
 

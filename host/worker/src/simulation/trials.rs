@@ -34,7 +34,7 @@ enum Event {
     Poll(Index),
     Start(Index),
     End(Index, Index),
-    /// A daemon stops, gives back its jobs, and is started again.
+    /// A daemon stops, requeues its jobs, and is started again.
     Restart(Index),
     /// `jobq plugin release`.
     Release,

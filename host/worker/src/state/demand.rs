@@ -1,4 +1,4 @@
-//! When programs outside the daemon last asked for the jobs of a type, for people who wonder why its jobs wait.
+//! Tracks when external workers last polled for each job type, to help explain why jobs are waiting.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

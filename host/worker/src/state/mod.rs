@@ -36,7 +36,7 @@ pub(crate) struct PoolState {
     pub(crate) attempts: TaskTracker,
     pub(crate) cpu_runtime: CpuRuntime,
     pub(crate) counted_versions: CountedVersions,
-    /// When workers outside the daemon last asked for jobs.
+    /// When external workers last asked for jobs.
     pub(crate) demand: Demand,
     /// Attempts whose outcome this pool has recorded.
     pub(crate) recorded: AtomicU64,
@@ -63,7 +63,7 @@ pub(crate) struct PoolState {
     pub(crate) schedules_changed: Notify,
     /// The same, for any number of receivers.
     pub(crate) written: watch::Sender<()>,
-    /// How long the oldest due job of each type had been due at the last look; `None` before the first.
+    /// How long the oldest due job of each type had been due at the last poll; `None` before the first.
     pub(crate) oldest_due: watch::Sender<Option<Vec<(String, Duration)>>>,
     /// Cancelled when the scheduler has enqueued what was due at the start.
     pub(crate) schedules_ready: CancellationToken,

@@ -1,8 +1,8 @@
-//! The daemon's log about jobs: failed attempts, deaths, snoozes, jobs given back or rescued, deletions, and what a
+//! The daemon's log about jobs: failed attempts, deaths, snoozes, jobs requeued or rescued, deletions, and what a
 //! shutdown waits for.
 //!
 //! Texts of handlers become one short line without control characters; secrets have already been replaced in them. A flood of
-//! alike events is limited per type and second, see [`LogLimit`].
+//! similar events is limited per type and second, see [`LogLimit`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -187,7 +187,7 @@ impl JobEvents {
         }
     }
 
-    /// Claimed jobs were given back before their guests started.
+    /// Claimed jobs were unclaimed before their guests started.
     pub(crate) fn unclaimed(&self, jobs: usize) {
         tracing::debug!(jobs, "claimed jobs given back before they started");
     }

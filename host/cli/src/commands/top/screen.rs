@@ -1,4 +1,4 @@
-//! The terminal while `jobq top` has it: the other screen, without cursor, and keys that arrive one by one.
+//! Terminal setup for `jobq top`: alternate screen, hidden cursor and unbuffered input.
 
 use std::io::{self, Write};
 

@@ -1,4 +1,4 @@
-//! `[hooks.NAME]`: URLs that are told when something goes wrong.
+//! `[hooks.NAME]`: URLs to notify when something goes wrong.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -20,7 +20,7 @@ use crate::config::section::{DeclaredKey, Section};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Value};
 
-/// Whether the jobs of a type are left to programs outside the daemon.
+/// Whether the jobs of a type are left to external workers.
 const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
 
 /// The keys that only concern plugins.

@@ -1,4 +1,4 @@
-//! The limits of a job type that count the jobs of all daemons: `max_running`, `rate`, `burst` and `per_group`.
+//! Per-type limits that apply across all daemons: `max_running`, `rate`, `burst` and `per_group`.
 
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Who changes something over HTTP, for the record of changes by hand.
+//! Identifies the author of a request, for the audit log.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Bodies of requests: of the right type, not too long, and not too slow.
+//! Reads request bodies, enforcing their content type, size limit and timeout.
 
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! Which requests are answered at all, and what browsers may do with the answers.
+//! Rejects cross-site requests and sets browser security headers.
 //!
-//! The interface needs no password on the machine itself, so pages of other sites must not reach it through a browser: neither
-//! by a name of theirs that points to this machine (DNS rebinding), nor by a form or a script that posts here.
+//! Local clients need no token, so other sites must not be able to reach the API through a browser, whether by DNS
+//! rebinding or by cross-site request forgery.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! `Idempotency-Key`: a request that a client repeats, because it got no answer, adds no second job.
+//! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
 //!
 //! Nothing is stored for it. The ids of the jobs are made of the key, the body and their numbers, so that the jobs themselves
 //! prove that the request was carried out, for every daemon of the queue, as long as they are kept.

@@ -8,7 +8,7 @@ use crate::StoreError;
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Why a verb failed.
+/// Why an operation failed.
 #[derive(Debug, Error)]
 pub(crate) enum Error {
     /// The server or the connection to it.

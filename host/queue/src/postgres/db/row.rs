@@ -1,5 +1,5 @@
-//! Values of columns, as parameters and as the types of the queue. Whatever a foreign program stored is read as the nearest valid
-//! value.
+//! Values of columns, as parameters and as the types of the queue. Whatever another process stored is read as the
+//! nearest valid value.
 
 use std::borrow::Cow;
 use std::error::Error as StdError;

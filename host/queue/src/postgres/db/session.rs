@@ -1,4 +1,4 @@
-//! What a verb gets: a transaction on a connection, its timestamp, and who has sent the command.
+//! The context of an operation: its transaction, timestamp and author.
 
 use std::cell::{RefCell, RefMut};
 use std::collections::HashMap;
@@ -18,7 +18,7 @@ use crate::{JobRef, JobType, Timestamp};
 /// By the clock of the server, which all daemons share.
 const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
 
-/// Start here to write a verb: its SQL is a constant for a queue named `jobs`, and a session runs it.
+/// Start here to write an operation: its SQL is a constant for a queue named `jobs`, and a session runs it.
 pub(crate) struct Session {
     connection: Rc<Connection>,
     now: Timestamp,
@@ -26,7 +26,7 @@ pub(crate) struct Session {
     shared: Rc<Shared>,
 }
 
-/// What the verbs of a store remember.
+/// What the operations of a store remember.
 #[derive(Default)]
 pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.

@@ -1,7 +1,7 @@
 //! Claim: pending, failed → running.
 //!
-//! The index is by type, priority and time, so that a look at a type reads only jobs that are due. The claim merges the types and
-//! leases all jobs it takes in one statement.
+//! The index is ordered by type, priority and time, so scanning a type reads only due jobs. The claim merges the scans
+//! and leases all selected jobs in one statement.
 //!
 //! Daemons claim at the same time: one skips what another is just leasing. Only types with limits, and those whose jobs have
 //! groups, are claimed by one daemon after the other (`gates`). Jobs with a group are leased one by one, because each may change
@@ -62,7 +62,7 @@ const LEASE_ONE: &str = lease!(
   WHERE seq = $4 AND status IN ('pending', 'failed') AND lease < 9223372036854775807 FOR NO KEY UPDATE"#
 );
 
-/// For rows that a foreign program gave the highest token: no later lease could be told from it.
+/// For rows that another process gave the highest token: no later lease could be told from it.
 const CANCEL_EXHAUSTED: &str = r#"
 UPDATE "jobs" SET status = 'cancelled', completed_at = $2, error = 'its fencing token cannot grow any further'
 WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807"#;

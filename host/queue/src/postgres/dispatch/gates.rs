@@ -107,7 +107,7 @@ pub(crate) enum Access {
     Free,
     /// As many as its limits allow.
     Limited(Limited),
-    /// None before this instant; `None`: before it is resumed by hand.
+    /// None before this instant; `None`: before it is resumed manually.
     Paused(Option<Timestamp>),
 }
 

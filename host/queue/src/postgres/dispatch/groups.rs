@@ -1,7 +1,7 @@
-//! The groups of a type, which take [`RoundRobin`] in a claim.
+//! Drives [`RoundRobin`] over the groups of a type during a claim.
 //!
-//! `RoundRobin` asks about one group at a time and doesn't wait for the server. So it is asked with the answers that are known; if one
-//! is missing, that is looked up, and `RoundRobin` is asked again from where it was.
+//! `RoundRobin` is synchronous, so it runs against cached query results. On a miss, the result is fetched and
+//! `RoundRobin` is run again from the same position.
 
 use std::collections::HashMap;
 

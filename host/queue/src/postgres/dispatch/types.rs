@@ -1,4 +1,4 @@
-//! What the queue keeps about job types: pauses and limits.
+//! Stores the pauses and limits of job types.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -28,7 +28,7 @@ SET max_running = excluded.max_running, rate_starts = excluded.rate_starts, rate
     rate_burst = excluded.rate_burst, key_max_running = excluded.key_max_running,
     key_rate_starts = excluded.key_rate_starts, key_rate_ms = excluded.key_rate_ms, key_rate_burst = excluded.key_rate_burst"#;
 
-/// A row that says nothing would cost every claim of the type a look.
+/// A row that says nothing would cost every claim of the type a lookup.
 const PRUNE: &str = r#"
 DELETE FROM "jobs__types"
 WHERE type = $1 AND paused_at IS NULL

@@ -1,7 +1,7 @@
-//! Incidents, and how far each hook has told them. A message is enqueued by the transaction that notes it as told.
+//! Incidents and each hook's watermark. A message is enqueued in the transaction that advances the watermark.
 //!
-//! Whoever notes an incident holds a lock until the commit. Without it, an incident with a lower number could become visible after a
-//! hook has moved past it.
+//! Recording an incident takes a lock until commit. Otherwise an incident with a lower number could become visible
+//! after a watermark has passed it.
 
 use tokio_postgres::Row;
 

@@ -28,7 +28,7 @@ pub(crate) async fn remove(db: &Session, name: &JobType) -> Result<bool> {
 }
 
 pub(crate) async fn all(db: &Session) -> Result<Vec<PushedPlugin>> {
-    // A name that a foreign program has written and no file can have is left out.
+    // A name that another process has written and no file can have is left out.
     Ok(db.all(ALL, &[], read).await?.into_iter().flatten().collect())
 }
 

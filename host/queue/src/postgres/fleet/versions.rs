@@ -85,7 +85,7 @@ FROM "jobs__spent" AS spent JOIN "jobs" AS job ON job.seq = spent.seq
 WHERE spent.type = $1 AND spent.digest = $2
 ORDER BY job.seq FOR UPDATE OF job SKIP LOCKED"#;
 
-/// Deleted jobs owe nothing.
+/// Deleted jobs need no refund.
 const PRUNE_DELETED: &str = r#"
 DELETE FROM "jobs__spent" AS spent
 WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = spent.seq)"#;
@@ -179,7 +179,7 @@ async fn has_crashed_good_version(db: &Session, job: JobRef, attempt: &TrialAtte
     Ok(outcomes.iter().any(|outcome| attempt.rules.on.contains(outcome)))
 }
 
-/// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
+/// Refunds the attempts that a version has spent. Leaves those of jobs that are running for a later call.
 pub(crate) async fn refund_attempts(db: &Session, job_type: &JobType, digest: &Digest) -> Result<Refund> {
     let (job_type, digest) = (job_type.as_str(), &digest.0[..]);
     let mut refund = Refund::default();
@@ -240,7 +240,7 @@ impl Changed {
     }
 }
 
-/// What a version has spent of a job, and what decides how it is given back.
+/// What a version has spent of a job, and what decides how it is refunded.
 struct PendingRefund {
     spent: SpentAttempts,
     job: Job,

@@ -9,7 +9,7 @@ use crate::postgres::db::row::AnyText;
 use crate::postgres::db::session::Session;
 use crate::{AttemptRecord, Digest, JobRef, Outcome, Receipt, Timestamp};
 
-/// Replaces a row with the same token. Only a foreign program that reset the job's token can have left one.
+/// Replaces a row with the same token. Only another process that reset the job's token can have left one.
 const INSERT: &str = r#"
 INSERT INTO "jobs__attempts"
   (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest)

@@ -1,8 +1,8 @@
-//! Jobs that wait for other jobs.
+//! Job dependencies.
 //!
-//! A job that waits is pending and due at the last instant there is, so claims don't meet it. When the state of a parent
-//! changes, [`parent_changed`] notes it, and the next claim updates the children ([`resolve`]), a limited number at a time.
-//! What happens to a child follows from the stored states alone, so nothing is lost in a crash.
+//! A blocked job is pending and due at the maximum timestamp, so claims skip it. [`parent_changed`] records a change of
+//! a parent's status, and the next claim updates the children in batches ([`resolve`]). The result depends only on
+//! stored state, so nothing is lost in a crash.
 
 use crate::policy::dependency::{CYCLE, broken_error};
 use crate::postgres::db::error::Result;
@@ -81,7 +81,7 @@ FROM child WHERE job.seq = child.seq AND NOT is_broken AND NOT is_waiting
   AND status IN ('pending', 'failed') AND scheduled_at = '5138-11-16 09:46:39.999+00'"#
 );
 
-/// A circle has a dependency on a job that is not older. [`ADD`] never adds one.
+/// A cycle has a dependency on a job that is not older. [`ADD`] never adds one.
 const MAY_CLOSE_CYCLE: &str = r#"SELECT 1 FROM "jobs__after" WHERE parent = $1 AND state = 0 AND seq <= $1 LIMIT 1"#;
 
 const IS_OWN_ANCESTOR: &str = r#"
@@ -176,7 +176,7 @@ async fn reconcile(db: &Session, children: &[i64], error: &str) -> Result<()> {
     if changed.is_empty() { Ok(()) } else { parents_changed(db, &changed).await }
 }
 
-/// Jobs that wait for one another would wait forever. Only a foreign program can make such a circle.
+/// Jobs that wait for one another would wait forever. Only another process can make such a cycle.
 async fn cancel_if_in_cycle(db: &Session, job: i64) -> Result<()> {
     if db.first(MAY_CLOSE_CYCLE, &[&job], |_| Ok(())).await?.is_some()
         && db.first(IS_OWN_ANCESTOR, &[&job], |_| Ok(())).await?.is_some()
@@ -187,7 +187,7 @@ async fn cancel_if_in_cycle(db: &Session, job: i64) -> Result<()> {
     Ok(())
 }
 
-/// For a retry by hand: a job whose parents are retried too waits for them again. Otherwise it runs without them.
+/// For a manual retry: a job whose parents are retried too waits for them again. Otherwise it runs without them.
 pub(crate) async fn wait_again(db: &Session, job: JobRef) -> Result<()> {
     if db.execute(WAIT_AGAIN, &[&job.seq()]).await? > 0 {
         db.execute(PARK, &[&job.seq()]).await?;

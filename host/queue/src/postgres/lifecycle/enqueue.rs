@@ -144,7 +144,7 @@ async fn add(db: &Session, job: &NewJob) -> Result<Added> {
             return Ok(Added::Nothing(Enqueued::Held(completed)));
         }
         if let Some(added) = insert(db, job).await? {
-            // Its holder may have completed since the first look, and still hold the key.
+            // Its holder may have completed since the first lookup, and still hold the key.
             let Some(completed) = completed_holder(db, key.as_str()).await? else { return Ok(Added::Job(added)) };
             db.execute(UNDO_INSERT, &[&added.seq()]).await?;
             return Ok(Added::Nothing(Enqueued::Held(completed)));

@@ -1,4 +1,4 @@
-//! What became of leases.
+//! Looks up the state of leases.
 
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
@@ -34,7 +34,7 @@ async fn held(db: &Session, lease: &Lease) -> Result<Option<HeldJob>> {
     let (seq, token, worker) = row::fence(lease);
     let min_line = i32::try_from(HeldJob::MIN_LINE).unwrap_or(i32::MAX);
     let read = |found: &tokio_postgres::Row| {
-        // A type that no worker can have claimed: a foreign program has changed it.
+        // A type that no worker can have claimed: another process has changed it.
         let Ok(job_type) = JobType::parse(&row::text(found, 1)?) else { return Ok(None) };
         Ok(Some(HeldJob {
             id: row::id(found, 0)?,

@@ -1,7 +1,7 @@
-//! The reaper's verb: ends the attempts of dead workers of this host, and those whose lease has expired. running → failed, or dead;
-//! → pending if the guest is proved not to have started.
+//! Rescues jobs whose lease has expired, or whose worker on this host has died. They become failed or dead, or pending
+//! if the guest is known not to have started.
 //!
-//! Any daemon may do it. A row that its worker or another daemon is just changing is left for the next time.
+//! Any daemon may run this. Locked rows are skipped until the next run.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Retry by hand: failed, dead, cancelled → pending.
+//! Manual retry: failed, dead, cancelled → pending.
 
 use tokio_postgres::Row;
 

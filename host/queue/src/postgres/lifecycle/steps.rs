@@ -1,6 +1,6 @@
 //! The steps table (`jobs__steps`): results that outlive their attempt.
 //!
-//! A job says in `has_steps` whether it has any, so that others cost no look at this table.
+//! The `has_steps` column avoids querying this table for jobs without steps.
 
 use super::heartbeat;
 use crate::postgres::db::error::Result;
@@ -93,7 +93,7 @@ pub(crate) async fn delete_all(db: &Session, job: JobRef) -> Result<()> {
     db.execute(MARK, &[&job.seq(), &false]).await.map(drop)
 }
 
-/// Deletes what a retry by hand drops. If the job has no such step, returns the names of those it has.
+/// Deletes what a manual retry drops. If the job has no such step, returns the names of those it has.
 pub(crate) async fn drop_steps(db: &Session, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
     match steps {
         DropSteps::None => {}

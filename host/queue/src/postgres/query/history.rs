@@ -1,4 +1,4 @@
-//! What a job has been through: its attempts and their output, its steps, and changes by hand.
+//! What a job has been through: its attempts and their output, its steps, and manual changes.
 
 use std::time::Duration;
 

@@ -4,8 +4,8 @@
 //! are used. Only a rare type without a state scans the whole table. In order of end, an index has the jobs in that order. In order
 //! of schedule, the waiting jobs are sorted.
 //!
-//! A filter with more than states and a type is compared with the jobs in that order ([`Search`]), in portions, unless an index
-//! finds the few jobs that can match.
+//! A filter with more than states and a type is compared with the jobs in that order ([`Search`]), in chunks, unless an
+//! index finds the few jobs that can match.
 
 use std::collections::HashMap;
 use std::time::Duration;

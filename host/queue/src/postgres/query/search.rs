@@ -1,4 +1,4 @@
-//! The parts of a filter that no state and type decide: jobs are compared with them, unless an index finds the few that can match.
+//! Filter conditions other than status and type. They are checked per job unless an index narrows the candidates.
 
 use std::collections::HashSet;
 

@@ -37,13 +37,13 @@ pub(crate) trait Step: Any + Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
-    /// Runs the verb. May be called again after the transaction was rolled back.
+    /// Runs the operation. May be called again after the transaction was rolled back.
     fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>>;
     /// Makes the error the result.
     fn refuse(&mut self, error: Error);
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 
-    /// Adds another command of the same verb, if the two can run as one. Otherwise returns it.
+    /// Adds another command of the same operation, if the two can run as one. Otherwise returns it.
     fn join(&mut self, other: Box<dyn Step>) -> Option<Box<dyn Step>> {
         Some(other)
     }
@@ -54,7 +54,7 @@ pub(crate) trait Step: Any + Send {
 
 pub(crate) type Batch = Vec<Box<dyn Step>>;
 
-/// A verb with its arguments.
+/// An operation with its arguments.
 pub(crate) struct Command<R, T, W> {
     order: BatchOrder,
     request: R,
@@ -112,7 +112,7 @@ where
     }
 }
 
-/// Calls of a verb that takes the requests of many callers at once.
+/// Calls of an operation that takes the requests of many callers at once.
 pub(crate) struct JoinedCommand<R, T, W> {
     order: BatchOrder,
     write: W,

@@ -1,5 +1,5 @@
-//! Notices writes: those of this store at once, those of other daemons by notifications, those of other programs by a look at
-//! the sequence of the table.
+//! Detects writes: this store's directly, other daemons' through notifications, and other processes' by polling the
+//! table's sequence.
 //!
 //! No trigger sends notifications: a commit with one takes a lock that the whole server shares. A daemon sends few, in
 //! transactions of their own.
@@ -30,7 +30,7 @@ const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 /// Waits for changes.
 pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
-    /// Asks for a look.
+    /// Asks for a poll.
     poll_requested: Arc<Notify>,
     /// When somebody last did. Callers may give up their waits long before the next one.
     polled_at: parking_lot::Mutex<Instant>,

@@ -69,7 +69,7 @@ impl Writer {
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// The same for a verb that takes the requests of many callers at once, and returns a result for each.
+    /// The same for an operation that takes the requests of many callers at once, and returns a result for each.
     pub(crate) async fn write_joined<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
     where
         R: Send + 'static,

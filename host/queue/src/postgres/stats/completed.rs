@@ -1,9 +1,9 @@
 //! The number of completed jobs, of which there may be millions: PostgreSQL would read an index entry for each.
 //!
-//! Jobs complete in the order of the index `jobs__done`. Those up to some place in it are counted in `jobs__counted`, and a
-//! reader counts only the few after that place. Upkeep moves the place on. A trigger subtracts jobs that are deleted, by whatever
-//! program, in rows of their own, so that it waits for nobody. If another program takes a job out of `completed`, or a transaction
-//! was open for long, the number is wrong until the next recount, an hour later at the latest.
+//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a watermark, which
+//! upkeep advances, so a reader counts only the jobs after it. A trigger records deletions in separate rows to avoid
+//! lock contention. If another process moves a job out of `completed`, or a transaction stays open for long, the count
+//! is wrong until the next recount, at most an hour later.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Reads columns as the types of the queue. Whatever a foreign program stored is read as the nearest valid value.
+//! Reads columns as the types of the queue. Whatever another process stored is read as the nearest valid value.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A connection for the verbs: cached statements, the queue's table name, one timestamp for each transaction.
+//! A connection for the operations: cached statements, the queue's table name, one timestamp for each transaction.
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::HashMap;
@@ -13,7 +13,7 @@ use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
 use crate::{JobRef, JobType, Timestamp};
 
-/// Start here to write a verb: its SQL is a constant for a queue named `jobs`, and a session runs it.
+/// Start here to write an operation: its SQL is a constant for a queue named `jobs`, and a session runs it.
 pub(crate) struct Session<'c> {
     connection: &'c Connection,
     table: &'c TableName,

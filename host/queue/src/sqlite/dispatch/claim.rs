@@ -4,11 +4,11 @@
 //! another type. A [`TypeScan`] reads one type; the claim merges the scans and leases the first job of all, one by one.
 //!
 //! Jobs that are not due are `deferred` and have an index of their own, by time. A claim first promotes those that are due
-//! now. A foreign program can't defer what it adds for later, so a scan meets such jobs, at most one for each priority. If a
-//! scan meets many, the claim defers them.
+//! now. Another process can't defer what it adds for later, so a scan meets such jobs, at most one for each priority.
+//! If a scan meets many, the claim defers them.
 //!
-//! Jobs with a group have an index of their own, in which their groups take [`RoundRobin`]. Pauses and limits are looked at in the
-//! transaction of the claim ([`Gates`]), so that they hold exactly, whoever claims.
+//! Jobs with a group have their own index and are served by [`RoundRobin`]. Pauses and limits are checked in the
+//! claim's transaction ([`Gates`]), so they are exact across daemons.
 
 use std::collections::VecDeque;
 
@@ -67,7 +67,7 @@ SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = 
     progress_percent = NULL, progress_message = NULL
 WHERE seq = ?1 AND status IN ('pending', 'failed')"#;
 
-/// For a row that a foreign program gave the highest token: no later lease could be told from it.
+/// For a row that another process gave the highest token: no later lease could be told from it.
 const CANCEL_EXHAUSTED: &str = r#"
 UPDATE "jobs"
 SET status = 'cancelled', completed_at = ?2, error = 'its fencing token cannot grow any further'

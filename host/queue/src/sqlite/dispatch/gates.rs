@@ -1,4 +1,4 @@
-//! What a claim may take: pauses and limits, looked at in its transaction, so that they hold for all daemons exactly.
+//! Checks pauses and limits in the claim's transaction, so that they are exact across daemons.
 
 use std::cell::OnceCell;
 use std::collections::HashMap;
@@ -129,7 +129,7 @@ pub(crate) enum Access {
     Free,
     /// As many as its limits allow.
     Limited(Limited),
-    /// None before this instant; `None`: before it is resumed by hand.
+    /// None before this instant; `None`: before it is resumed manually.
     Paused(Option<Timestamp>),
 }
 

@@ -1,4 +1,4 @@
-//! What the queue keeps about job types: pauses and limits.
+//! Stores the pauses and limits of job types.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -25,7 +25,7 @@ ON CONFLICT (type) DO UPDATE
 SET max_running = ?2, rate_starts = ?3, rate_ms = ?4, rate_burst = ?5,
     key_max_running = ?6, key_rate_starts = ?7, key_rate_ms = ?8, key_rate_burst = ?9"#;
 
-/// A row that says nothing would cost every claim of the type a look.
+/// A row that says nothing would cost every claim of the type a lookup.
 const PRUNE: &str = r#"
 DELETE FROM "jobs__types"
 WHERE type = ?1 AND paused_at IS NULL

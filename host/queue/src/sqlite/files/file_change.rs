@@ -1,4 +1,4 @@
-//! Detects that something other than SQLite writes to the database file. Decides, does nothing.
+//! Detects that something other than SQLite writes to the database file. Does no I/O.
 //!
 //! In WAL mode only a checkpoint changes the file, and every checkpoint that ends leaves a trace in the log. A change without
 //! a trace comes from a checkpoint that is still running or was killed, or from a program that writes to the file itself.
@@ -23,14 +23,14 @@ pub(crate) struct FileSnapshot {
     pub(crate) after: LogState,
 }
 
-/// Compares each look with the one before.
+/// Compares each snapshot with the previous one.
 #[derive(Debug, Default)]
 pub(crate) struct FileChangeDetector {
     last: Option<FileSnapshot>,
 }
 
 impl FileChangeDetector {
-    /// Whether the file has changed since the last look, and no checkpoint that has ended explains it.
+    /// Whether the file has changed since the last poll, and no checkpoint that has ended explains it.
     pub(crate) fn is_unexplained(&mut self, snapshot: FileSnapshot) -> bool {
         self.last
             .replace(snapshot)

@@ -1,4 +1,4 @@
-//! How large the write-ahead log is, what its checkpoints leave in it, and whether one is worth its cost. Decides, does nothing.
+//! Interprets the state of the write-ahead log and decides when a checkpoint is needed. Does no I/O.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Incidents, and how far each hook has told them. A message is enqueued by the transaction that notes it as told.
+//! Incidents and each hook's watermark. A message is enqueued in the transaction that advances the watermark.
 
 use rusqlite::{Result, Row, params};
 

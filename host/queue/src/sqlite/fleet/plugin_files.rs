@@ -24,7 +24,7 @@ pub(crate) fn remove(db: &Session<'_>, name: &JobType) -> Result<bool> {
 }
 
 pub(crate) fn all(db: &Session<'_>) -> Result<Vec<PushedPlugin>> {
-    // A name that a foreign program has written and no file can have is left out.
+    // A name that another process has written and no file can have is left out.
     Ok(db.all(ALL, [], read)?.into_iter().flatten().collect())
 }
 

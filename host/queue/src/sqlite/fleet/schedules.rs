@@ -1,4 +1,4 @@
-//! Schedules: the settings write them, daemons move them on, and each slot's job is added in the same transaction.
+//! Stores schedules. Advancing a schedule and enqueueing its jobs share a transaction.
 
 use rusqlite::{Result, Row, params};
 

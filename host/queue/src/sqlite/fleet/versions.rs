@@ -163,13 +163,13 @@ fn has_crashed_good_version(db: &Session<'_>, job: JobRef, attempt: &TrialAttemp
     Ok(outcomes.iter().filter_map(|word| Outcome::parse(word)).any(|outcome| attempt.rules.on.contains(&outcome)))
 }
 
-/// Returns at once if there is nothing that can be given back now.
+/// Returns at once if there is nothing that can be refunded now.
 pub(crate) fn precheck(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<Option<Refund>> {
     let has_due_refund = db.first(HAS_DUE_REFUND, (job_type.as_str(), digest.0), |_| Ok(()))?;
     Ok(has_due_refund.is_none().then(Refund::default))
 }
 
-/// Gives back the attempts that a version has spent. Leaves those of jobs that are running for a later call.
+/// Refunds the attempts that a version has spent. Leaves those of jobs that are running for a later call.
 pub(crate) fn refund_attempts(db: &Session<'_>, (job_type, digest): &(JobType, Digest)) -> Result<Refund> {
     let key = (job_type.as_str(), digest.0);
     let mut refund = Refund::default();
@@ -200,7 +200,7 @@ pub(crate) fn refund_attempts(db: &Session<'_>, (job_type, digest): &(JobType, D
     Ok(refund)
 }
 
-/// What decides how the attempts of a job are given back.
+/// What decides how the attempts of a job are refunded.
 struct Job {
     status: Status,
     token: i64,

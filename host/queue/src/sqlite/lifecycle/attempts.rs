@@ -10,7 +10,7 @@ use crate::sqlite::db::session::Session;
 use crate::sqlite::query::find;
 use crate::{AttemptRecord, Digest, Id, Job, JobRef, Outcome, Receipt, Timestamp};
 
-/// Replaces a row with the same token. Only a foreign program that reset the job's token can have left one.
+/// Replaces a row with the same token. Only another process that reset the job's token can have left one.
 const INSERT: &str = r#"
 INSERT OR REPLACE INTO "jobs__attempts"
   (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest)

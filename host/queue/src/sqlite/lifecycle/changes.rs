@@ -1,4 +1,5 @@
-//! The record of changes by hand (`jobs__changes`): the latest ones of each job, and those that left no job, under row 0.
+//! The record of manual changes (`jobs__changes`): the latest ones of each job, and those that left no job, under row
+//! 0.
 
 use rusqlite::{Result, params};
 

@@ -1,8 +1,8 @@
-//! Jobs that wait for other jobs.
+//! Job dependencies.
 //!
-//! A job that waits is pending and due at the last instant there is, so claims don't meet it. When the state of a parent
-//! changes, [`parent_changed`] notes it, and the next claim updates the children ([`resolve`]), a limited number at a time.
-//! What happens to a child follows from the stored states alone, so nothing is lost in a crash.
+//! A blocked job is pending and due at the maximum timestamp, so claims skip it. [`parent_changed`] records a change of
+//! a parent's status, and the next claim updates the children in batches ([`resolve`]). The result depends only on
+//! stored state, so nothing is lost in a crash.
 
 use rusqlite::{Result, params};
 
@@ -53,7 +53,7 @@ const RELEASE: &str = r#"
 UPDATE "jobs" SET scheduled_at = max(?2, ?3), deferred = ?2 > ?3
 WHERE seq = ?1 AND status IN ('pending', 'failed') AND scheduled_at = 99999999999999"#;
 
-/// A circle has a dependency on a job that is not older. [`ADD`] never adds one.
+/// A cycle has a dependency on a job that is not older. [`ADD`] never adds one.
 const MAY_CLOSE_CYCLE: &str = r#"
 SELECT 1 FROM "jobs__after" INDEXED BY "jobs__children" WHERE parent = ?1 AND state = 0 AND seq <= ?1 LIMIT 1"#;
 
@@ -165,7 +165,7 @@ fn update_child(db: &Session<'_>, child: i64, error: &str) -> Result<()> {
     Ok(())
 }
 
-/// Jobs that wait for one another would wait forever. Only a foreign program can make such a circle.
+/// Jobs that wait for one another would wait forever. Only another process can make such a cycle.
 fn cancel_if_in_cycle(db: &Session<'_>, job: i64) -> Result<()> {
     if db.first(MAY_CLOSE_CYCLE, [job], |_| Ok(()))?.is_some()
         && db.first(IS_OWN_ANCESTOR, [job], |_| Ok(()))?.is_some()
@@ -176,7 +176,7 @@ fn cancel_if_in_cycle(db: &Session<'_>, job: i64) -> Result<()> {
     Ok(())
 }
 
-/// For a retry by hand: a job whose parents are retried too waits for them again. Otherwise it runs without them.
+/// For a manual retry: a job whose parents are retried too waits for them again. Otherwise it runs without them.
 pub(crate) fn wait_again(db: &Session<'_>, job: JobRef) -> Result<()> {
     if db.execute(WAIT_AGAIN, [job.seq()])? > 0 {
         db.execute(PARK, [job.seq()])?;

@@ -1,4 +1,4 @@
-//! Edit by hand: new values for a job that waits.
+//! Updates a waiting job.
 
 use rusqlite::{Result, params};
 

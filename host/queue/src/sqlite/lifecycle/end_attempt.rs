@@ -1,6 +1,6 @@
-//! How a worker ends an attempt: complete, fail, snooze, give back, release.
+//! The operations that end an attempt: complete, fail, snooze, requeue and unclaim.
 //!
-//! Each is one fenced `UPDATE` (row, token, worker, `running`) and, except for a release, one row in the attempts table.
+//! Each is one fenced `UPDATE` (row, token, worker, `running`). All but unclaim also add a row to the attempts table.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What became of leases.
+//! Looks up the state of leases.
 
 use rusqlite::Result;
 
@@ -29,7 +29,7 @@ fn state(db: &Session<'_>, lease: &Lease) -> Result<LeaseState> {
 
 fn held(db: &Session<'_>, lease: &Lease) -> Result<Option<HeldJob>> {
     let found = db.first(HELD, row::fence(lease), |row| {
-        // A type that no worker can have claimed: a foreign program has changed it.
+        // A type that no worker can have claimed: another process has changed it.
         let Ok(job_type) = JobType::parse(&row::text(row, 1)?) else { return Ok(None) };
         Ok(Some(HeldJob {
             id: row::id(row, 0)?,

@@ -1,4 +1,4 @@
-//! Debouncing: a new job takes the place, or the key, of the unfinished job that holds its key.
+//! Debouncing: a new job replaces the unfinished job that holds its key, or takes over the key.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! The reaper's verb: ends the attempts of dead workers and expired leases. running → failed, or dead; → pending if the
-//! guest is proved not to have started.
+//! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest
+//! is known not to have started.
 //!
 //! [`precheck`] reads the table and the worker files, without the write lock. [`rescue`] writes.
 

@@ -1,6 +1,6 @@
 //! The steps table (`jobs__steps`): results that outlive their attempt.
 //!
-//! A job says in `has_steps` whether it has any, so that others cost no look at this table.
+//! The `has_steps` column avoids querying this table for jobs without steps.
 
 use rusqlite::{Result, Row, params};
 
@@ -94,7 +94,7 @@ pub(crate) fn delete_all(db: &Session<'_>, job: JobRef) -> Result<()> {
     db.execute(MARK, (job.seq(), false)).map(drop)
 }
 
-/// Deletes what a retry by hand drops. If the job has no such step, returns the names of those it has.
+/// Deletes what a manual retry drops. If the job has no such step, returns the names of those it has.
 pub(crate) fn drop_steps(db: &Session<'_>, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
     match steps {
         DropSteps::None => {}

@@ -1,4 +1,4 @@
-//! Which jobs a bulk verb takes: their rows, read from the index of each state in one snapshot.
+//! Selects the rows for a bulk operation from the per-status indexes, in one snapshot.
 
 use rusqlite::{Result, params};
 

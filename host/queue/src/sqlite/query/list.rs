@@ -4,7 +4,7 @@
 //! state is used. Only a rare type without a state scans the whole table. In order of end, an index has the jobs in that
 //! order. In order of schedule, the indexes of waiting jobs are sorted, without reading rows.
 //!
-//! A filter with more than states and a type is compared with each job in that order ([`Search`]), in portions, unless an
+//! A filter with more than states and a type is compared with each job in that order ([`Search`]), in chunks, unless an
 //! index finds the few jobs that can match.
 
 use std::time::Duration;

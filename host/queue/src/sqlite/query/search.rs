@@ -1,5 +1,4 @@
-//! The parts of a filter that no state and type decide: each job is compared with them, unless an index finds the few that
-//! can match.
+//! Filter conditions other than status and type. They are checked per job unless an index narrows the candidates.
 
 use rusqlite::{Result, Row, params};
 

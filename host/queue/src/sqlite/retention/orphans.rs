@@ -1,5 +1,5 @@
 //! Attempts, log lines and steps whose job is gone. The delete trigger removes them with the job, but SQLite does not run it for a
-//! row that a foreign program's `INSERT OR REPLACE` replaces.
+//! row that another process's `INSERT OR REPLACE` replaces.
 //!
 //! [`find`] scans the tables a step at a time, on a reader; [`delete`] writes.
 

@@ -1,9 +1,9 @@
 //! The number of completed jobs, of which there may be millions: SQLite would read an index entry for each.
 //!
-//! Jobs complete in the order of the index `jobs__done`. Those up to some place in it are counted in `jobs__counted`, and a
-//! reader counts only the few after that place. The place moves on once a second. A trigger subtracts jobs that are deleted,
-//! by whatever program. If another program takes a job out of `completed`, or puts one there with an old `completed_at`, the
-//! number is wrong until the next [`recount`].
+//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a watermark, which
+//! advances once a second, so a reader counts only the jobs after it. A trigger subtracts deleted jobs. If another
+//! process moves a job out of `completed`, or into it with an old `completed_at`, the count is wrong until the next
+//! [`recount`].
 
 use std::time::Duration;
 

@@ -72,7 +72,7 @@ impl ChangeWatcher {
         Ok(Self { requests: Mutex::new(Some(requests)), wake, thread: Mutex::new(Some(thread)) })
     }
 
-    /// Returns once there has been a commit after `since`. The first look always counts as one.
+    /// Returns once there has been a commit after `since`. The first poll always counts as one.
     ///
     /// # Errors
     /// Only fatal ones. It retries after all others.
@@ -131,12 +131,12 @@ struct WatchLoop {
 #[derive(Debug)]
 struct PersistentError {
     text: String,
-    /// The pause before the next look.
+    /// The pause before the next poll.
     pause: Duration,
 }
 
 impl PersistentError {
-    /// The trouble after another look has failed, and whether it is news.
+    /// Returns the error state after another failed poll, and whether the error is new.
     fn after(last: Option<Self>, text: String) -> (Self, bool) {
         match last {
             Some(last) if last.text == text => (Self { text, pause: (last.pause * 2).min(MAX_BACKOFF) }, false),
@@ -245,7 +245,7 @@ impl WatchLoop {
         Ok(seen != Some(version))
     }
 
-    /// Logs a new error once, and schedules the next look.
+    /// Logs a new error once, and schedules the next poll.
     fn on_error(&mut self, error: &StoreError) {
         let (last_error, is_new) = PersistentError::after(self.last_error.take(), error.to_string());
         if is_new {

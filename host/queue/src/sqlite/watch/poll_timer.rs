@@ -1,7 +1,7 @@
-//! When the change watcher looks for a commit. Decides, does nothing: times go in, the time of the next look comes out.
+//! Computes when the change watcher polls next. Does no I/O.
 //!
-//! A write to the log comes shortly before its commit is visible, so several looks follow each write, with growing delays.
-//! A queue that changes all the time is looked at no more than a hundred times a second.
+//! A write to the log slightly precedes its commit becoming visible, so each write triggers several polls with
+//! increasing delays. A busy queue is polled at most 100 times per second.
 
 use std::time::{Duration, Instant};
 
@@ -43,7 +43,7 @@ pub(crate) struct PollIntervals {
     pub(crate) watched: Duration,
 }
 
-/// What a look has shown about write events.
+/// What a poll has shown about write events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WriteEvents {
     /// Nothing new.
@@ -65,12 +65,12 @@ pub(crate) struct PollTimer {
     step: Option<usize>,
     /// Where the delays end.
     end: usize,
-    /// Whether there was no write event before the last look: the next one begins a transaction.
+    /// Whether there was no write event before the last poll: the next one begins a transaction.
     quiet: bool,
     /// The pause after the last change, while it lasts.
     pause: Option<Duration>,
     polled: Option<Instant>,
-    /// `None`: one interval after the last look.
+    /// `None`: one interval after the last poll.
     due: Option<Instant>,
 }
 
@@ -115,7 +115,7 @@ impl PollTimer {
         self.due = Some(now + DELAYS[0]);
     }
 
-    /// The result of a look: whether there was a write event since the last one, and whether there was a commit.
+    /// The result of a poll: whether there was a write event since the last one, and whether there was a commit.
     pub(crate) fn polled(&mut self, now: Instant, written: bool, changed: bool) -> WriteEvents {
         let first = self.polled.replace(now).is_none();
         self.announced |= written;
@@ -138,7 +138,7 @@ impl PollTimer {
         WriteEvents::Unchanged
     }
 
-    /// Schedules the next look after one without a commit.
+    /// Schedules the next poll after one without a commit.
     fn schedule(&mut self, now: Instant, written: bool) {
         let step = match (self.step, written) {
             (None, false) => None,

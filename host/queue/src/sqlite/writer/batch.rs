@@ -28,13 +28,13 @@ pub(crate) enum BatchOrder {
     Last,
 }
 
-/// A verb that runs in a transaction.
+/// An operation that runs in a transaction.
 pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
 
-/// Returns the result of a verb if it has nothing to write, `None` otherwise.
+/// Returns the result of an operation if it has nothing to write, `None` otherwise.
 pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
 
-/// A verb with its arguments.
+/// An operation with its arguments.
 pub(crate) struct Command<R, T> {
     order: BatchOrder,
     request: R,

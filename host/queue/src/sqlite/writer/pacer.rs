@@ -7,7 +7,7 @@
 
 use std::time::{Duration, Instant};
 
-/// After a foreign commit, more are expected for this long.
+/// After an external commit, more are expected for this long.
 const MEMORY: Duration = Duration::from_secs(1);
 
 /// A shorter pause is not worth a sleep.

@@ -1,4 +1,5 @@
-//! What the verbs read with many rows that can't run (I8). The server logs the plan of each statement with the pages it has read.
+//! What the operations read with many rows that can't run (I8). The server logs the plan of each statement with the
+//! pages it has read.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Cleanup beside tables of the application, and of rows whose job was replaced by a foreign program.
+//! Cleanup beside tables of the application, and of rows whose job was replaced by another process.
 
 use std::time::Duration;
 

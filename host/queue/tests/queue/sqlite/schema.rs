@@ -12,7 +12,7 @@ use rusqlite::params;
 use super::File;
 use crate::store::{claim, is_since, line, next_in, receipt};
 
-/// Runs SQL as a foreign program would: with the system's `sqlite3`, or through a separate connection.
+/// Runs SQL as another process would: with the system's `sqlite3`, or through a separate connection.
 fn external_process(file: &File, sql: &str) {
     let mut tool = Command::new("sqlite3");
     tool.args(["-bail", "-cmd", ".timeout 5000"]).arg(file.path()).stdin(Stdio::piped()).stdout(Stdio::null());

@@ -1,4 +1,4 @@
-//! Edit by hand, and the record of every change by hand.
+//! Edit manually, and the record of every manual change.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Random sequences of verbs, checked against a small model and the invariants.
+//! Random sequences of operations, checked against a small model and the invariants.
 //!
 //! The model has the state machine and counts the attempts that must exist. Jobs are due in the past, now or in a day, so that
 //! no result depends on the passing of time.

@@ -1,4 +1,4 @@
-//! Every verb in every state, checked against the state machine.
+//! Every operation in every state, checked against the state machine.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Retry by hand.
+//! Manual retry.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Which jobs a bulk verb takes.
+//! Which jobs a bulk operation takes.
 
 use std::time::Duration;
 

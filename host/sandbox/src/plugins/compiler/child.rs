@@ -1,4 +1,4 @@
-//! The process that compiles one component: its limits, its input, its answer.
+//! The child process that compiles one component under resource limits.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};

@@ -1,4 +1,4 @@
-//! What a process that compiles is asked, and what it answers.
+//! The protocol between the daemon and a compiler process.
 //!
 //! On its stdin: the request as a line of JSON, then the component. On its stdout: the code, or a [`Refusal`] as JSON if it
 //! exits with [`REFUSED`].

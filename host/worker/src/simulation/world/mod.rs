@@ -48,7 +48,7 @@ enum WorldEvent {
     Recover,
     /// The clock is set past every instant so far.
     CorrectClock,
-    /// A cancelled job is retried by hand.
+    /// A cancelled job is retried manually.
     Retry(Id),
     Check,
     Restart(usize),

@@ -1,4 +1,4 @@
-//! The store: calls on their way to it, its failures, and its answers.
+//! The store: calls on their way to it, its failures, and its replies.
 
 use super::steps::{StepCall, StepReply};
 use super::*;
