@@ -3,7 +3,7 @@
 import type { JobDetails } from './api/schema';
 
 /** The kernel refuses a longer argument. */
-const LONGEST_ARGUMENT = 100_000;
+const MAX_ARGUMENT_LEN = 100_000;
 
 export function commandLine(job: JobDetails): string {
   const options: [string, string | number | null][] = [
@@ -38,7 +38,7 @@ function jobBody(job: JobDetails): string {
 }
 
 function withInput(command: string, flag: string, input: string, rest: string): string {
-  if (input.length < LONGEST_ARGUMENT) return `${command} ${flag}${quote(input)}${rest}`;
+  if (input.length < MAX_ARGUMENT_LEN) return `${command} ${flag}${quote(input)}${rest}`;
   const stdin = flag ? '@-' : '-';
   return `${command} ${flag}${stdin}${rest} <<'END'\n${input}\nEND`;
 }

@@ -41,7 +41,7 @@ const FAILING_BADLY = 0.5;
 /** Jobs that died earlier are history, not news. */
 const RECENT_MS = 24 * 3_600_000;
 const JUST_NOW_MS = 3_600_000;
-const MOST_GROUPS = 3;
+const MAX_GROUPS = 3;
 
 const ORDER = { bad: 0, warn: 1, info: 2 };
 
@@ -132,7 +132,7 @@ function died({ dead, now }: Observed): Finding[] {
   const recent = dead
     .filter((group) => now - Date.parse(group.last_at) < RECENT_MS)
     .sort((a, b) => Date.parse(b.last_at) - Date.parse(a.last_at));
-  const found: Finding[] = recent.slice(0, MOST_GROUPS).map((group) => {
+  const found: Finding[] = recent.slice(0, MAX_GROUPS).map((group) => {
     const ago = now - Date.parse(group.last_at);
     return {
       key: `dead ${group.fingerprint}`,

@@ -36,11 +36,11 @@ class Cases:
         return self.daemon.first_attempt(self.daemon.enqueue(self.good, payload, *flags))
 
     def misbehave(self, deed: str, *flags: str, **more) -> tuple:
-        """One attempt of the hostile handler: the job, and all that was said."""
+        """One attempt of the hostile handler: the job, and all that was output."""
         id = self.daemon.enqueue(self.hostile, {"do": deed} | more, "--max-attempts", "1", *flags)
         job = self.daemon.ended(id)
-        said = " ".join([job["error"] or "", *(line["message"] for line in self.daemon.logs(id))])
-        return job, job["attempts_log"][0]["outcome"], said
+        output = " ".join([job["error"] or "", *(line["message"] for line in self.daemon.logs(id))])
+        return job, job["attempts_log"][0]["outcome"], output
 
     def ok(self):
         job, attempt = self.attempt({"n": 2})
@@ -137,7 +137,7 @@ class Cases:
         expect(json.loads(job["result"]) == {"at": 1, "key": f"{job['id']}:at"}, job)
 
     def panic(self):
-        job, outcome, said = self.misbehave("panic")
+        job, outcome, output = self.misbehave("panic")
         if self.exceptions:
             expect(outcome == "failed", job)
             # First what it was, then where.
@@ -145,16 +145,16 @@ class Cases:
             return
         # A program may end a panic with an exit status, as those of Go do.
         expect(outcome in (["trapped", "failed"] if self.program else ["trapped"]), job)
-        expect("hostile to the end" in said, said)
+        expect("hostile to the end" in output, output)
 
     def endless_loop(self):
         job, outcome, _ = self.misbehave("loop", "--timeout", "1s")
         expect(outcome == "timed_out", job)
 
     def memory_hog(self):
-        job, outcome, said = self.misbehave("hog")
+        job, outcome, output = self.misbehave("hog")
         expect(job["status"] == "dead", job)
-        expect(outcome == "out_of_memory" or "memory" in said.lower(), (outcome, said))
+        expect(outcome == "out_of_memory" or "memory" in output.lower(), (outcome, output))
 
     def still_serves(self):
         expect(self.daemon.is_alive(), "the daemon has ended")

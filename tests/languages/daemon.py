@@ -19,7 +19,7 @@ backoff = { base = "5s", max = "1h", jitter = 0.0 }
 """
 
 # How long anything may take before the suite gives up on it. Compiling Python takes minutes where much else is going on.
-PATIENCE = 900
+WAIT_TIMEOUT = 900
 
 
 class Daemon:
@@ -39,18 +39,18 @@ class Daemon:
     def stop(self) -> None:
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
-            self.process.wait(PATIENCE)
+            self.process.wait(WAIT_TIMEOUT)
 
     def is_alive(self) -> bool:
         return self.process.poll() is None
 
     def wait_for_line(self, text: str) -> None:
-        def look():
+        def condition():
             if not self.is_alive():
                 raise RuntimeError(f"the daemon ended with status {self.process.returncode}:\n{self.log.read_text()}")
             return text in self.log.read_text()
 
-        wait(f"`{text}` in the daemon's log", look)
+        wait(f"`{text}` in the daemon's log", condition)
 
     def drop(self, wasm: pathlib.Path) -> float:
         """Puts a file into plugins/ in one move, and returns the seconds until it serves."""
@@ -68,14 +68,14 @@ class Daemon:
     def wait_until_served(self, file: str, versions: int = 1) -> None:
         """Waits until the daemon has served so many versions of a file since its start."""
 
-        def look():
+        def condition():
             log = self.readable_log()
             refused = re.search(rf"plugin `{re.escape(file)}` does not.*", log)
             if refused or not self.is_alive():
                 raise RuntimeError(f"`{file}` is not served:\n{log}")
             return log.count(f"plugin `{file}` serves") >= versions
 
-        wait(f"`{file}` to serve", look)
+        wait(f"`{file}` to serve", condition)
 
     def configure(self, text: str) -> None:
         """Adds to jobq.toml, and waits until the daemon has read it."""
@@ -102,27 +102,27 @@ class Daemon:
     def first_attempt(self, id: str) -> tuple:
         """The job and its first attempt, as soon as that has ended."""
 
-        def look():
+        def condition():
             job = self.show(id)
             return (job, job["attempts_log"][0]) if job["attempts_log"] else None
 
-        return wait(f"the first attempt of job {id}", look)
+        return wait(f"the first attempt of job {id}", condition)
 
     def ended(self, id: str) -> dict:
         """The job, as soon as it is completed, dead or cancelled."""
 
-        def look():
+        def condition():
             job = self.show(id)
             return job if job["completed_at"] else None
 
-        return wait(f"the end of job {id}", look)
+        return wait(f"the end of job {id}", condition)
 
 
-def wait(what: str, look):
+def wait(what: str, condition):
     """Looks until there is something to see."""
-    give_up = time.monotonic() + PATIENCE
-    while not (seen := look()):
+    give_up = time.monotonic() + WAIT_TIMEOUT
+    while not (seen := condition()):
         if time.monotonic() > give_up:
-            raise RuntimeError(f"waited {PATIENCE} s for {what}")
+            raise RuntimeError(f"waited {WAIT_TIMEOUT} s for {what}")
         time.sleep(0.02)
     return seen

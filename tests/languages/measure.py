@@ -9,7 +9,7 @@ import re
 
 from daemon import wait
 
-MOST_JOBS = 10_000
+MAX_JOBS = 10_000
 
 
 @dataclasses.dataclass
@@ -39,9 +39,9 @@ def throughput(daemon, job_type: str) -> float:
     jobs = 100
     while True:
         seconds = batch(daemon, job_type, jobs)
-        if seconds > 1 or jobs == MOST_JOBS:
+        if seconds > 1 or jobs == MAX_JOBS:
             return jobs / seconds
-        jobs = min(MOST_JOBS, jobs * 10)
+        jobs = min(MAX_JOBS, jobs * 10)
 
 
 def batch(daemon, job_type: str, jobs: int) -> float:
@@ -49,12 +49,12 @@ def batch(daemon, job_type: str, jobs: int) -> float:
     last = daemon.command("enqueue", "--bulk", "-", stdin=lines).split()[-1]
     daemon.ended(last)
 
-    def look():
+    def condition():
         listed = daemon.command("list", "--type", job_type, "--limit", str(jobs), "-o", "ndjson")
         done = [json.loads(line) for line in listed.splitlines()]
         return done if all(job["completed_at"] for job in done) else None
 
-    done = wait(f"{jobs} jobs of `{job_type}`", look)
+    done = wait(f"{jobs} jobs of `{job_type}`", condition)
     if any(job["status"] != "completed" for job in done):
         raise RuntimeError(f"not all of {jobs} jobs of `{job_type}` are completed")
     instant = datetime.datetime.fromisoformat

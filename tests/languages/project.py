@@ -24,7 +24,7 @@ class Project:
         self.language = language
         self.jobq = jobq
         kind = ["--program"] if language.program else []
-        said(jobq, "plugin", "new", name, "--lang", language.lang, *kind, "--dir", str(parent))
+        output_of(jobq, "plugin", "new", name, "--lang", language.lang, *kind, "--dir", str(parent))
         self.build_env = {}
         self.readme = (self.dir / "README.md").read_text()
         # Where the commands of the README find jobq.
@@ -73,7 +73,7 @@ class Project:
 
     def try_once(self) -> bool:
         """What the README tries first: one attempt without a daemon."""
-        printed = said(self.jobq, "plugin", "run", str(self.wasm), '{"n": 2}')
+        printed = output_of(self.jobq, "plugin", "run", str(self.wasm), '{"n": 2}')
         if json.loads(printed) != {"doubled": 4}:
             raise CommandFailed(f"`jobq plugin run` printed {printed}")
         return True
@@ -96,7 +96,7 @@ class Project:
         )
 
 
-def said(*command: str) -> str:
+def output_of(*command: str) -> str:
     done = subprocess.run(command, capture_output=True, text=True)
     if done.returncode != 0:
         raise CommandFailed(f"{' '.join(command)}\nexit status {done.returncode}\n{done.stderr}")

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 
 import { Fatal, Retry, Snooze } from './answers.js'
-import { isPassing } from './client.js'
+import { isTransient } from './client.js'
 import { ApiError } from './errors.js'
 import { RunningJob } from './running-job.js'
 
@@ -14,7 +14,7 @@ import { RunningJob } from './running-job.js'
  */
 
 /** The most characters of an error. */
-const MOST_ERROR = 4000
+const MAX_ERROR_LEN = 4000
 
 /** A job that was claimed, with its lease. */
 export class Attempt {
@@ -69,9 +69,9 @@ export class Attempt {
         news.lines = []
         if (news.progress) await this.send('progress', news.progress)
       } catch (error) {
-        if (isPassing(error)) this.job.putBack(news)
+        if (isTransient(error)) this.job.putBack(news)
         // What is refused is dropped. If the lease is lost, the next renewal says why.
-        if (!(error instanceof ApiError) || isPassing(error)) throw error
+        if (!(error instanceof ApiError) || isTransient(error)) throw error
       }
     }
   }
@@ -107,5 +107,5 @@ function failure(error) {
  * @returns {Report}
  */
 export function failed(error, { retry, after = null }) {
-  return { action: 'fail', body: { error: error.slice(0, MOST_ERROR).toWellFormed(), retry, retry_in_ms: after } }
+  return { action: 'fail', body: { error: error.slice(0, MAX_ERROR_LEN).toWellFormed(), retry, retry_in_ms: after } }
 }

@@ -30,7 +30,7 @@ import { fieldsOf } from './new-job.js'
  */
 
 /** A request that waits for something is answered at the latest after this many milliseconds. */
-export const LONGEST_WAIT = 30_000
+export const MAX_WAIT = 30_000
 
 /**
  * Talks to a daemon. If it can't be reached, for example because it restarts, a request is repeated until `timeout` is
@@ -107,7 +107,7 @@ export class Client {
   async wait(id, { timeout } = {}) {
     const giveUp = timeout === undefined ? Number.POSITIVE_INFINITY : performance.now() + milliseconds(timeout)
     while (true) {
-      const left = Math.round(Math.max(0, Math.min(LONGEST_WAIT, giveUp - performance.now())))
+      const left = Math.round(Math.max(0, Math.min(MAX_WAIT, giveUp - performance.now())))
       const path = `/v1/jobs/${encodeURIComponent(id)}?wait=${left}ms`
       const job = jobOf(await this.request('GET', path, { timeout: left + this.#timeout }))
       if (job.status === 'completed') return job
@@ -149,7 +149,7 @@ export class Client {
       try {
         return await this.#send(method, path, body, headers, left, signal)
       } catch (error) {
-        if (!isPassing(error) || !repeat) throw error
+        if (!isTransient(error) || !repeat) throw error
         const pause = Math.max(delays.next().value, ('retryAfter' in error && error.retryAfter) || 0)
         if (performance.now() + pause > giveUp) throw error
         await sleep(pause, undefined, { signal })
@@ -169,13 +169,13 @@ export class Client {
     /** @type {Record<string, string>} */
     const type = body === undefined ? {} : { 'Content-Type': 'application/json' }
     const options = { body: JSON.stringify(body), headers: { ...this.#headers, ...type, ...headers }, timeout, signal }
-    const answer = await this.#connections.send(method, path, options).catch((cause) => {
+    const response = await this.#connections.send(method, path, options).catch((cause) => {
       const reason = cause.message || cause.code
       throw new ConnectionFailed(`no answer from ${this.url}: ${reason}. Is the daemon running?`, { cause })
     })
-    if (answer.status >= 400) throw apiError(answer)
+    if (response.status >= 400) throw apiError(response)
     try {
-      return answer.text === '' ? null : JSON.parse(answer.text)
+      return response.text === '' ? null : JSON.parse(response.text)
     } catch (cause) {
       throw new ConnectionFailed(`${this.url} answers, but is no jobq daemon`, { cause })
     }
@@ -187,4 +187,4 @@ export class Client {
  * @param {unknown} error
  * @returns {error is ConnectionFailed | Unavailable}
  */
-export const isPassing = (error) => error instanceof ConnectionFailed || error instanceof Unavailable
+export const isTransient = (error) => error instanceof ConnectionFailed || error instanceof Unavailable

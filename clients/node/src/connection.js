@@ -5,7 +5,7 @@ import https from 'node:https'
 const LAST_ANSWER = 2000
 
 /**
- * @typedef {object} Answer
+ * @typedef {object} HttpResponse
  * @property {number} status
  * @property {string | undefined} retryAfter
  * @property {string} text
@@ -34,7 +34,7 @@ export class Connections {
    * @param {string} method
    * @param {string} path
    * @param {{ body?: string, headers: Record<string, string>, timeout: number, signal?: AbortSignal }} options
-   * @returns {Promise<Answer>}
+   * @returns {Promise<HttpResponse>}
    */
   send(method, path, { body, headers, timeout, signal }) {
     return new Promise((resolve, reject) => {

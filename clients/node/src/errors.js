@@ -1,6 +1,6 @@
 // What can go wrong with a request. Each `code` of the HTTP API has a class.
 
-/** @import { Answer } from './connection.js' */
+/** @import { HttpResponse } from './connection.js' */
 /** @import { Job } from './job.js' */
 
 /** Base class of all errors of this package. */
@@ -102,7 +102,7 @@ const BY_CODE = {
 
 /**
  * The error of an answer. A proxy may answer with something else than JSON.
- * @param {Answer} answer
+ * @param {HttpResponse} answer
  */
 export function apiError({ status, retryAfter, text }) {
   /** @type {Problem} */

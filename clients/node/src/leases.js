@@ -1,10 +1,10 @@
-import { isPassing } from './client.js'
+import { isTransient } from './client.js'
 
 /** @import { Attempt } from './attempt.js' */
 /** @import { Client } from './client.js' */
 
 /** The most leases of a renewal. */
-const MOST_RENEWED = 1000
+const MAX_RENEWED = 1000
 
 /** The most milliseconds between two looks. */
 const TICK = 1000
@@ -55,10 +55,10 @@ export class Leases {
     if (time >= this.#lookAt) return
     clearTimeout(this.#timer)
     this.#lookAt = time
-    this.#timer = setTimeout(() => this.#look(), time - performance.now())
+    this.#timer = setTimeout(() => this.#tick(), time - performance.now())
   }
 
-  async #look() {
+  async #tick() {
     for (const attempt of this.held()) {
       if (performance.now() >= attempt.deadline) attempt.job.cancel('timed_out')
       // What can't be sent now is sent with the next look, or with the report.
@@ -75,11 +75,11 @@ export class Leases {
     const period = Math.min(...attempts.map((attempt) => attempt.renewWithin))
     this.#renewAt = performance.now() + period
     try {
-      for (let start = 0; start < attempts.length; start += MOST_RENEWED) {
-        const leases = attempts.slice(start, start + MOST_RENEWED).map((attempt) => attempt.lease)
+      for (let start = 0; start < attempts.length; start += MAX_RENEWED) {
+        const leases = attempts.slice(start, start + MAX_RENEWED).map((attempt) => attempt.lease)
         const timeout = Math.max(TICK, period)
-        const answer = await this.#client.request('POST', '/v1/work/renew', { body: { leases }, timeout, repeat: false })
-        for (const { lease, reason } of answer.ended) this.#attempts.get(lease)?.job.cancel(reason)
+        const response = await this.#client.request('POST', '/v1/work/renew', { body: { leases }, timeout, repeat: false })
+        for (const { lease, reason } of response.ended) this.#attempts.get(lease)?.job.cancel(reason)
       }
     } catch (error) {
       this.#logger.warn(`leases can't be renewed, trying again: ${error}`)

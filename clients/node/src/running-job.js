@@ -9,10 +9,10 @@ import { fieldsOf } from './new-job.js'
 /** @typedef {{ percent: number, message: string | null }} Progress */
 
 /** The most lines that wait to be sent while the daemon can't be reached; older ones are dropped. */
-const MOST_LINES = 10_000
+const MAX_LINES = 10_000
 
 /** The most characters of log lines that are sent at once. */
-const MOST_SENT = 100_000
+const MAX_SENT_CHARS = 100_000
 
 /**
  * A job while its handler runs.
@@ -66,8 +66,8 @@ export class RunningJob {
    * @param {Level} [level]
    */
   log(message, level = 'info') {
-    this.#lines.push({ level, message: String(message).toWellFormed().slice(0, MOST_SENT) })
-    if (this.#lines.length > MOST_LINES) this.#lines.shift()
+    this.#lines.push({ level, message: String(message).toWellFormed().slice(0, MAX_SENT_CHARS) })
+    if (this.#lines.length > MAX_LINES) this.#lines.shift()
   }
 
   /**
@@ -120,7 +120,7 @@ export class RunningJob {
    */
   takeNews() {
     let characters = 0
-    const rest = this.#lines.findIndex(({ message }) => (characters += message.length) > MOST_SENT)
+    const rest = this.#lines.findIndex(({ message }) => (characters += message.length) > MAX_SENT_CHARS)
     const lines = this.#lines.splice(0, rest === -1 ? this.#lines.length : rest)
     const progress = this.#progress
     this.#progress = null
@@ -133,7 +133,7 @@ export class RunningJob {
    * @internal
    */
   putBack({ lines, progress }) {
-    this.#lines = [...lines, ...this.#lines].slice(-MOST_LINES)
+    this.#lines = [...lines, ...this.#lines].slice(-MAX_LINES)
     this.#progress ??= progress
   }
 }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Attempt, failed } from './attempt.js'
 import { pauses } from './backoff.js'
-import { isPassing, LONGEST_WAIT } from './client.js'
+import { isTransient, MAX_WAIT } from './client.js'
 import { milliseconds } from './duration.js'
 import { LeaseLost } from './errors.js'
 import { Leases } from './leases.js'
@@ -14,7 +14,7 @@ import { Leases } from './leases.js'
 /** @import { RunningJob } from './running-job.js' */
 
 /** The most jobs of a claim. */
-const MOST_CLAIMED = 100
+const MAX_CLAIMED = 100
 
 /** Milliseconds until a job runs again that a worker gave back. */
 const GIVEN_BACK = 100
@@ -97,19 +97,19 @@ export class Worker {
     }
   }
 
-  /** Claims as many jobs as there are free places, as soon as there is one. */
+  /** Claims as many jobs as there are free slots, as soon as there is one. */
   async #claim() {
     const { signal } = this.#stopping
     let delays = pauses(5000)
     while (!signal.aborted) {
-      const places = Math.min(this.#concurrency - this.#leases.size, MOST_CLAIMED)
+      const slots = Math.min(this.#concurrency - this.#leases.size, MAX_CLAIMED)
       try {
-        if (places === 0) await this.#free(signal)
-        else for (const job of await this.#poll(places, signal)) this.#work(new Attempt(this.#client, job))
+        if (slots === 0) await this.#free(signal)
+        else for (const job of await this.#poll(slots, signal)) this.#work(new Attempt(this.#client, job))
         delays = pauses(5000)
       } catch (error) {
         if (signal.aborted) return
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
         this.#logger.warn(`no jobs can be claimed, trying again: ${error.message}`)
         await sleep(delays.next().value, undefined, { signal }).catch(() => {})
       }
@@ -117,13 +117,13 @@ export class Worker {
   }
 
   /**
-   * @param {number} places
+   * @param {number} slots
    * @param {AbortSignal} signal
    */
-  async #poll(places, signal) {
-    const body = { types: [...this.#handlers.keys()], max: places, worker: this.name }
-    const options = { body, timeout: LONGEST_WAIT + 10_000, repeat: false, signal }
-    return (await this.#client.request('POST', `/v1/work/claim?wait=${LONGEST_WAIT}ms`, options)).jobs
+  async #poll(slots, signal) {
+    const body = { types: [...this.#handlers.keys()], max: slots, worker: this.name }
+    const options = { body, timeout: MAX_WAIT + 10_000, repeat: false, signal }
+    return (await this.#client.request('POST', `/v1/work/claim?wait=${MAX_WAIT}ms`, options)).jobs
   }
 
   /**
@@ -171,7 +171,7 @@ export class Worker {
       } catch (error) {
         const message = error instanceof Error ? error.message : String(error)
         if (error instanceof LeaseLost) return this.#logger.warn(`job ${job.id}: ${message}`)
-        if (isPassing(error)) {
+        if (isTransient(error)) {
           this.#logger.warn(`the end of job ${job.id} can't be reported, trying again: ${message}`)
         } else {
           this.#logger.error(`the end of job ${job.id} was refused: ${message}`)
@@ -192,11 +192,11 @@ export class Worker {
     const timer = setTimeout(() => this.#graceOver.abort(), this.#grace)
     while (this.#leases.size > 0 && !signal.aborted) await this.#free(signal).catch(() => {})
     clearTimeout(timer)
-    await Promise.all(this.#leases.held().map((attempt) => this.#giveBack(attempt)))
+    await Promise.all(this.#leases.held().map((attempt) => this.#requeue(attempt)))
   }
 
   /** @param {Attempt} attempt */
-  async #giveBack(attempt) {
+  async #requeue(attempt) {
     const { job } = attempt
     this.#logger.warn(`job ${job.id} of type ${job.type} hasn't finished: it runs again later`)
     const givenBack = attempt.send('snooze', { for_ms: GIVEN_BACK }, { repeat: true })

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { Client } from 'jobq-client'
 
 /** How long anything may take on a slow machine, in milliseconds. Nothing that works comes near it. */
-export const PATIENCE = 600_000
+export const WAIT_TIMEOUT = 600_000
 
 /** @param {number} port */
 const settings = (port) => `
@@ -49,7 +49,7 @@ export class Daemon {
     this.path = path
     this.port = port
     this.url = `http://127.0.0.1:${port}`
-    this.client = new Client({ url: this.url, timeout: PATIENCE })
+    this.client = new Client({ url: this.url, timeout: WAIT_TIMEOUT })
   }
 
   static async start() {
@@ -142,9 +142,9 @@ export async function freePort() {
  * @param {() => unknown} holds
  */
 export async function waitUntil(what, holds) {
-  const giveUp = performance.now() + PATIENCE
+  const giveUp = performance.now() + WAIT_TIMEOUT
   while (!(await holds())) {
-    if (performance.now() > giveUp) throw new Error(`waited ${PATIENCE} ms until ${what}`)
+    if (performance.now() > giveUp) throw new Error(`waited ${WAIT_TIMEOUT} ms until ${what}`)
     await sleep(10)
   }
 }

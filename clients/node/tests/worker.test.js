@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test'
 
 import { BadRequest, Client, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
 
-import { Daemon, PATIENCE, Program, waitUntil } from './daemon.js'
+import { Daemon, WAIT_TIMEOUT, Program, waitUntil } from './daemon.js'
 import { Proxy } from './proxy.js'
 
 /** @import { Job, RunningJob } from 'jobq-client' */
@@ -43,7 +43,7 @@ function start(t, handler, { client: own = client, ...options } = {}) {
  * @returns {Promise<Job>}
  */
 const ended = (id) =>
-  client.wait(id, { timeout: PATIENCE }).catch((error) => {
+  client.wait(id, { timeout: WAIT_TIMEOUT }).catch((error) => {
     if (error instanceof JobFailed) return error.job
     throw error
   })

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 # A request that waits for something is answered at the latest after this many seconds.
-LONGEST_WAIT = 30.0
+MAX_WAIT = 30.0
 
 
 class Client:
@@ -61,8 +61,8 @@ class Client:
         self, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, force: bool = False
     ) -> list[Enqueued]:
         """Adds all jobs in one transaction, or none if one of them is wrong."""
-        answer = self._add("/v1/jobs/bulk", [job.fields for job in jobs], idempotency_key, force)
-        return [Enqueued.from_json(job) for job in answer["jobs"]]
+        response = self._add("/v1/jobs/bulk", [job.fields for job in jobs], idempotency_key, force)
+        return [Enqueued.from_json(job) for job in response["jobs"]]
 
     def _add(self, path: str, body: Any, key: str | None, force: bool) -> Any:
         path = f"{path}?force=true" if force else path
@@ -79,7 +79,7 @@ class Client:
         """
         give_up = None if timeout is None else time.monotonic() + seconds(timeout)
         while True:
-            left = LONGEST_WAIT if give_up is None else max(0.0, min(LONGEST_WAIT, give_up - time.monotonic()))
+            left = MAX_WAIT if give_up is None else max(0.0, min(MAX_WAIT, give_up - time.monotonic()))
             path = f"/v1/jobs/{quote(id, safe='')}?wait={round(left * 1000)}ms"
             job = Job.from_json(self.request("GET", path, timeout=left + self.timeout))
             if job.status == "completed":
@@ -117,7 +117,7 @@ class Client:
         target = f"{path}?{urlencode(params, doseq=True)}" if params else path
         timeout = self.timeout if timeout is None else timeout
         give_up = time.monotonic() + timeout
-        for pause in pauses(most=1):
+        for pause in pauses(max_delay=1):
             left = max(0.1, give_up - time.monotonic())
             try:
                 return self.send(self._pool, method, target, body, headers, left)
@@ -140,14 +140,14 @@ class Client:
         content = None if body is None else json.dumps(body).encode()
         kind = {} if content is None else {"Content-Type": "application/json"}
         try:
-            answer = connection.send(method, target, content, {**self._headers, **kind, **(headers or {})}, timeout)
+            response = connection.send(method, target, content, {**self._headers, **kind, **(headers or {})}, timeout)
         except (OSError, HTTPException) as error:
             reason = str(error) or type(error).__name__
             raise ConnectionFailed(f"no answer from {self.url}: {reason}. Is the daemon running?") from error
-        if answer.status >= 400:
-            raise api_error(answer.status, answer.body, answer.retry_after)
+        if response.status >= 400:
+            raise api_error(response.status, response.body, response.retry_after)
         try:
-            return json.loads(answer.body) if answer.body else None
+            return json.loads(response.body) if response.body else None
         except ValueError as error:
             raise ConnectionFailed(f"{self.url} answers, but is no jobq daemon") from error
 

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 
 @dataclass(frozen=True)
-class Answer:
+class Response:
     status: int
     retry_after: str | None
     body: bytes
@@ -30,7 +30,7 @@ class Connection:
         self._path = parts.path.rstrip("/")
         self._process = os.getpid()
 
-    def send(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float) -> Answer:
+    def send(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float) -> Response:
         """Sends a request and reads the answer. Raises `OSError` or `HTTPException` if there is none."""
         self._http.timeout = timeout
         if self._http.sock is not None:
@@ -38,7 +38,7 @@ class Connection:
         try:
             self._http.request(method, self._path + path, body, dict(headers))
             response = self._http.getresponse()
-            return Answer(response.status, response.getheader("Retry-After"), response.read())
+            return Response(response.status, response.getheader("Retry-After"), response.read())
         except BaseException:
             self.close()
             raise
@@ -71,12 +71,12 @@ class Pool:
         self._idle: list[Connection] = []
         self._lock = threading.Lock()
 
-    def send(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float) -> Answer:
+    def send(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float) -> Response:
         connection = self._take()
-        answer = connection.send(method, path, body, headers, timeout)
+        response = connection.send(method, path, body, headers, timeout)
         with self._lock:
             self._idle.append(connection)
-        return answer
+        return response
 
     def _take(self) -> Connection:
         while True:

@@ -73,14 +73,14 @@ class Leases:
         if not jobs:
             return
         try:
-            answer = self._client.request(
+            response = self._client.request(
                 "POST", "/v1/work/renew", {"leases": list(jobs)}, timeout=max(1.0, period), repeat=False
             )
         except (ConnectionFailed, ApiError) as error:
             log.warning("leases can't be renewed, trying again: %s", error)
             self._renew_at = time.monotonic() + min(TICK, period)
             return
-        for ended in answer["ended"]:
+        for ended in response["ended"]:
             jobs[ended["lease"]].cancel(ended["reason"])
 
     def send_news(self, job: RunningJob) -> None:

@@ -14,7 +14,7 @@ Handler = Callable[[RunningJob], Any]
 log = logging.getLogger("jobq")
 
 # The most characters of an error.
-MOST_ERROR = 4000
+MAX_ERROR_LEN = 4000
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ def failed(error: str, *, retry: bool = True, after: float | None = None) -> Rep
 def _described(error: BaseException | None, message: str = "") -> str:
     """What people read first, then the end of the traceback."""
     if error is None:
-        return message[:MOST_ERROR]
-    headline = (message or "".join(traceback.format_exception_only(type(error), error)).strip())[: MOST_ERROR // 2]
+        return message[:MAX_ERROR_LEN]
+    headline = (message or "".join(traceback.format_exception_only(type(error), error)).strip())[: MAX_ERROR_LEN // 2]
     trace = "".join(traceback.format_exception(type(error), error, error.__traceback__)).strip()
-    return f"{headline}\n{trace[-(MOST_ERROR - len(headline) - 1) :]}"
+    return f"{headline}\n{trace[-(MAX_ERROR_LEN - len(headline) - 1) :]}"

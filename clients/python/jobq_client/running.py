@@ -24,10 +24,10 @@ T = TypeVar("T")
 Level = Literal["debug", "info", "warn", "error"]
 
 # The most lines that wait to be sent while the daemon can't be reached; older ones are dropped.
-MOST_LINES = 10_000
+MAX_LINES = 10_000
 
 # The most characters of log lines that are sent at once.
-MOST_SENT = 100_000
+MAX_SENT_CHARS = 100_000
 
 current_job: ContextVar["RunningJob | None"] = ContextVar("current_job", default=None)
 
@@ -69,8 +69,8 @@ class RunningJob:
     def log(self, message: object, level: Level = "info") -> None:
         """Adds a line to the log of the job. It arrives within about a second."""
         with self._lock:
-            self._lines.append({"level": level, "message": unicode(str(message))[:MOST_SENT]})
-            del self._lines[:-MOST_LINES]
+            self._lines.append({"level": level, "message": unicode(str(message))[:MAX_SENT_CHARS]})
+            del self._lines[:-MAX_LINES]
 
     def step(self, name: str, work: Callable[[], T]) -> T:
         """Runs `work` and stores its result, as JSON. If an earlier attempt has done so, returns that result instead."""
@@ -105,7 +105,7 @@ class RunningJob:
             count, characters = 0, 0
             for line in self._lines:
                 characters += len(line["message"])
-                if characters > MOST_SENT:
+                if characters > MAX_SENT_CHARS:
                     break
                 count += 1
             lines, progress = self._lines[:count], self._progress
@@ -115,7 +115,7 @@ class RunningJob:
     def put_back(self, lines: list[dict[str, str]], progress: Progress | None) -> None:
         """News that couldn't be sent. Called by the worker."""
         with self._lock:
-            self._lines = (lines + self._lines)[-MOST_LINES:]
+            self._lines = (lines + self._lines)[-MAX_LINES:]
             self._progress = self._progress or progress
 
 

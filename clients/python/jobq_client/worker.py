@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import TypeVar
 
 from .backoff import pauses
-from .client import LONGEST_WAIT, Client
+from .client import MAX_WAIT, Client
 from .connection import Connection
 from .duration import Duration, seconds
 from .errors import ApiError, ConnectionFailed, LeaseLost, Unavailable
@@ -26,7 +26,7 @@ H = TypeVar("H", bound=Handler)
 log = logging.getLogger("jobq")
 
 # The most jobs of a claim.
-MOST_CLAIMED = 100
+MAX_CLAIMED = 100
 
 # Milliseconds until a job runs again that a worker gave back.
 GIVEN_BACK = 100
@@ -138,10 +138,10 @@ class Worker:
             if event == "stop":
                 break
             running -= event == "ended"
-        self._give_back(self._leases.held())
+        self._requeue(self._leases.held())
         self._leases.close()
 
-    def _give_back(self, jobs: list[RunningJob]) -> None:
+    def _requeue(self, jobs: list[RunningJob]) -> None:
         is_reachable = True
         for job in jobs:
             log.warning("job %s of type %s hasn't finished: it runs again later", job.id, job.type)
@@ -157,15 +157,15 @@ class Worker:
 
     def _claim(self) -> None:
         """Claims as many jobs as there are free threads, as soon as there is one."""
-        retries = pauses(most=5)
+        retries = pauses(max_delay=5)
         while True:
-            places = self._take_places()
+            slots = self._take_slots()
             jobs: list[RunningJob] = []
             try:
                 if self._stopping.is_set():
                     return
-                jobs = self._poll_for(places)
-                retries = pauses(most=5)
+                jobs = self._poll_for(slots)
+                retries = pauses(max_delay=5)
             except (ConnectionFailed, Unavailable) as error:
                 if not self._stopping.is_set():
                     log.warning("no jobs can be claimed, trying again: %s", error)
@@ -173,25 +173,25 @@ class Worker:
             self._leases.add(jobs)
             for job in jobs:
                 self._claimed.put(job)
-            if places > len(jobs):
-                self._free.release(places - len(jobs))
+            if slots > len(jobs):
+                self._free.release(slots - len(jobs))
 
-    def _take_places(self) -> int:
+    def _take_slots(self) -> int:
         """All that are free, at least one."""
         self._free.acquire()
-        places = 1
-        while places < MOST_CLAIMED and self._free.acquire(blocking=False):
-            places += 1
-        return places
+        slots = 1
+        while slots < MAX_CLAIMED and self._free.acquire(blocking=False):
+            slots += 1
+        return slots
 
-    def _poll_for(self, places: int) -> list[RunningJob]:
+    def _poll_for(self, slots: int) -> list[RunningJob]:
         if not self._poll.is_usable():
             self._poll.close()
             self._poll = Connection(self._client.url)
-        body = {"types": list(self._handlers), "max": places, "worker": self.name}
-        target = f"/v1/work/claim?wait={round(LONGEST_WAIT)}s"
-        answer = self._client.send(self._poll, "POST", target, body, None, LONGEST_WAIT + self._client.timeout)
-        return [RunningJob(job, self._client) for job in answer["jobs"]]
+        body = {"types": list(self._handlers), "max": slots, "worker": self.name}
+        target = f"/v1/work/claim?wait={round(MAX_WAIT)}s"
+        response = self._client.send(self._poll, "POST", target, body, None, MAX_WAIT + self._client.timeout)
+        return [RunningJob(job, self._client) for job in response["jobs"]]
 
     def _work(self) -> None:
         while (job := self._claimed.get()) is not None:
@@ -211,7 +211,7 @@ class Worker:
 
     def _report(self, job: RunningJob, report: Report) -> None:
         """Repeats the report until the daemon has answered. The lease is renewed meanwhile."""
-        for pause in pauses(most=2):
+        for pause in pauses(max_delay=2):
             if job.cancel_reason == "stopping":
                 return
             try:

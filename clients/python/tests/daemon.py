@@ -13,7 +13,7 @@ from pathlib import Path
 from jobq_client import Client
 
 # How long anything may take on a slow machine. Nothing that works comes near it.
-PATIENCE = 600.0
+WAIT_TIMEOUT = 600.0
 
 SETTINGS = """
 [server]
@@ -46,7 +46,7 @@ class Daemon:
         self.url = f"http://127.0.0.1:{self.port}"
         (self.path / "plugins").mkdir()
         (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port))
-        self.client = Client(self.url, timeout=PATIENCE)
+        self.client = Client(self.url, timeout=WAIT_TIMEOUT)
         self.start()
 
     def start(self) -> None:
@@ -124,8 +124,8 @@ def free_port() -> int:
 
 
 def wait_until(what: str, holds: Callable[[], bool]) -> None:
-    give_up = time.monotonic() + PATIENCE
+    give_up = time.monotonic() + WAIT_TIMEOUT
     while not holds():
         if time.monotonic() > give_up:
-            raise AssertionError(f"waited {PATIENCE} s until {what}")
+            raise AssertionError(f"waited {WAIT_TIMEOUT} s until {what}")
         time.sleep(0.01)

@@ -33,7 +33,7 @@ class Proxy:
                 daemon = socket.create_connection(("127.0.0.1", self._port))
                 losing = threading.Event()
                 threading.Thread(target=self._requests, args=(client, daemon, losing), daemon=True).start()
-                threading.Thread(target=self._answers, args=(client, daemon, losing), daemon=True).start()
+                threading.Thread(target=self._responses, args=(client, daemon, losing), daemon=True).start()
 
     def _requests(self, client: socket.socket, daemon: socket.socket, losing: threading.Event) -> None:
         with suppress(OSError):
@@ -45,7 +45,7 @@ class Proxy:
                 daemon.sendall(data)
             daemon.shutdown(socket.SHUT_WR)
 
-    def _answers(self, client: socket.socket, daemon: socket.socket, losing: threading.Event) -> None:
+    def _responses(self, client: socket.socket, daemon: socket.socket, losing: threading.Event) -> None:
         with suppress(OSError), client, daemon:
             while (data := daemon.recv(65536)) and not losing.is_set():
                 client.sendall(data)

@@ -18,7 +18,7 @@ from jobq_client import (
     Worker,
 )
 
-from .daemon import PATIENCE, DaemonTest, Program, wait_until
+from .daemon import WAIT_TIMEOUT, DaemonTest, Program, wait_until
 from .proxy import Proxy
 
 
@@ -41,7 +41,7 @@ class WorkerTest(DaemonTest):
 
     def ended(self, id: str) -> Job:
         try:
-            return self.client.wait(id, timeout=PATIENCE)
+            return self.client.wait(id, timeout=WAIT_TIMEOUT)
         except JobFailed as failed:
             return failed.job
 
@@ -122,7 +122,7 @@ class WorkerTest(DaemonTest):
             job.log("by the job", "debug")
             logger.warning("by %s", "logging")
             job.progress(40, "4 of 10")
-            shown.wait(PATIENCE)
+            shown.wait(WAIT_TIMEOUT)
             for _ in range(4):
                 job.log("x" * 50_000)
 
@@ -150,7 +150,7 @@ class WorkerTest(DaemonTest):
 
         def handler(job: RunningJob) -> None:
             begun.release()
-            job.cancelled.wait(PATIENCE)
+            job.cancelled.wait(WAIT_TIMEOUT)
             reasons[job.id] = job.cancel_reason
 
         worker = self.start(handler)
@@ -175,11 +175,11 @@ class WorkerTest(DaemonTest):
         def handler(job: RunningJob) -> None:
             attempts.append(job.attempt)
             begun.set()
-            finish.wait(PATIENCE)
+            finish.wait(WAIT_TIMEOUT)
 
         self.start(handler)
         id = self.client.enqueue("work").id
-        begun.wait(PATIENCE)
+        begun.wait(WAIT_TIMEOUT)
         lease = self.client.get(id).raw["lease_until"]
         # The last of these renewals is later than the end of the first lease.
         for _ in range(4):
@@ -228,7 +228,7 @@ class WorkerTest(DaemonTest):
         program.process.terminate()
         program.wait_for_line("is stopping")
         program.go_on()
-        self.assertEqual(program.process.wait(PATIENCE), 0)
+        self.assertEqual(program.process.wait(WAIT_TIMEOUT), 0)
         self.assertEqual(self.client.get(running).result, "finished")
         self.assertEqual(self.client.get(waiting).status, "pending")
         self.client.cancel(waiting)
@@ -239,7 +239,7 @@ class WorkerTest(DaemonTest):
         id = self.client.enqueue("work").id
         program.wait_for_line(f"begun {id}")
         program.process.terminate()
-        self.assertEqual(program.process.wait(PATIENCE), 0)
+        self.assertEqual(program.process.wait(WAIT_TIMEOUT), 0)
         self.assertEqual((self.client.get(id).status, self.client.get(id).attempts), ("pending", 0))
         self.start(lambda job: job.attempt)
         self.assertEqual(self.ended(id).result, 1)

@@ -19,7 +19,7 @@ import { FilterBar } from './filter_bar';
 import { JobTable } from './job_table';
 
 const PAGE = 50;
-const MOST = 200;
+const MAX_PAGE_SIZE = 200;
 const ENDED: JobStatus[] = ['completed', 'dead', 'cancelled'];
 
 export function Jobs() {
@@ -85,7 +85,7 @@ function useJobs(filter: string, sort: Sort) {
     merged.value = undefined;
     const refresh = async (signal: AbortSignal) => {
       const rows = merged.value?.rows ?? [];
-      const fresh = await get<Page>(`${path}&limit=${Math.min(MOST, Math.max(PAGE, rows.length))}`, signal);
+      const fresh = await get<Page>(`${path}&limit=${Math.min(MAX_PAGE_SIZE, Math.max(PAGE, rows.length))}`, signal);
       if (rows.length === 0) show(fresh);
       else merged.value = merge(merged.value?.rows ?? [], fresh, sort);
     };

@@ -1,4 +1,4 @@
-//! Edit manually, and the record of every manual change.
+//! Manual edits, and the record of every manual change.
 
 use std::time::Duration;
 
