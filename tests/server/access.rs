@@ -31,7 +31,7 @@ fn each_role_allows_its_own_requests() {
     let served = Served::with(&tokens, &["echo"]);
     let refused = served.send("GET", "/v1/status", &[], "");
     refused.problem(401, "unauthorized");
-    assert_eq!(refused.header("www-authenticate"), Some("bearer"));
+    assert_eq!(refused.header("www-authenticate"), Some("Bearer"));
     send(&served, "guess", "GET", "/v1/status", "").problem(401, "unauthorized");
     for free in ["/livez", "/readyz", "/openapi.json", "/"] {
         assert_eq!(served.send("GET", free, &[], "").status, 200, "{free}");

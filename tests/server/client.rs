@@ -1,15 +1,16 @@
-//! A daemon that serves HTTP, and a client that sends exactly what a test says.
+//! A daemon that serves HTTP, and a client for it.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use serde_json::Value;
+use ureq::{Agent, Body, BodyReader, http};
 
 use crate::project::{CommandOutput, Daemon, TestProject};
 
-/// How long an answer may take. Generous: a slow machine must pass.
-const TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a response may take, including a whole stream of events. Generous: a slow machine must pass.
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A project with a running daemon.
 pub(super) struct Served {
@@ -22,8 +23,7 @@ pub(super) struct Served {
 #[derive(Debug)]
 pub(super) struct Response {
     pub(super) status: u16,
-    /// Names in lower case.
-    pub(super) head: String,
+    headers: http::HeaderMap,
     pub(super) body: String,
 }
 
@@ -34,8 +34,7 @@ impl Response {
 
     /// The value of a header.
     pub(super) fn header(&self, name: &str) -> Option<&str> {
-        let mut lines = self.head.lines();
-        lines.find_map(|line| line.split_once(": ").filter(|(given, _)| *given == name).map(|(_, value)| value))
+        self.headers.get(name).map(|value| value.to_str().unwrap())
     }
 
     /// The JSON of a problem, which must have this status and code.
@@ -75,31 +74,46 @@ impl Served {
         health(&self.project, &self.address.to_string())
     }
 
+    /// A raw socket, for clients that misbehave.
     pub(super) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
     }
 
+    /// Sends a request on a new connection, and leaves the body of the response unread.
+    fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> http::Response<Body> {
+        let config = Agent::config_builder().proxy(None).http_status_as_error(false).max_redirects(0);
+        let agent = config.timeout_global(Some(TIMEOUT)).build().new_agent();
+        let request = http::Request::builder().method(method).uri(format!("http://{}{path}", self.address));
+        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let response = match (method, body) {
+            ("GET" | "HEAD" | "DELETE", "") => agent.run(request.body(()).unwrap()),
+            _ => agent.run(request.body(body).unwrap()),
+        };
+        response.unwrap_or_else(|error| panic!("{method} {path}: {error}"))
+    }
+
     /// Sends a request with these headers besides `Host`, which can be replaced.
     pub(super) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
+        let (head, mut body) = self.request(method, path, headers, body).into_parts();
+        Response { status: head.status.as_u16(), headers: head.headers, body: body.read_to_string().unwrap() }
+    }
+
+    /// Posts more than the server will read, and returns the raw response. An ordinary client would report the failed write.
+    pub(super) fn post_oversized(&self, path: &str, header_lines: &str, length: usize) -> String {
         let mut stream = self.connect();
-        let mut head = format!("{method} {path} HTTP/1.1\r\nConnection: close\r\n");
-        if !headers.iter().any(|(name, _)| *name == "Host") {
-            head += &format!("Host: {}\r\n", self.address);
-        }
-        if !body.is_empty() {
-            head += &format!("Content-Length: {}\r\n", body.len());
-        }
-        headers.iter().for_each(|(name, value)| head += &format!("{name}: {value}\r\n"));
-        // A server that refuses a request doesn't read all of it.
-        _ = stream.write_all(format!("{head}\r\n{body}").as_bytes());
+        let head = format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{header_lines}");
+        _ = stream.write_all(format!("{head}Content-Length: {length}\r\n\r\n{}", " ".repeat(length)).as_bytes());
         let mut response = Vec::new();
         _ = stream.read_to_end(&mut response);
-        let response = String::from_utf8(response).unwrap();
-        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {response:?}"));
-        let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-        Response { status, head: head.to_ascii_lowercase(), body: body.to_owned() }
+        String::from_utf8(response).unwrap()
+    }
+
+    /// Asserts that a body of `length` bytes is refused.
+    pub(super) fn assert_too_large(&self, path: &str, length: usize) {
+        let response = self.post_oversized(path, "Content-Type: application/json\r\n", length);
+        assert!(response.starts_with("HTTP/1.1 413") && response.contains(r#""code":"too_large""#), "{response}");
     }
 
     /// The JSON at `path`.
@@ -118,15 +132,10 @@ impl Served {
     }
 
     /// Opens a stream of events.
-    pub(super) fn follow(&self, path: &str, headers: &str) -> Events {
-        let mut stream = self.connect();
-        let address = self.address;
-        let head = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nAccept: text/event-stream\r\n{headers}\r\n");
-        stream.write_all(head.as_bytes()).unwrap();
-        let mut events = Events(BufReader::new(stream));
-        let head = events.read_until(|line| line.is_empty());
-        assert!(head[0].contains("200"), "{head:?}");
-        events
+    pub(super) fn follow(&self, path: &str, headers: &[(&str, &str)]) -> Events {
+        let response = self.request("GET", path, &[&[("Accept", "text/event-stream")], headers].concat(), "");
+        assert_eq!(response.status(), 200, "{response:?}");
+        Events(BufReader::new(response.into_body().into_reader()))
     }
 }
 
@@ -137,7 +146,7 @@ pub(super) fn health(project: &TestProject, address: &str) -> CommandOutput {
 }
 
 /// A stream of events.
-pub(super) struct Events(BufReader<TcpStream>);
+pub(super) struct Events(BufReader<BodyReader<'static>>);
 
 impl Events {
     fn read_until(&mut self, is_last: impl Fn(&str) -> bool) -> Vec<String> {

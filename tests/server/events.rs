@@ -7,7 +7,7 @@ use super::client::Served;
 #[test]
 fn changes_are_announced_and_a_client_that_comes_back_misses_nothing() {
     let served = Served::with("", &["echo", "answers"]);
-    let mut events = served.follow("/v1/events", "");
+    let mut events = served.follow("/v1/events", &[]);
     events.next("changed", |_| true);
     let done = served.project.enqueue("echo", "1", &[]);
     let (event, id) = events.next("job", |job| job["id"] == done.as_str());
@@ -15,7 +15,7 @@ fn changes_are_announced_and_a_client_that_comes_back_misses_nothing() {
     let failed = served.project.enqueue("answers", r#"{"do": "retry", "message": "not yet\nmore"}"#, &[]);
     let (event, _) = events.next("job", |job| job["id"] == failed.as_str());
     assert_eq!((&event["status"], &event["error"]), (&json!("failed"), &json!("not yet")), "{event}");
-    let mut again = served.follow("/v1/events", &format!("Last-Event-ID: {}\r\n", id.unwrap()));
+    let mut again = served.follow("/v1/events", &[("Last-Event-ID", &id.unwrap())]);
     again.next("job", |job| job["id"] == failed.as_str());
 
     served.project.plugin("late", "echo");
@@ -29,7 +29,7 @@ fn a_log_is_sent_while_the_job_runs() {
     let served = Served::with("", &["polite"]);
     let id = served.project.enqueue("polite", r#"{"ms": 20}"#, &[]);
     served.project.await_status(&id, "running");
-    let mut log = served.follow(&format!("/v1/jobs/{id}/logs"), "");
+    let mut log = served.follow(&format!("/v1/jobs/{id}/logs"), &[]);
     served.send("POST", &format!("/v1/jobs/{id}/cancel"), &[], "");
     assert_eq!(log.next("end", |_| true).0, json!({ "status": "cancelled" }));
     log.await_end();

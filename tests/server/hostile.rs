@@ -48,9 +48,9 @@ fn streams_that_nobody_reads_are_limited() {
 #[test]
 fn heads_that_are_too_long_are_refused() {
     let served = Served::with("", &[]);
-    let long = "x".repeat(100_000);
-    assert_eq!(served.send("GET", "/v1/status", &[("X-Long", &long)], "").status, 431);
-    let many: Vec<(&str, &str)> = (0..200).map(|_| ("X-Many", "1")).collect();
-    assert_eq!(served.send("GET", "/v1/status", &many, "").status, 431);
+    for headers in [format!("X-Long: {}\r\n", "x".repeat(100_000)), "X-Many: 1\r\n".repeat(200)] {
+        let response = served.post_oversized("/v1/jobs", &headers, 0);
+        assert!(response.starts_with("HTTP/1.1 431"), "{response}");
+    }
     assert_eq!(served.send("GET", "/v1/status", &[], "").status, 200);
 }

@@ -11,7 +11,7 @@ use super::client::Served;
 #[test]
 fn clients_that_hang_do_not_delay_the_end() {
     let mut served = Served::with("[worker]\nshutdown_grace = \"0s\"\n", &["echo"]);
-    let _events = served.follow("/v1/events", "");
+    let _events = served.follow("/v1/events", &[]);
     let mut half = served.connect();
     half.write_all(b"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n{").unwrap();
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h"]);

@@ -352,7 +352,7 @@ fn wrong_requests_are_refused_and_named() {
     served.post("/v1/work/progress", r#"{"lease": "1.1.a~1", "percent": NaN}"#).problem(400, "bad_request");
     served.report("complete", &json!("1.1.a~1"), &json!({})).problem(409, "lease_lost");
     assert_eq!(served.renew(&[&json!("1.1.a~1")])["ended"][0]["reason"], "lost");
-    served.post("/v1/work/fail", &" ".repeat(2 << 20)).problem(413, "too_large");
+    served.assert_too_large("/v1/work/fail", 2 << 20);
 }
 
 #[test]

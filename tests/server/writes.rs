@@ -54,7 +54,7 @@ fn wrong_jobs_are_refused_and_named() {
     }
     let ehco = served.post("/v1/jobs", r#"{"type": "ehco"}"#).json();
     assert!(ehco["hint"].as_str().unwrap().contains("`echo`? the parameter `force=true`"), "{ehco}");
-    served.post("/v1/jobs", &" ".repeat(100_000)).problem(413, "too_large");
+    served.assert_too_large("/v1/jobs", 100_000);
     served.send("POST", "/v1/jobs", &[("Content-Type", "text/plain")], "{}").problem(415, "unsupported_media_type");
     assert_eq!(served.get("/v1/jobs/count"), json!({ "count": 0, "more": false }), "nothing was added");
 
