@@ -90,7 +90,7 @@ WITH RECURSIVE ancestors (seq) AS (
   UNION
   SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq AND after.state = 0
 )
-SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS some WHERE seq = $1"#;
+SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS nearest WHERE seq = $1"#;
 
 const CANCEL_ONE: &str = r#"
 UPDATE "jobs" SET status = 'cancelled', completed_at = $2, error = $3

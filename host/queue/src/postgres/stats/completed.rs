@@ -50,8 +50,8 @@ WITH due AS (
   DELETE FROM "jobs__counted" WHERE EXISTS (SELECT 1 FROM "jobs__counted" WHERE recounted_at < $1)
   RETURNING completed_at, seq)
 INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at)
-SELECT (SELECT count(*) FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
-          AND (completed_at, jobs.seq) <= (due.completed_at, due.seq)),
+SELECT (SELECT count(*) FROM "jobs" AS job WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
+          AND (job.completed_at, job.seq) <= (due.completed_at, due.seq)),
   due.completed_at, due.seq, $2
 FROM due WHERE due.completed_at IS NOT NULL"#;
 

@@ -110,3 +110,31 @@ async fn jobs_that_an_application_refers_to_are_kept_and_the_others_deleted() {
         assert_eq!(store.counts().await.unwrap()[&Status::Completed], 2);
     }
 }
+
+const WAIT: &str = "INSERT INTO queue.jobs__after (parent, seq) SELECT parent.seq, child.seq
+                    FROM queue.jobs parent, queue.jobs child WHERE parent.id = $1 AND child.id = $2";
+
+#[test]
+async fn a_job_can_wait_for_one_that_was_inserted_after_it() {
+    let (store, options, client) = shared().await;
+    let insert = "INSERT INTO queue.jobs (id, type) VALUES ('child', 'work'), ('parent', 'work')";
+    client.batch_execute(&sql(&options, insert)).await.unwrap();
+    client.execute(&sql(&options, WAIT), &[&"parent", &"child"]).await.unwrap();
+    for expected in ["parent", "child"] {
+        let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+        assert_eq!(claimed.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), [expected]);
+        store.complete(receipt(&claimed[0]), "done".into(), vec![]).await.unwrap();
+    }
+}
+
+#[test]
+async fn jobs_that_form_a_cycle_are_cancelled() {
+    let (store, options, client) = shared().await;
+    let insert = "INSERT INTO queue.jobs (id, type) SELECT unnest(ARRAY['a', 'b', 'c', 'after c', 'alone']), 'work'";
+    client.batch_execute(&sql(&options, insert)).await.unwrap();
+    for (parent, child) in [("a", "b"), ("b", "c"), ("c", "a"), ("c", "after c"), ("alone", "alone")] {
+        client.execute(&sql(&options, WAIT), &[&parent, &child]).await.unwrap();
+    }
+    assert!(store.claim(claim("work", 9)).await.unwrap().jobs.is_empty());
+    assert_eq!(store.counts().await.unwrap()[&Status::Cancelled], 5);
+}

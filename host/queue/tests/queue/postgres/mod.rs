@@ -33,6 +33,6 @@ fn options_at(url: &str) -> PostgresOptions {
     PostgresOptions { schema, durability: Durability::Normal, worker_files, ..PostgresOptions::new(&url).unwrap() }
 }
 
-pub(crate) fn store() -> Arc<PostgresStore> {
-    Arc::new(PostgresStore::open(options(), OpenMode::Create).unwrap())
+pub(crate) fn store(table: TableName) -> Arc<PostgresStore> {
+    Arc::new(PostgresStore::open(PostgresOptions { table, ..options() }, OpenMode::Create).unwrap())
 }

@@ -53,7 +53,7 @@ use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{
     AttemptFailure, AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, Digest, Due, Enqueued, Filter, Id,
     Job, JobRef, JobType, Key, LogLine, LogSource, NewJob, Next, Outcome, Payload, Receipt, RetryPolicies, RetryPolicy,
-    Status, Store, StoreError, Timestamp, Want, WorkerName,
+    Status, Store, StoreError, TableName, Timestamp, Want, WorkerName,
 };
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
@@ -67,9 +67,11 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub(crate) fn fresh() -> Self {
+        // Not the default name, so that a statement which hard-codes `jobs` or forgets to quote the name fails.
+        let table = TableName::parse("Order").unwrap();
         match Backend::current() {
-            Backend::Sqlite => Self::sqlite(),
-            Backend::Postgres => Self::of(crate::postgres::store()),
+            Backend::Sqlite => Self::sqlite(table),
+            Backend::Postgres => Self::of(crate::postgres::store(table)),
             Backend::Memory => Self::of(Arc::new(MemoryStore::new())),
         }
     }
@@ -79,10 +81,13 @@ impl Queue {
         Self { store, _kept: Box::new(()) }
     }
 
-    pub(crate) fn sqlite() -> Self {
+    fn sqlite(table: TableName) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let options =
-            QueueOptions { durability: Durability::Normal, ..QueueOptions::new(directory.path().join("queue.db")) };
+        let options = QueueOptions {
+            table,
+            durability: Durability::Normal,
+            ..QueueOptions::new(directory.path().join("queue.db"))
+        };
         let store = SqliteStore::open(options, OpenMode::Create).unwrap();
         Self { store: Arc::new(store), _kept: Box::new(directory) }
     }
