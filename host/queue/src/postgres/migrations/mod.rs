@@ -6,8 +6,12 @@ use super::options::PostgresOptions;
 use crate::OpenMode;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 3] =
-    [include_str!("0001_queue.sql"), include_str!("0002_plugin_files.sql"), include_str!("0003_sessions.sql")];
+const MIGRATIONS: [&str; 4] = [
+    include_str!("0001_queue.sql"),
+    include_str!("0002_plugin_files.sql"),
+    include_str!("0003_sessions.sql"),
+    include_str!("0004_function_privileges.sql"),
+];
 
 /// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
 /// take away or change what an older jobq uses, first release one that does without it, then raise this.

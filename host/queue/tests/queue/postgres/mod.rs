@@ -4,6 +4,7 @@ mod external;
 mod faults;
 mod import;
 mod plans;
+mod privileges;
 mod proxy;
 mod sharing;
 mod tls;
