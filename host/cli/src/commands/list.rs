@@ -6,7 +6,7 @@ use jobq_daemon::api::cell::first_line;
 use jobq_daemon::api::known_types::{unknown_type, unserved};
 use jobq_daemon::api::{daemons, job, when};
 use jobq_daemon::config::Settings;
-use jobq_queue::{Daemon, Filter, Id, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp};
+use jobq_queue::{Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp};
 
 use crate::args::filter::FilterArgs;
 use crate::args::parse;
@@ -156,7 +156,7 @@ fn gave_up(filter: &Filter) -> String {
     format!("looked only at the {which} {compared} jobs; narrow it down with `--status`, `--type` or `--since`{index}")
 }
 
-async fn print_objects(store: &dyn Store, filter: &Filter, format: Format) -> anyhow::Result<usize> {
+async fn print_objects(store: &dyn Inspector, filter: &Filter, format: Format) -> anyhow::Result<usize> {
     let mut objects = Objects::new(format);
     let (found, _) =
         in_pages(filter, async |page| store.list(page).await, |job| objects.add(&job::Job::from(&job))).await?;
@@ -164,7 +164,7 @@ async fn print_objects(store: &dyn Store, filter: &Filter, format: Format) -> an
     Ok(found)
 }
 
-async fn print_ids(store: &dyn Store, filter: &Filter) -> anyhow::Result<usize> {
+async fn print_ids(store: &dyn Inspector, filter: &Filter) -> anyhow::Result<usize> {
     let print = |job: JobSummary| output::print(&cell(job.id.as_str(), 255));
     Ok(in_pages(filter, async |page| store.summaries(page).await, print).await?.0)
 }
@@ -196,7 +196,7 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
 }
 
 /// The ids to print. On a narrow terminal they are shortened as far as each still names one job.
-async fn shown_ids(store: &dyn Store, jobs: &[JobSummary]) -> anyhow::Result<Vec<String>> {
+async fn shown_ids(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<String>> {
     let whole = |job: &JobSummary| cell(job.id.as_str(), 255);
     if terminal::width().is_none_or(|width| width >= WIDE) || jobs.len() > PAGE {
         return Ok(jobs.iter().map(whole).collect());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp};
+use jobq_queue::{Daemon, Fleet, PluginReport, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -49,7 +49,7 @@ impl From<&Daemon> for DaemonObject {
 }
 
 /// The daemons that have announced themselves lately. Others are frozen; those that have died are not listed at all.
-pub async fn running(store: &dyn Store) -> Result<Vec<Daemon>, StoreError> {
+pub async fn running(store: &dyn Fleet) -> Result<Vec<Daemon>, StoreError> {
     let now = Timestamp::now();
     let mut daemons = store.daemons().await?;
     daemons.retain(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);

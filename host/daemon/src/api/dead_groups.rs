@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use jobq_queue::{Filter, JobRef, JobSummary, Order, Status, Store, StoreError, Timestamp};
+use jobq_queue::{Filter, Inspector, JobRef, JobSummary, Order, Status, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -52,7 +52,7 @@ pub struct DeadGroup {
 
 impl DeadGroups {
     /// Reads the newest dead jobs and groups them.
-    pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
+    pub async fn read(store: &dyn Inspector) -> Result<Self, StoreError> {
         let filter = Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() };
         let page = store.summaries(filter).await?;
         Ok(Self { counted: page.jobs.len(), more: page.next.is_some(), groups: group(page.jobs) })

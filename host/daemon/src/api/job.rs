@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Id, Status, Store};
+use jobq_queue::{Id, Inspector, Status};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -145,7 +145,7 @@ impl JobDetails {
     ///
     /// # Errors
     /// When there is no such job, or the store fails.
-    pub async fn read(store: &dyn Store, id: &Id) -> Result<(jobq_queue::Job, Self), RequestError> {
+    pub async fn read(store: &dyn Inspector, id: &Id) -> Result<(jobq_queue::Job, Self), RequestError> {
         let (job, attempts) = store.history(id).await?.ok_or_else(|| no_such_job(id))?;
         let (steps, relatives) = (store.steps(id).await?, store.relatives(id).await?);
         let changes = store.manual_changes(id).await?;

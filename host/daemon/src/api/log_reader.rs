@@ -1,6 +1,6 @@
 //! Reads the log of a job as it grows.
 
-use jobq_queue::{Id, LogLine, Store, StoreError};
+use jobq_queue::{Id, Inspector, LogLine, StoreError};
 
 /// Continues where it stopped. The store deletes the oldest attempts of a job that has many, so the number of lines read is
 /// not enough to find the position again.
@@ -15,7 +15,7 @@ pub struct LogReader {
 
 impl LogReader {
     /// The lines since the last call.
-    pub async fn next(&mut self, store: &dyn Store, id: &Id) -> Result<Vec<LogLine>, StoreError> {
+    pub async fn next(&mut self, store: &dyn Inspector, id: &Id) -> Result<Vec<LogLine>, StoreError> {
         let mut lines = store.logs(id, self.seen.saturating_sub(1)).await?;
         if lines.first() == self.last.as_ref() || self.last.is_none() {
             lines.drain(..self.seen.min(1));

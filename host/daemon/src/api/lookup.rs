@@ -1,12 +1,12 @@
 //! Finds jobs by what users type: an id, or an unambiguous prefix of one.
 
-use jobq_queue::{Id, Resolved, Store};
+use jobq_queue::{Id, Inspector, Resolved};
 
 use super::cell::cell;
 use super::{Code, Failure, RequestError};
 
 /// Resolves an id or an unambiguous prefix of one. Ids that jobq makes are lower-case, but some programs show them in capitals.
-pub async fn job_id(store: &dyn Store, typed: &Id) -> Result<Id, RequestError> {
+pub async fn job_id(store: &dyn Inspector, typed: &Id) -> Result<Id, RequestError> {
     let mut resolved = store.resolve(typed).await?;
     if resolved == Resolved::NotFound
         && let Ok(lower) = Id::parse(&typed.as_str().to_ascii_lowercase())

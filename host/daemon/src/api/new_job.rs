@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fmt::Display;
 use std::time::Duration;
 
-use jobq_queue::{Dependency, Due, Enqueued, Id, JobType, Key, NewJob, Payload, Priority, Status, Store};
+use jobq_queue::{Dependency, Due, Enqueued, Id, Inspector, JobType, Key, NewJob, Payload, Priority, Status};
 use jobq_worker::job_options;
 use jobq_worker::job_options::{JobOptionError, JobOptions};
 use schemars::JsonSchema;
@@ -131,7 +131,7 @@ impl JobFields {
     ///
     /// # Errors
     /// When there is no such job, or it has ended so that the new job could never start.
-    pub async fn find_parents(&self, store: &dyn Store) -> Result<Vec<Dependency>, RequestError> {
+    pub async fn find_parents(&self, store: &dyn Inspector) -> Result<Vec<Dependency>, RequestError> {
         let mut found = Vec::new();
         for (typed, any_end) in self.parents() {
             let parent = job_id(store, &Id::parse(typed).map_err(usage)?).await?;

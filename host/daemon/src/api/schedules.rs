@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Due, Enqueued, Schedule, Store, StoreError, Timestamp};
+use jobq_queue::{Due, Enqueued, Schedule, Scheduler, Store, StoreError, Timestamp};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -93,7 +93,7 @@ pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<
 ///
 /// # Errors
 /// When there is none.
-pub async fn find(store: &dyn Store, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
+pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
     let mut all = store.schedules().await?.all;
     if let Some(at) = all.iter().position(|schedule| schedule.spec.name == name) {
         return Ok(all.swap_remove(at));

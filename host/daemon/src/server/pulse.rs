@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{ChangeCursor, Store};
+use jobq_queue::{ChangeCursor, Inspector};
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -26,7 +26,7 @@ pub(super) struct ChangeNotifier {
 }
 
 impl ChangeNotifier {
-    pub(super) fn start(store: Arc<dyn Store>) -> Self {
+    pub(super) fn start(store: Arc<dyn Inspector>) -> Self {
         let (beat, beats) = watch::channel(0);
         Self { beats, _task: AbortOnDropHandle::new(tokio::spawn(follow(store, beat))) }
     }
@@ -39,7 +39,7 @@ impl ChangeNotifier {
     }
 }
 
-async fn follow(store: Arc<dyn Store>, beat: watch::Sender<u64>) {
+async fn follow(store: Arc<dyn Inspector>, beat: watch::Sender<u64>) {
     let mut seen = ChangeCursor::default();
     loop {
         match store.wait_for_change(seen, POLL, MAX_POLL).await {

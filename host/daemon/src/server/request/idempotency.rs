@@ -8,7 +8,7 @@ use std::mem;
 
 use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
-use jobq_queue::{Enqueued, Filter, Id, NewJob, Store, StoreError};
+use jobq_queue::{Enqueued, Filter, Id, Inspector, NewJob, StoreError};
 use sha2::{Digest, Sha256};
 use uuid::Builder;
 
@@ -58,7 +58,11 @@ impl RequestKey {
     ///
     /// # Errors
     /// When another request had the same key.
-    pub(crate) async fn replay(&self, store: &dyn Store, jobs: &[NewJob]) -> Result<Option<Vec<Enqueued>>, Problem> {
+    pub(crate) async fn replay(
+        &self,
+        store: &dyn Inspector,
+        jobs: &[NewJob],
+    ) -> Result<Option<Vec<Enqueued>>, Problem> {
         let mut results = Vec::new();
         for job in jobs {
             match store.find(&job.id).await? {
@@ -77,7 +81,7 @@ impl RequestKey {
         Err(Problem::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request"))
     }
 
-    async fn is_used(&self, store: &dyn Store, jobs: &[NewJob]) -> Result<bool, StoreError> {
+    async fn is_used(&self, store: &dyn Inspector, jobs: &[NewJob]) -> Result<bool, StoreError> {
         let Some(own) = jobs.first().and_then(|job| job.id.as_str().get(..OWN)) else { return Ok(false) };
         let filter = Filter { id: Some(own.to_owned()), limit: 1, ..Filter::default() };
         Ok(!store.summaries(filter).await?.jobs.is_empty())
