@@ -4,12 +4,19 @@ export interface components {
     schemas: {
         /** @description An attempt that has ended. */
         Attempt: {
-            /** Format: uint32 */
+            /**
+             * Format: uint32
+             * @description The attempt number, starting at 1.
+             */
             attempt: number;
             /** @description SHA-256 of the `.wasm` that ran. */
             digest: string | null;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description How long the attempt ran, in milliseconds.
+             */
             duration_ms: number;
+            /** @description The error message, or `null` if there was none. */
             error: string | null;
             /**
              * Format: uint64
@@ -21,9 +28,14 @@ export interface components {
              * @description Its fencing token.
              */
             lease: number;
+            /** @description How the attempt ended. */
             outcome: components["schemas"]["AttemptOutcome"];
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The guest's peak memory use in bytes, or `null` if it wasn't measured.
+             */
             peak_memory_bytes: number | null;
+            /** @description When the attempt started. */
             started_at: components["schemas"]["Instant"];
         };
         /** @enum {string} */
@@ -87,11 +99,13 @@ export interface components {
              */
             changed_meanwhile: number;
         };
-        /** @description What somebody did to a job by hand. */
+        /** @description A manual change to a job. */
         Change: {
             /** @description `edited`, `retried` or `cancelled`. */
             action: string;
+            /** @description A human-readable description of what changed. */
             detail: string;
+            /** @description When the change was made. */
             time: components["schemas"]["Instant"];
             /** @description The user and the host, such as `ana@web-1`. */
             who: string;
@@ -102,6 +116,7 @@ export interface components {
         ChangedJob: {
             /** @description Why nothing was done. */
             error: string | null;
+            /** @description The job's id. */
             id: string;
             /** @description The state it is in now, or `deleted`; `null` if nothing was done. */
             status: string | null;
@@ -136,7 +151,7 @@ export interface components {
              * @description Attempts that it was running.
              */
             busy: number;
-            /** @description Since when it claims no more jobs, because it was drained; `null` if it wasn't. */
+            /** @description When it became quiet and stopped claiming jobs; `null` if it isn't quiet. */
             drained_at: components["schemas"]["Instant"] | null;
             /** Format: uint32 */
             pid: number;
@@ -157,7 +172,10 @@ export interface components {
         };
         /** @description Dead jobs of one type with the same error. */
         DeadGroup: {
-            /** Format: uint */
+            /**
+             * Format: uint
+             * @description The number of dead jobs in the group.
+             */
             count: number;
             /** @description The first line of the latest one. Errors that differ only in numbers and ids are the same. */
             error: string;
@@ -166,7 +184,9 @@ export interface components {
             /** @description Names the group. */
             fingerprint: string;
             first_at: components["schemas"]["Instant"];
+            /** @description When the most recent job died. */
             last_at: components["schemas"]["Instant"];
+            /** @description The job type. */
             type: string;
         };
         /** @description Dead jobs in groups. */
@@ -384,7 +404,7 @@ export interface components {
             attempts: number;
             /** @description The last 100 attempts that have ended, oldest first. */
             attempts_log: components["schemas"]["Attempt"][];
-            /** @description The last 100 changes by hand, oldest first. */
+            /** @description The last 100 manual changes, oldest first. */
             changes: components["schemas"]["Change"][];
             /** @description The first 100 jobs that wait for it. */
             children: components["schemas"]["Relative"][];
@@ -699,7 +719,7 @@ export interface components {
         Pause: {
             paused_at: components["schemas"]["Instant"];
             reason: string | null;
-            /** @description When it ends by itself; `null`: when it is resumed by hand. */
+            /** @description When it ends by itself; `null`: when it is resumed manually. */
             resume_at: components["schemas"]["Instant"] | null;
             /** @description `null`: all types. */
             type: string | null;
@@ -727,7 +747,7 @@ export interface components {
             attempts: number | null;
             /** @description SHA-256 of the version that serves. */
             digest: string | null;
-            /** @description Its name in the plugin directory; `(external workers)` if programs outside the daemon run the jobs. */
+            /** @description Its name in the plugin directory; `(external workers)` if external workers run the jobs. */
             file: string;
             grants: components["schemas"]["Grants"];
             limits: components["schemas"]["Limits"];
@@ -741,6 +761,7 @@ export interface components {
             state: string;
             /** @description The counts of the version that serves, while it is on trial. */
             trial: components["schemas"]["OnTrial"] | null;
+            /** @description The job type that the plugin serves. */
             type: string;
             /** @description The latest versions, the newest first. */
             versions: components["schemas"]["Version"][];
@@ -786,7 +807,9 @@ export interface components {
         /** @description A parent or a child of a job. */
         Relative: {
             dependency: components["schemas"]["Dependency"];
+            /** @description The related job's id. */
             id: string;
+            /** @description The related job's current status. */
             status: components["schemas"]["JobStatus"];
         };
         /** @description The leases of jobs that go on. */
@@ -841,10 +864,14 @@ export interface components {
         };
         /** @description What is enqueued regularly, and when. */
         Schedule: {
+            /** @description The cron expression, or `null` for an interval schedule. */
             cron: string | null;
             /** @description Why it enqueues nothing. */
             error: string | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The interval in milliseconds, or `null` for a cron schedule.
+             */
             every_ms: number | null;
             /** Format: int64 */
             jitter_ms: number;
@@ -852,16 +879,19 @@ export interface components {
             last_at: components["schemas"]["Instant"] | null;
             /** @description What happens to times that passed while no daemon ran: `last`, `all` or `skip`. */
             missed: string;
+            /** @description The schedule's unique name. */
             name: string;
             /** @description `null` until a daemon has computed it. */
             next_at: components["schemas"]["Instant"] | null;
             /** @description Whether a job is enqueued while an earlier one is unfinished: `allow` or `skip`. */
             overlap: string;
+            /** @description When the schedule was paused, or `null` if it isn't paused. */
             paused_at: components["schemas"]["Instant"] | null;
             /** @description The payload of its jobs, as JSON text. */
             payload: string;
             /** @description `toml` for the settings, `sql` for other programs. */
             source: string;
+            /** @description The type of the jobs that it enqueues. */
             type: string;
             /** @description The next five times; none if it is paused or can't be used. */
             upcoming: components["schemas"]["Instant"][];
@@ -934,6 +964,7 @@ export interface components {
              * @description How many attempts began it.
              */
             attempts: number;
+            /** @description When the step began. */
             begun_at: components["schemas"]["Instant"];
             /** @description SHA-256 of the `.wasm` that began it. */
             digest: string | null;
@@ -943,8 +974,12 @@ export interface components {
              * @description How many of those ended without a result.
              */
             interrupted: number;
+            /** @description The name that the handler gave the step, unique within the job. */
             name: string;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The size of the stored value in bytes, or `null` if the step hasn't finished.
+             */
             size_bytes: number | null;
             /** @description `finished`, `running` or `interrupted`. */
             state: string;
@@ -967,7 +1002,10 @@ export interface components {
         };
         /** @description A job type: what waits, what it waits for, and how its attempts go. */
         TypeRow: {
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The number of jobs that have failed permanently.
+             */
             dead: number;
             /** @description The newest version of its plugin. */
             digest: string | null;
@@ -978,9 +1016,12 @@ export interface components {
              * @description The share of attempts that failed, from 0 to 1; `null` if none completed or failed.
              */
             error_rate: number | null;
-            /** @description Whether programs outside the daemon run its jobs. */
+            /** @description Whether external workers run its jobs. */
             external: boolean;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The number of jobs that are waiting for a retry.
+             */
             failed: number;
             /**
              * Format: uint32
@@ -992,17 +1033,24 @@ export interface components {
             /** @description The pause that keeps its jobs waiting: its own or that of all types. */
             pause: components["schemas"]["Pause"] | null;
             paused_at: components["schemas"]["Instant"] | null;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The number of pending jobs.
+             */
             pending: number;
             /** @description How many may start in a time, such as `100/1m`, if the type has such a limit. */
             rate: string | null;
-            /** Format: uint64 */
+            /**
+             * Format: uint64
+             * @description The number of running jobs, across all daemons.
+             */
             running: number;
             /**
              * Format: uint
              * @description How many more jobs the rate lets start now.
              */
             starts_left: number | null;
+            /** @description The name of the job type. */
             type: string;
             /** @description Why its due jobs do not run; `null` if they do or none is due. */
             unserved: string | null;
