@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{Claimed, Digest, JobType, Lease, LogLine, Next, Outcome, Timestamp, TraceParent, TrialAttempt};
+use crate::{
+    Claimed, Digest, JobType, Lease, LogLine, Next, Outcome, OutcomePolicy, Timestamp, TraceParent, TrialAttempt,
+};
 
 /// A row of the attempts table: one attempt that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +31,7 @@ pub struct AttemptRecord {
 
 impl AttemptRecord {
     /// How many of a job are kept: the latest ones.
-    pub const KEPT: usize = 100;
+    pub const KEPT: usize = OutcomePolicy::MAX_ATTEMPTS as usize;
 }
 
 /// The facts of one attempt when it ends.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{AttemptRecord, JobType, Outcome, Status, Timestamp};
+use crate::{JobType, Outcome, Status, Timestamp};
 
 /// Delay before the next attempt: `min(max, base * 2^(attempts - 1))`, then up to ± `jitter` of it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -74,7 +74,7 @@ pub struct OutcomePolicy {
 
 impl OutcomePolicy {
     /// The highest `max_attempts`: the store keeps no more attempts of a job.
-    pub const MAX_ATTEMPTS: u32 = AttemptRecord::KEPT as u32;
+    pub const MAX_ATTEMPTS: u32 = 100;
 }
 
 /// What a retry policy needs to know about an attempt.
