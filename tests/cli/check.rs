@@ -140,7 +140,7 @@ fn check_notes_a_cache_that_is_mounted_noexec() {
     project.plugin("echo", "echo");
     let mut check = project.with_tmpfs("noexec,mode=700", JOBQ);
     let output = CommandOutput::from(check.arg("check").env("JOBQ_PLUGINS__CACHE_DIR", "disk/cache").output().unwrap());
-    assert!(output.code == 0 && output.stdout.contains("its file system is mounted noexec"), "{output:?}");
+    assert!(output.code == 0 && output.stdout.contains("on a file system mounted `noexec`"), "{output:?}");
 }
 
 #[test]
