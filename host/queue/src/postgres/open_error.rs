@@ -16,9 +16,9 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
-    /// An older jobq created the table, and only reading is allowed.
+    /// An older jobq created the table, and this role or mode isn't allowed to migrate it.
     #[error(
-        "queue `{table}` has an older version than this jobq reads\nhint: run this once with the right to create tables"
+        "queue `{table}` needs a migration for this version of jobq\nhint: have the owner of its tables run the SQL that `jobq schema` prints"
     )]
     Older {
         /// The queue's table.

@@ -84,11 +84,20 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
     }
     db.batch(LOCK).await?;
     let missing = missing(db, mode).await?;
+    match apply(db, missing).await {
+        Err(OpenError::NotAllowed(_)) if missing.len() < MIGRATIONS.len() => {
+            Err(OpenError::Older { table: db.names().table.clone() })
+        }
+        applied => applied,
+    }
+}
+
+async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenError> {
     if db.query(HAS_SCHEMA, &[]).await?.is_empty() {
         db.batch(CREATE_SCHEMA).await?;
     }
     db.batch(REGISTRY).await?;
-    for migration in missing {
+    for migration in migrations {
         db.batch(migration).await?;
     }
     db.query(REGISTER, &[&latest(), &COMPATIBLE_WITH]).await?;

@@ -1,7 +1,7 @@
 //! The trigger functions run as the owner of the queue, so no other role may borrow them.
 
 use jobq_queue::OpenMode;
-use jobq_queue::postgres::{PostgresOptions, PostgresStore, schema};
+use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore, PostgresUrl, schema};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
@@ -60,4 +60,21 @@ async fn a_trigger_function_refuses_other_tables_even_after_a_blanket_grant() {
         let error = reader.batch_execute("INSERT INTO bait DEFAULT VALUES").await.unwrap_err();
         assert_eq!(error.code(), Some(&SqlState::INSUFFICIENT_PRIVILEGE), "{function}: {error:?}");
     }
+}
+
+#[test]
+async fn a_role_that_may_not_migrate_is_told_that_the_owner_must() {
+    let (options, owner) = (options(), connect(url(), "jobq").await);
+    owner.batch_execute(&schema(&options)).await.unwrap();
+    reader(&owner, &options).await;
+    let name = &options.schema;
+    let older = format!("GRANT pg_read_all_data TO reader_{name}; UPDATE {name}.jobq_queues SET version = 3");
+    owner.batch_execute(&older).await.unwrap();
+    let url = PostgresUrl::parse(&url().replace("//jobq@", &format!("//reader_{name}@"))).unwrap();
+    let open =
+        || PostgresStore::open(PostgresOptions { url: url.clone(), ..options.clone() }, OpenMode::Create).map(drop);
+    let refused = open();
+    assert!(matches!(refused, Err(OpenError::Older { .. })), "{refused:?}");
+    owner.batch_execute(&schema(&options)).await.unwrap();
+    open().unwrap();
 }
