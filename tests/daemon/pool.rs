@@ -1,6 +1,9 @@
 //! Order, priorities, concurrency, and several daemons on one queue (I2, I3, I4, I7).
 
+use std::fs;
+
 use jobq_harness::eventually;
+use serde_json::json;
 
 use crate::project::TestProject;
 
@@ -16,21 +19,39 @@ fn await_all_completed(project: &TestProject) {
     });
 }
 
+/// A project whose `steps` jobs append to a journal. `started_at` can't order attempts, because it is derived from the time at
+/// which an attempt was recorded.
+fn with_journal(slots: u32) -> TestProject {
+    let grant = r#"dirs = [{ host = "out", guest = "/out", write = true }]"#;
+    let project = TestProject::new(&format!(
+        "[worker]\nconcurrency = {slots}\n[jobs.steps]\nconcurrency = 1\ntimeout = \"1h\"\n{grant}\n"
+    ));
+    fs::create_dir(project.path("out")).unwrap();
+    project.plugin("steps", "steps");
+    project
+}
+
+/// A job that writes each of `entries` to the journal, and sleeps for `ms` after each.
+fn writing(entries: &[&str], ms: u64, priority: i64) -> String {
+    let steps: Vec<_> =
+        entries.iter().map(|name| json!({ "op": "run", "name": name, "to": "/out/journal", "ms": ms })).collect();
+    json!({ "type": "steps", "priority": priority, "payload": steps }).to_string()
+}
+
+fn journal(project: &TestProject) -> Vec<String> {
+    let text = fs::read_to_string(project.path("out/journal")).unwrap_or_default();
+    text.lines().filter_map(|line| line.split([':', ' ']).nth(1)).map(str::to_owned).collect()
+}
+
 #[test]
 fn a_mixed_batch_starts_by_priority_then_insertion() {
-    let project = TestProject::new("[worker]\nconcurrency = 1\n");
-    project.plugin("sleep", "sleep");
-    let line =
-        |priority: &i64| format!("{{\"type\": \"sleep\", \"priority\": {priority}, \"payload\": {{\"ms\": 5}}}}");
-    bulk(&project, [0, 5, -3, 5, 0, 9, -3, 9].iter().map(line));
+    let project = with_journal(1);
+    let jobs = [("e", 0), ("c", 5), ("g", -3), ("d", 5), ("f", 0), ("a", 9), ("h", -3), ("b", 9)];
+    bulk(&project, jobs.map(|(name, priority)| writing(&[name], 5, priority)));
     let daemon = project.daemon();
     await_all_completed(&project);
     daemon.stop();
-    let sql = project.sql();
-    let query = "SELECT a.started_at FROM jobs JOIN jobs__attempts a USING (seq) ORDER BY priority DESC, seq";
-    let starts: Vec<i64> =
-        sql.prepare(query).unwrap().query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
-    assert!(starts.is_sorted(), "{starts:?}");
+    assert_eq!(journal(&project).concat(), "abcdefgh");
 }
 
 #[test]
@@ -47,25 +68,18 @@ fn a_job_does_not_start_before_its_time() {
 
 #[test]
 fn a_type_keeps_its_concurrency_limit_while_others_run() {
-    let project = TestProject::new("[worker]\nconcurrency = 4\n[jobs.sleep]\nconcurrency = 1\n");
-    project.plugin("sleep", "sleep").plugin("echo", "echo");
+    let project = with_journal(4);
+    project.plugin("echo", "echo");
     let daemon = project.daemon();
-    project.await_plugin("sleep", "serving");
-    project.await_plugin("echo", "serving");
-    let sleep = "{\"type\": \"sleep\", \"payload\": {\"ms\": 1000}}".to_owned();
-    let echo = |n| format!("{{\"type\": \"echo\", \"payload\": {n}}}");
-    bulk(&project, std::iter::repeat_n(sleep, 4).chain((0..20).map(echo)));
+    bulk(&project, vec![writing(&["start", "end"], 100, 0); 4]);
     await_all_completed(&project);
-    daemon.stop();
-    let beside_a_sleep = |job_type| {
-        project.count(&format!(
-            "SELECT count(*) FROM jobs__attempts a JOIN jobs ja USING (seq) JOIN jobs__attempts b JOIN jobs jb ON jb.seq = b.seq \
-             WHERE ja.type = 'sleep' AND jb.type = '{job_type}' AND a.seq != b.seq \
-             AND b.started_at BETWEEN a.started_at AND a.started_at + a.duration_ms - 20"
-        ))
-    };
-    assert_eq!(beside_a_sleep("sleep"), 0);
-    assert!(beside_a_sleep("echo") > 0, "other types did not wait for them");
+    assert_eq!(journal(&project), ["start", "end"].repeat(4));
+
+    bulk(&project, vec![writing(&["blocked"], 3_000_000, 9); 4]);
+    eventually("the type to reach its limit", || (journal(&project).len() > 8).then_some(()));
+    project.await_status(&project.enqueue("echo", "1", &[]), "completed");
+    assert_eq!(journal(&project)[8..], ["blocked"]);
+    daemon.kill();
 }
 
 #[test]
