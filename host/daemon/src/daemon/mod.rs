@@ -43,7 +43,7 @@ pub struct Daemon {
     http: Http,
     #[cfg(feature = "otlp")]
     exporter: Option<SpanExporter>,
-    _plugin_sync: Option<AbortOnDropHandle<()>>,
+    plugin_sync: Option<AbortOnDropHandle<()>>,
 }
 
 impl Daemon {
@@ -79,7 +79,7 @@ impl Daemon {
             http,
             #[cfg(feature = "otlp")]
             exporter,
-            _plugin_sync: sync,
+            plugin_sync: sync,
         })
     }
 
@@ -158,6 +158,7 @@ impl Daemon {
     /// grace period early.
     pub fn stop(self, at_once: CancellationToken) -> impl Future<Output = ()> {
         self.http.begin_shutdown();
+        drop(self.plugin_sync);
         let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
         async move {
             self.pool.stop(at_once.clone()).await;
