@@ -21,6 +21,11 @@ step_clippy() {
   cargo clippy --locked --workspace --all-targets -- -D warnings
 }
 
+step demo "run the README's first command"
+step_demo() {
+  cargo run --locked -- demo
+}
+
 step test "run the test suite, including PostgreSQL; skipped tests fail"
 step_test() {
   install_test_tools
