@@ -12,7 +12,7 @@ use jobq::queue::{self, Claim, Durability, JobType, NewJob, OpenMode, Payload, Q
 
 use self::filler::Filler;
 
-#[allow(dead_code, reason = "`jobq bench scale` uses the rest")]
+#[allow(dead_code, reason = "`jobq-bench scale` uses the rest")]
 #[path = "../src/scale/filler.rs"]
 mod filler;
 

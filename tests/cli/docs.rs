@@ -56,7 +56,7 @@ fn the_sql_of_the_shell_commands_runs_on_a_fresh_queue() {
 fn the_settings_of_the_documents_are_valid() {
     let mut blocks = 0;
     for document in users_documents() {
-        for block in document.blocks("toml").iter().filter(|block| !is_manifest(block) && is_supported(block)) {
+        for block in document.blocks("toml").iter().filter(|block| !is_manifest(block)) {
             if let Err(error) = check(block, "jobq.toml", Path::new("/etc/jobq"), &Environment::default()) {
                 panic!("{}:\n{block}\n{error}", document.path);
             }
@@ -64,11 +64,6 @@ fn the_settings_of_the_documents_are_valid() {
         }
     }
     assert!(blocks >= 5, "{blocks}");
-}
-
-/// Whether this build has the feature that a block needs.
-fn is_supported(block: &str) -> bool {
-    cfg!(feature = "postgres") || !block.contains("postgres://")
 }
 
 /// Whether a block belongs into a `Cargo.toml`.

@@ -43,7 +43,7 @@ fn it_runs_what_is_due_and_leaves_the_rest() {
 #[test]
 fn due_jobs_run_at_the_pace_of_their_rate_and_paused_ones_are_left() {
     let project =
-        TestProject::new("[jobs.echo]\nrate = \"20/1s\"\nburst = 1\nper_key = { rate = \"10/1s\", burst = 1 }\n");
+        TestProject::new("[jobs.echo]\nrate = \"20/1s\"\nburst = 1\nper_group = { rate = \"10/1s\", burst = 1 }\n");
     project.plugin("answers", "answers").plugin("echo", "echo");
     (0..6).for_each(|_| _ = project.enqueue("echo", "1", &["--group", "a"]));
     (0..6).for_each(|_| _ = project.enqueue("echo", "1", &[]));

@@ -8,11 +8,14 @@ use super::sources;
 fn files_do_not_import_each_other_in_cycles() {
     let mut problems = Vec::new();
     for name in ["queue", "sandbox", "worker", "daemon", "cli"] {
-        if let Some(cycle) = find_cycle(&imports(&sources(&format!("host/{name}/src")))) {
+        let mut files = sources(&format!("host/{name}/src"));
+        // Like `#[cfg(test)]` modules, the simulation is test code.
+        files.retain(|(path, _)| !path.starts_with("simulation/"));
+        if let Some(cycle) = find_cycle(&imports(&files)) {
             problems.push(format!("{name}: {}", cycle.join(" -> ")));
         }
     }
-    assert!(problems.is_empty(), "circles of imports:\n{}", problems.join("\n"));
+    assert!(problems.is_empty(), "import cycles:\n{}", problems.join("\n"));
 }
 
 #[test]

@@ -1,17 +1,14 @@
 //! The Markdown files of the repository, with their code blocks and code spans.
 
 use std::fs;
-use std::path::PathBuf;
+
+use jobq_harness::repository;
 
 /// A Markdown file.
 pub(super) struct Document {
     /// Relative to the repository.
     pub(super) path: String,
     pub(super) text: String,
-}
-
-pub(super) fn repository() -> PathBuf {
-    jobq_harness::repository()
 }
 
 /// What users of jobq read, except for the changelog, which also describes older versions.
@@ -25,7 +22,7 @@ pub(super) fn users_documents() -> Vec<Document> {
 /// Every Markdown file that is ours.
 pub(super) fn all() -> Vec<Document> {
     let mut found = Vec::new();
-    for folder in ["", "docs", "guest-sdk", "tests"] {
+    for folder in ["", "bench", "docs", "docs/design", "guest-sdk", "tests"] {
         found.extend(markdown_in(folder));
     }
     for parent in subfolders("guest-sdk").into_iter().chain(["tests".into(), "plugins".into()]) {

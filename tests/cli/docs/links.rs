@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use super::documents::{Document, repository};
+use jobq_harness::repository;
+
+use super::documents::Document;
 
 /// The links of a document whose file or heading doesn't exist.
 pub(super) fn broken(document: &Document) -> Vec<String> {

@@ -38,7 +38,7 @@ fn every_commented_key_is_read() {
     assert!(example.concurrency.is_some());
     assert_eq!(
         example.queue_limits.to_string(),
-        "max_running 20, rate 100/1m, burst 10, per key max_running 2, rate 5/1s, burst 2"
+        "max_running 20, rate 100/1m, burst 10, per group max_running 2, rate 5/1s, burst 2"
     );
     assert!(!example.grants.env.is_empty() && !example.grants.dirs.is_empty() && !example.grants.enqueue.is_empty());
     assert!(!example.grants.http.is_empty());

@@ -18,7 +18,10 @@ fn the_copy_at_the_root_is_what_check_prints() {
         fs::write(root("jobq.schema.json"), &printed).unwrap();
     }
     let copy = fs::read_to_string(root("jobq.schema.json")).unwrap_or_default();
-    assert!(copy == printed, "jobq.schema.json is out of date: BLESS=1 cargo test config updates it");
+    assert!(
+        copy == printed,
+        "jobq.schema.json is out of date: BLESS=1 cargo test -p jobq-daemon --test config updates it"
+    );
 }
 
 #[test]
@@ -73,7 +76,7 @@ fn every_default_and_every_example_fits_its_own_shape() {
 #[test]
 fn it_accepts_what_the_check_accepts() {
     let validator = jsonschema::validator_for(&schema()).unwrap();
-    let folder = root("tests/config/accepted");
+    let folder = root("host/daemon/tests/config/accepted");
     let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let documents = files.filter(|path| path.extension().is_some_and(|end| end == "toml")).chain([root("jobq.toml")]);
     for path in documents {
@@ -106,7 +109,7 @@ fn it_refuses_what_an_editor_can_detect() {
         "wrong_types",
         "zero_and_minus_one",
     ] {
-        let path = root("tests/config/refused").join(name).with_extension("toml");
+        let path = root("host/daemon/tests/config/refused").join(name).with_extension("toml");
         assert!(!validator.is_valid(&document(&path)), "{name} passes");
     }
 }

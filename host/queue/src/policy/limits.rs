@@ -172,8 +172,8 @@ impl fmt::Display for TypeLimits {
         match (total.is_empty(), per_group.is_empty()) {
             (true, true) => f.write_str("no limits"),
             (false, true) => f.write_str(&total),
-            (true, false) => write!(f, "per key {per_group}"),
-            (false, false) => write!(f, "{total}, per key {per_group}"),
+            (true, false) => write!(f, "per group {per_group}"),
+            (false, false) => write!(f, "{total}, per group {per_group}"),
         }
     }
 }
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_values_in_the_table_neither_blocks_for_long_nor_overflows() {
+    fn invalid_values_in_the_table_neither_block_for_long_nor_overflow() {
         for stored in [i64::MIN, -1, 0, i64::MAX] {
             for rate in [rate(1, Duration::from_millis(1), 1), rate(1, Duration::from_secs(86_400 * 366), u32::MAX)] {
                 let usage = Usage { running: usize::MAX - 1, arrival: Some(stored), ..Usage::default() };
@@ -248,7 +248,7 @@ mod tests {
     fn limits_read_like_the_settings() {
         let quota = Quota { max_running: NonZeroU32::new(2), rate: Some(rate(100, Duration::from_secs(60), 100)) };
         let limits = TypeLimits { total: quota, per_group: only(rate(5, Duration::from_secs(90), 1)) };
-        assert_eq!(limits.to_string(), "max_running 2, rate 100/1m, per key rate 5/90s, burst 1");
+        assert_eq!(limits.to_string(), "max_running 2, rate 100/1m, per group rate 5/90s, burst 1");
         assert_eq!(TypeLimits::default().to_string(), "no limits");
     }
 

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_values_is_refused_with_what_is_wrong() {
+    fn invalid_values_are_refused_with_what_is_wrong() {
         let change = |change: fn(&mut ScheduleSpec)| {
             let mut schedule = schedule("30 2 * * *", "last", None);
             change(&mut schedule.spec);

@@ -41,7 +41,7 @@ impl fmt::Display for Key {
     }
 }
 
-/// The group of a job, such as the customer that it works for. The groups of a type take turns, and limits per key count
+/// The group of a job, such as the customer that it works for. The groups of a type take turns, and limits per group count
 /// each of them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group(Arc<str>);

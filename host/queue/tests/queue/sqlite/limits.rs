@@ -10,7 +10,7 @@ use crate::store::limits::rate;
 use crate::store::{claim, job, job_type};
 
 #[test]
-async fn invalid_values_in_the_tables_of_limits_stops_no_other_type() {
+async fn invalid_values_in_the_tables_of_limits_stop_no_other_type() {
     let file = File::new();
     let store = file.store();
     let external = file.external();

@@ -141,7 +141,7 @@ const NONSENSE: [(&str, &str, &str); 35] = [
 ];
 
 #[test]
-fn invalid_values_is_refused_with_a_message_in_inserts_and_updates_of_every_queue() {
+fn invalid_values_are_refused_with_a_message_in_inserts_and_updates_of_every_queue() {
     for table in ["jobs", "mails"] {
         let file = File::new();
         let options = QueueOptions { table: TableName::parse(table).unwrap(), ..file.options() };
@@ -306,7 +306,7 @@ async fn a_running_job_without_lease_until_is_rescued() {
 }
 
 #[test]
-async fn invalid_values_in_the_columns_of_jobq_harms_only_its_own_job() {
+async fn invalid_values_in_the_columns_of_jobq_harm_only_their_own_job() {
     let file = File::new();
     let store = file.store();
     file.external()

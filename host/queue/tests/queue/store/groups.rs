@@ -1,4 +1,4 @@
-//! Groups: they take turns, and the limits per key count each of them.
+//! Groups: they take turns, and the limits per group count each of them.
 
 use std::time::Duration;
 
