@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::{JobRef, Status, Timestamp};
+
 /// How long finished jobs are kept; `None` keeps them forever.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Retention {
@@ -12,6 +14,34 @@ pub struct Retention {
     pub cancelled: Option<Duration>,
     /// Dead jobs.
     pub dead: Option<Duration>,
+}
+
+impl Retention {
+    /// The finished states in the order of pruning, each with its retention.
+    pub(crate) const fn by_status(&self) -> [(Status, Option<Duration>); 3] {
+        [(Status::Completed, self.completed), (Status::Cancelled, self.cancelled), (Status::Dead, self.dead)]
+    }
+}
+
+/// Where a scan for old jobs continues.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PruneCursor {
+    retention: Retention,
+    /// An index into [`Retention::by_status`].
+    pub(crate) state: usize,
+    /// The last row read; `None` before the first row of the state.
+    pub(crate) last: Option<(Timestamp, JobRef)>,
+}
+
+impl PruneCursor {
+    /// Restarts the scan if the retention has changed, because rows that it has passed may be old enough now.
+    pub(crate) fn resume(self, retention: Retention) -> Self {
+        if self.retention == retention { self } else { Self { retention, ..Self::default() } }
+    }
+
+    pub(crate) const fn next_state(self) -> Self {
+        Self { state: self.state + 1, last: None, ..self }
+    }
 }
 
 /// The result of a prune.

@@ -15,7 +15,6 @@ use super::fleet::{daemons, incidents, plugin_files, schedules, versions};
 use super::lifecycle::rescue::Search;
 use super::lifecycle::{cancel, edit, end_attempt, enqueue, expire, heartbeat, lease_state, rescue, retry, steps};
 use super::query::{bulk_select, find, history, list, relatives};
-use super::retention::prune::PruneCursor;
 use super::retention::{delete, prune};
 use super::runtime::batch::BatchOrder;
 use super::runtime::readers::Readers;
@@ -26,6 +25,7 @@ use super::stats::{activity, counts, health, upkeep};
 use super::{OpenError, PostgresOptions};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::{StoppedWorker, Workers};
+use crate::model::retention::PruneCursor;
 use crate::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
@@ -460,7 +460,7 @@ impl Maintenance for PostgresStore {
     }
 
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        let from = *self.prune.lock();
+        let from = self.prune.lock().resume(retention);
         let prune = async move |db: &Session| prune::prune(db, &retention, limit, from).await;
         let (pruned, cursor) = self.readers.write(prune).await?;
         *self.prune.lock() = cursor;

@@ -509,7 +509,7 @@ impl Maintenance for SqliteStore {
     }
 
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        let request = Prune { retention, limit, from: self.cleaner.prune() };
+        let request = Prune { retention, limit, from: self.cleaner.prune().resume(retention) };
         let (mut pruned, cursor) =
             self.writer.precheck_then_write(BatchOrder::First, request, prune::precheck, prune::prune).await?;
         self.cleaner.set_prune(cursor);

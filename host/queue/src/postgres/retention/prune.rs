@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio_postgres::Row;
 
+use crate::model::retention::PruneCursor;
 use crate::policy::dependency::CHILDREN_WAIT;
 use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::row;
@@ -37,20 +38,6 @@ const DELETE: &str = r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#;
 const WITH_WAITING_CHILDREN: &str = r#"
 SELECT DISTINCT parent FROM "jobs__after" WHERE parent = ANY($1) AND state = 0"#;
 
-/// How far a call has come.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct PruneCursor {
-    /// Index of the state.
-    state: usize,
-    /// The last row read; `None` before the first row of the state.
-    last: Option<(Timestamp, JobRef)>,
-}
-
-/// The finished states in order, each with its retention.
-fn states(retention: &Retention) -> [(Status, Option<Duration>); 3] {
-    [(Status::Completed, retention.completed), (Status::Cancelled, retention.cancelled), (Status::Dead, retention.dead)]
-}
-
 /// Deletes at most `limit` jobs, and returns where the next call continues: at the start, if nothing is left.
 pub(crate) async fn prune(
     db: &Session,
@@ -59,7 +46,7 @@ pub(crate) async fn prune(
     mut cursor: PruneCursor,
 ) -> Result<(Pruned, PruneCursor)> {
     let mut pruned = Pruned::default();
-    while let Some((status, kept)) = states(retention).get(cursor.state).copied() {
+    while let Some((status, kept)) = retention.by_status().get(cursor.state).copied() {
         let capacity = limit.saturating_sub(pruned.deleted);
         let found = match kept {
             Some(kept) => old(db, OLD_AND_FREE, status, kept, cursor.last, capacity.saturating_add(1)).await?,
@@ -71,7 +58,7 @@ pub(crate) async fn prune(
         pruned.deleted += deletion.deleted.len();
         pruned.obstacles.extend(deletion.obstacles);
         if is_last {
-            cursor = PruneCursor { state: cursor.state + 1, last: None };
+            cursor = cursor.next_state();
         } else {
             cursor.last = found.into_iter().take(capacity).next_back().or(cursor.last);
             pruned.more = true;
@@ -84,7 +71,7 @@ pub(crate) async fn prune(
 /// All jobs that are old enough now, by the same query.
 pub(crate) async fn prunable(db: &Session, retention: &Retention) -> Result<Selected> {
     let mut jobs = Vec::new();
-    for (status, kept) in states(retention) {
+    for (status, kept) in retention.by_status() {
         let Some(kept) = kept else { continue };
         jobs.extend(old(db, OLD, status, kept, None, usize::MAX).await?.into_iter().map(|(_, job)| job));
     }

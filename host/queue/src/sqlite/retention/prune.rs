@@ -10,6 +10,7 @@ use rusqlite::{Result, params};
 
 use super::foreign_keys::Referrers;
 use super::orphans::OrphanCursor;
+use crate::model::retention::PruneCursor;
 use crate::policy::dependency::CHILDREN_WAIT;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::db::{error, row};
@@ -35,15 +36,6 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 /// Rows read at once.
 const STRIDE: usize = 100;
 
-/// How far a call has come.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct PruneCursor {
-    /// Index of the state.
-    state: usize,
-    /// The last row read; `None` before the first row of the state.
-    last: Option<(Timestamp, JobRef)>,
-}
-
 /// What to delete.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prune {
@@ -54,23 +46,14 @@ pub(crate) struct Prune {
 }
 
 impl Prune {
-    /// The finished states in order, each with its retention.
-    fn states(&self) -> [(Status, Option<Duration>); 3] {
-        [
-            (Status::Completed, self.retention.completed),
-            (Status::Cancelled, self.retention.cancelled),
-            (Status::Dead, self.retention.dead),
-        ]
-    }
-
     /// The next jobs that are old enough. Moves the cursor to the next state at the end of one; none after the last.
     fn next(&self, db: &Session<'_>, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
-        while let Some((status, kept)) = self.states().get(cursor.state).copied() {
+        while let Some((status, kept)) = self.retention.by_status().get(cursor.state).copied() {
             let rows = kept.map(|kept| old(db, status, kept, cursor.last, limit)).transpose()?.unwrap_or_default();
             if !rows.is_empty() {
                 return Ok(rows);
             }
-            *cursor = PruneCursor { state: cursor.state + 1, last: None };
+            *cursor = cursor.next_state();
         }
         Ok(Vec::new())
     }
@@ -109,9 +92,8 @@ pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned
 
 /// All jobs that are old enough now, by the same query.
 pub(crate) fn prunable(db: &Session<'_>, retention: &Retention) -> Result<Selected> {
-    let prune = Prune { retention: *retention, limit: usize::MAX, from: PruneCursor::default() };
     let mut jobs = Vec::new();
-    for (status, kept) in prune.states() {
+    for (status, kept) in retention.by_status() {
         let Some(kept) = kept else { continue };
         jobs.extend(old(db, status, kept, None, usize::MAX)?.into_iter().map(|(_, job)| job));
     }

@@ -195,9 +195,9 @@ async fn a_job_is_not_deleted_while_others_wait_for_it() {
     let child = queue.add(after(&[&parent])).await;
     end_parent(&queue, None).await;
     let at_once = Retention { completed: Some(Duration::ZERO), cancelled: None, dead: None };
-    assert_eq!(queue.store.prune(at_once, 9).await.unwrap().deleted, 0);
+    assert_eq!(queue.prune(at_once, 9).await.deleted, 0);
     assert_eq!(due_children(&queue).await, std::slice::from_ref(&child));
-    assert_eq!(queue.store.prune(at_once, 9).await.unwrap().deleted, 1);
+    assert_eq!(queue.prune(at_once, 9).await.deleted, 1);
     assert_eq!(due_children(&queue).await, [child]);
 }
 

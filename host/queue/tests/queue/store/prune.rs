@@ -91,3 +91,13 @@ async fn a_row_number_is_never_reused() {
     let next = queue.job(&queue.add(job("work")).await).await.reference;
     assert!(next > last, "{next:?} after {last:?}");
 }
+
+#[test]
+async fn a_new_retention_restarts_an_unfinished_scan() {
+    let queue = Queue::fresh();
+    for status in [Status::Completed, Status::Cancelled, Status::Cancelled] {
+        queue.in_state(status).await;
+    }
+    assert!(queue.prune(Retention { cancelled: Some(Duration::ZERO), ..NONE }, 1).await.more);
+    assert_eq!(queue.prune(Retention { completed: Some(Duration::ZERO), ..NONE }, 9).await, deleted(1));
+}

@@ -212,7 +212,7 @@ async fn steps_are_deleted_with_their_job() {
             queue.store.delete_many(vec![claimed.lease.job], vec![Status::Dead]).await.unwrap();
         } else {
             let retention = Retention { dead: Some(Duration::ZERO), ..Retention::default() };
-            queue.store.prune(retention, 9).await.unwrap();
+            queue.prune(retention, 9).await;
         }
         assert_eq!(queue.store.find(&claimed.id).await.unwrap(), None);
         assert_eq!(names(&queue, &claimed).await, [""; 0], "{by}");
