@@ -1,7 +1,7 @@
 /**
  * Pauses between repetitions of something that failed: milliseconds, from about 100 on and doubling up to `maxDelay`. They
  * are random, so that many clients don't come back at once.
- * @param {number} most
+ * @param {number} maxDelay
  * @returns {Generator<number, never>}
  */
 export function* pauses(maxDelay) {
