@@ -18,10 +18,11 @@ use super::lifecycle::{
 use super::options::{OpenMode, QueueOptions};
 use super::query::{bulk_select, find};
 use super::retention::orphans::OrphanCursor;
-use super::retention::prune::{Prune, PruneCursor};
+use super::retention::prune::Prune;
 use super::retention::{delete, orphans, prune};
 use super::stats::{activity, completed, counts, upkeep};
 use crate::liveness::workers::Workers;
+use crate::model::retention::PruneCursor;
 use crate::model::value::table_name::TableName;
 use crate::{
     AfterTrip, AttemptFailure, AttemptWrite, Claim, Claimed, Daemon, Digest, DropSteps, Due, Edit, Event, Filter,
