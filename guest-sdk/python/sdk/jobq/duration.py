@@ -6,7 +6,7 @@ import re
 
 UNITS = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
 # The host caps delays at 366 days.
-MOST = 400 * 86_400.0
+MAX_SECONDS = 400 * 86_400.0
 PART = re.compile(r"([\d.]+)\s*([a-z]+)")
 WHOLE = re.compile(r"(\s*\d+(\.\d+)?\s*(ms|s|min|m|h|d|w))+\s*")
 
@@ -30,4 +30,4 @@ def seconds(duration: Duration) -> float:
 
 def milliseconds(value: float) -> int:
     """The milliseconds of a number of seconds, rounded up, and within what the host accepts."""
-    return math.ceil(round(min(max(0.0, value), MOST) * 1000, 3))
+    return math.ceil(round(min(max(0.0, value), MAX_SECONDS) * 1000, 3))
