@@ -85,7 +85,7 @@ fn paths_in(code: &str, own: &[String]) -> Vec<Vec<String>> {
     paths
 }
 
-/// The paths into its own modules that the code of a `mod.rs` uses. What it only re-exports makes no circle.
+/// The paths into its own modules that the code of a `mod.rs` uses. Re-exports are not counted.
 fn children_used(code: &str, own: &[String]) -> Vec<Vec<String>> {
     let statements = code.split_inclusive(';').filter(|statement| {
         let is_export = |line: &str| line.trim_start().starts_with("pub") && line.contains(" use ");
@@ -146,7 +146,7 @@ fn resolve<'f>(path: &[String], files: &BTreeMap<Vec<String>, (&'f str, &str)>) 
     }
 }
 
-/// A circle, as the files along it.
+/// Returns the files along one cycle, if there is any.
 fn find_cycle(graph: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>> {
     graph.keys().find_map(|start| {
         let mut trail = vec![start.clone()];

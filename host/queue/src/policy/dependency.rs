@@ -52,7 +52,7 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
 }
 
 /// The error of a job that was cancelled because its dependencies form a cycle.
-pub(crate) const CYCLE: &str = "it waits for itself: its parents form a circle";
+pub(crate) const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
 
 /// Why a job is not deleted.
 pub const CHILDREN_WAIT: &str = "other jobs wait for them";

@@ -42,5 +42,5 @@ async fn jobs_that_wait_for_one_another_are_cancelled() {
     store.claim(claim("work", 9)).await.unwrap();
     let jobs = store.list(jobq_queue::Filter::default()).await.unwrap().jobs;
     assert!(jobs.iter().all(|job| job.status == Status::Cancelled && job.error.is_some()), "{jobs:#?}");
-    assert!(jobs.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("circle"))));
+    assert!(jobs.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("cycle"))));
 }
