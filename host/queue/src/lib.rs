@@ -55,7 +55,7 @@ pub use self::policy::trial::{
 #[cfg(feature = "postgres")]
 pub use self::postgres::PostgresOptions;
 pub use self::sqlite::files::owner::UnownedFile;
-pub use self::sqlite::{BackupError, Durability, OpenMode, QueueOptions, backup};
+pub use self::sqlite::{BackupError, QueueOptions, backup};
 pub use self::store::Store;
 pub use self::store::admin::Admin;
 pub use self::store::error::StoreError;
@@ -64,6 +64,7 @@ pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
 pub use self::store::maintenance::Maintenance;
 pub use self::store::monitor::Monitor;
+pub use self::store::options::{Durability, OpenMode};
 pub use self::store::parked_claim::{ParkedClaim, ParkedReply};
 pub use self::store::producer::Producer;
 pub use self::store::results::{

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
-use crate::Store;
 #[cfg(feature = "postgres")]
 use crate::postgres::{self, PostgresOptions, PostgresStore};
-use crate::sqlite::{self, OpenMode, QueueOptions, SqliteStore};
+use crate::sqlite::{self, QueueOptions, SqliteStore};
+use crate::{OpenMode, Store};
 
 /// Where a queue is. Each backend has options of its own, from which this is made.
 #[derive(Clone, Debug, PartialEq, Eq)]

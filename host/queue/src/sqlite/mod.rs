@@ -29,9 +29,10 @@ pub use self::files::backup::{BackupError, backup};
 use self::lifecycle::enqueue;
 pub use self::migrations::schema;
 pub use self::open_error::OpenError;
-pub use self::options::{Durability, OpenMode, QueueOptions};
+pub use self::options::QueueOptions;
 pub use self::store::SqliteStore;
 pub use crate::model::value::table_name::{TableName, TableNameError};
+pub use crate::store::options::{Durability, OpenMode};
 use crate::{Enqueued, NewJob, StoreError};
 
 /// Adds jobs in a transaction of the application: they exist if and only if it commits.

@@ -1,9 +1,9 @@
-//! Where a queue is and how it is opened.
+//! Options for opening a SQLite queue.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::model::value::table_name::TableName;
+use crate::{Durability, TableName};
 
 /// Where the queue is and how it is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,24 +29,4 @@ impl QueueOptions {
             busy_timeout: None,
         }
     }
-}
-
-/// What an acknowledged write survives.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Durability {
-    /// A power cut.
-    Full,
-    /// A crash of the process.
-    Normal,
-}
-
-/// Whether to create what is missing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OpenMode {
-    /// Creates the file and the table.
-    Create,
-    /// Requires the file and the table to exist.
-    Existing,
-    /// Requires both and only reads: every write is refused. For users who can't write the database.
-    ReadOnly,
 }

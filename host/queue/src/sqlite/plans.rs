@@ -15,7 +15,7 @@ use super::lifecycle::rescue::Expiry;
 use super::lifecycle::{
     attempts, cancel, changes, edit, end_attempt, enqueue, expire, heartbeat, lease_state, logs, rescue, retry, steps,
 };
-use super::options::{OpenMode, QueueOptions};
+use super::options::QueueOptions;
 use super::query::{bulk_select, find};
 use super::retention::orphans::OrphanCursor;
 use super::retention::prune::Prune;
@@ -26,9 +26,9 @@ use crate::model::retention::PruneCursor;
 use crate::model::value::table_name::TableName;
 use crate::{
     AfterTrip, AttemptFailure, AttemptWrite, Claim, Claimed, Daemon, Digest, DropSteps, Due, Edit, Event, Filter,
-    Group, HookAdvance, HookState, Id, JobType, Key, LogLine, LogSource, NewJob, Next, OnHeldKey, Outcome, PauseScope,
-    Payload, Progress, Quota, Rate, Receipt, Retention, RetryPolicies, ScheduleSpec, Status, StepBegin, StepFinish,
-    Tick, Timestamp, TrialAttempt, TrialRules, TypeLimits, Want, WorkerName,
+    Group, HookAdvance, HookState, Id, JobType, Key, LogLine, LogSource, NewJob, Next, OnHeldKey, OpenMode, Outcome,
+    PauseScope, Payload, Progress, Quota, Rate, Receipt, Retention, RetryPolicies, ScheduleSpec, Status, StepBegin,
+    StepFinish, Tick, Timestamp, TrialAttempt, TrialRules, TypeLimits, Want, WorkerName,
 };
 
 #[test]

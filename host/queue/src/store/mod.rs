@@ -7,6 +7,7 @@ pub(crate) mod fleet;
 pub(crate) mod inspector;
 pub(crate) mod maintenance;
 pub(crate) mod monitor;
+pub(crate) mod options;
 pub(crate) mod parked_claim;
 pub(crate) mod producer;
 pub(crate) mod results;

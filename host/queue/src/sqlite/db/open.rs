@@ -12,10 +12,10 @@ use rustix::fs::{Access, access};
 
 use super::error::is_full;
 use super::lock_wait::LockWait;
-use crate::UnownedFile;
 use crate::sqlite::migrations;
 use crate::sqlite::open_error::OpenError;
-use crate::sqlite::options::{Durability, OpenMode, QueueOptions};
+use crate::sqlite::options::QueueOptions;
+use crate::{Durability, OpenMode, UnownedFile};
 
 /// A reader waits only while the log is recovered or removed.
 const READ_BUSY_TIMEOUT: Duration = Duration::from_secs(5);

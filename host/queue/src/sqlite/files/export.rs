@@ -3,10 +3,11 @@
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Statement};
 
+use crate::OpenMode;
 use crate::sqlite::TableName;
 use crate::sqlite::db::open;
 use crate::sqlite::open_error::OpenError;
-use crate::sqlite::options::{OpenMode, QueueOptions};
+use crate::sqlite::options::QueueOptions;
 
 type Result<T> = std::result::Result<T, OpenError>;
 

@@ -46,9 +46,10 @@ mod tests {
     use rusqlite::Connection;
 
     use super::*;
+    use crate::OpenMode;
     use crate::sqlite::db::open;
     use crate::sqlite::files::db_files::DbFiles;
-    use crate::sqlite::options::{OpenMode, QueueOptions};
+    use crate::sqlite::options::QueueOptions;
 
     /// A database with a connection of ours and one of another program, which checkpoints only when told to.
     struct Setup {

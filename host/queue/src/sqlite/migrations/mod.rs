@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension, Result, Transaction, TransactionBe
 
 use super::db::lock_wait::LockWait;
 use super::open_error::OpenError;
-use super::options::OpenMode;
+use crate::OpenMode;
 use crate::model::value::table_name::TableName;
 
 /// In order: the first creates version 1. Only append to it.

@@ -140,9 +140,10 @@ mod tests {
     use rusqlite::Connection;
 
     use super::*;
+    use crate::OpenMode;
     use crate::model::value::table_name::TableName;
     use crate::sqlite::db::open;
-    use crate::sqlite::options::{OpenMode, QueueOptions};
+    use crate::sqlite::options::QueueOptions;
 
     const DAY: Duration = Duration::from_secs(86_400);
 

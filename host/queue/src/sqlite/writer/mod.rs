@@ -380,8 +380,8 @@ mod tests {
     use super::*;
     use crate::sqlite::db::open;
     use crate::sqlite::lifecycle::enqueue;
-    use crate::sqlite::options::{OpenMode, QueueOptions};
-    use crate::{JobType, NewJob, Payload};
+    use crate::sqlite::options::QueueOptions;
+    use crate::{JobType, NewJob, OpenMode, Payload};
 
     fn big_job() -> NewJob {
         let payload = Payload::parse(format!("\"{}\"", "x".repeat(100_000)), 1 << 20).unwrap();
