@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
-use jobq_daemon::api::change;
+use jobq_daemon::api::jobs::change;
 use jobq_daemon::config::suggest;
 
 use crate::args::parse;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jobq_daemon::api::known_types::NO_SETTINGS;
+use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Location, Settings};
 use jobq_queue::{JobType, OpenError, OpenMode, Store};

@@ -4,7 +4,7 @@ use jobq_queue::JobType;
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
 use jobq_worker::ServedTypes;
 
-use crate::api::external::is_external;
+use crate::api::fleet::external::is_external;
 use crate::config::{Settings, suggest};
 
 /// The remedy for a type without a working plugin.

@@ -1,9 +1,9 @@
-//! Parsers for command-line values. Those shared with the HTTP API are in [`jobq_daemon::api::parse`].
+//! Parsers for command-line values. Those shared with the HTTP API are in [`jobq_daemon::api::format::parse`].
 
 use std::str::FromStr;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-pub(crate) use jobq_daemon::api::parse::{MAX_DELAY, duration, moment, tag, tags};
+pub(crate) use jobq_daemon::api::format::parse::{MAX_DELAY, duration, moment, tag, tags};
 use jobq_queue::{Priority, Status};
 
 use crate::exit::Failure;

@@ -1,6 +1,6 @@
 //! `jobq cancel`: stop unfinished jobs.
 
-use jobq_daemon::api::change::Change;
+use jobq_daemon::api::jobs::change::Change;
 
 use super::many::Selector;
 use crate::context::Context;

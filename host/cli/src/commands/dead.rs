@@ -1,8 +1,8 @@
 //! `jobq dead`: dead jobs, grouped by error.
 
 use comfy_table::Cell;
-use jobq_daemon::api::dead_groups::{DeadGroup, DeadGroups};
-use jobq_daemon::api::when;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::dead_groups::{DeadGroup, DeadGroups};
 use jobq_queue::Timestamp;
 
 use crate::context::Context;

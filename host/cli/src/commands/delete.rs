@@ -1,6 +1,6 @@
 //! `jobq delete`: delete jobs with their attempts and logs, whatever their age.
 
-use jobq_daemon::api::change::Change;
+use jobq_daemon::api::jobs::change::Change;
 
 use super::many::Selector;
 use crate::context::Context;

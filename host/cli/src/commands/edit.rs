@@ -1,8 +1,8 @@
 //! `jobq edit`: updates a waiting job.
 
-use jobq_daemon::api::edit::EditFields;
-use jobq_daemon::api::job;
-use jobq_daemon::api::lookup::{job_id, no_such_job};
+use jobq_daemon::api::jobs::edit::EditFields;
+use jobq_daemon::api::jobs::job;
+use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_queue::{Id, OpenMode, Priority};
 
 use crate::args::input::read_payload;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jobq_daemon::api::known_types::KnownTypes;
-use jobq_daemon::api::new_job::{EnqueuedObject, JobFields, ManyJobs};
+use jobq_daemon::api::fleet::known_types::KnownTypes;
+use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
 use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, OpenMode, Priority, Quota, TraceParent};
 

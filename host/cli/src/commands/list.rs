@@ -2,9 +2,11 @@
 
 use clap::ValueEnum;
 use comfy_table::Cell;
-use jobq_daemon::api::cell::first_line;
-use jobq_daemon::api::known_types::{unknown_type, unserved};
-use jobq_daemon::api::{daemons, job, when};
+use jobq_daemon::api::fleet::daemons;
+use jobq_daemon::api::fleet::known_types::{unknown_type, unserved};
+use jobq_daemon::api::format::cell::first_line;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::job;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp};
 

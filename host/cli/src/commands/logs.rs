@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_daemon::api::job::LogLine as LogObject;
-use jobq_daemon::api::log_reader::LogReader;
-use jobq_daemon::api::lookup::{job_id, no_such_job};
+use jobq_daemon::api::jobs::job::LogLine as LogObject;
+use jobq_daemon::api::jobs::log_reader::LogReader;
+use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_queue::{ChangeCursor, Id, Job, LogLine, Status, Timestamp};
 
 use crate::context::Context;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use jobq_daemon::api::RequestError;
-use jobq_daemon::api::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, words};
-use jobq_daemon::api::known_types::unknown_type;
-use jobq_daemon::api::lookup::{job_id, no_such_job};
+use jobq_daemon::api::fleet::known_types::unknown_type;
+use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, words};
+use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_daemon::config::Settings;
 use jobq_queue::{Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
 use tokio::task::JoinSet;

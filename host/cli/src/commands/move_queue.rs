@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use jobq_daemon::api::daemons;
+use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::config::Database;
 use jobq_queue::postgres::{ImportError, PostgresUrl};
 use jobq_queue::{Backend, OpenMode, postgres};

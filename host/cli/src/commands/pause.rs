@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_daemon::api::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
+use jobq_daemon::api::fleet::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
 use jobq_queue::{JobType, OpenMode, PauseScope};
 
 use crate::args::parse;

@@ -1,6 +1,6 @@
 //! `jobq resume`: ends a pause.
 
-use jobq_daemon::api::pauses::PauseObject;
+use jobq_daemon::api::fleet::pauses::PauseObject;
 use jobq_queue::{OpenMode, PauseScope};
 
 use super::pause::Selector;

@@ -1,6 +1,6 @@
 //! `jobq retry`: run failed, dead or cancelled jobs again, now.
 
-use jobq_daemon::api::change::Change;
+use jobq_daemon::api::jobs::change::Change;
 use jobq_queue::DropSteps;
 
 use super::many::Selector;

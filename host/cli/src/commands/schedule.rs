@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_daemon::api::new_job::EnqueuedObject;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
-use jobq_daemon::api::when;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, OpenMode, Schedules, Timestamp};
 

@@ -1,8 +1,8 @@
 //! `jobq show ID`: one job with its attempts, its steps, and its manual changes.
 
-use jobq_daemon::api::job::{JobDetails, Relative};
-use jobq_daemon::api::lookup::job_id;
-use jobq_daemon::api::when;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::job::{JobDetails, Relative};
+use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp, VersionRecord, VersionState};
 use jobq_worker::quarantine;

@@ -4,8 +4,9 @@ use std::path::Path;
 
 use bytesize::ByteSize;
 use comfy_table::{Cell, Color};
+use jobq_daemon::api::fleet::{daemons, pauses};
+use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::{StatusObject, count};
-use jobq_daemon::api::{daemons, pauses, when};
 use jobq_queue::{Daemon, Overview, PauseScope, Status, Storage, Timestamp, TypeOverview, TypeStates, summary};
 
 use crate::context::Context;

@@ -1,9 +1,9 @@
 //! `jobq status --types`: the waiting, running and dead jobs of each type, and what serves them.
 
 use comfy_table::Cell;
-use jobq_daemon::api::daemons::DaemonObject;
-use jobq_daemon::api::types::{TypeFacts, TypeObject, Types};
-use jobq_daemon::api::when;
+use jobq_daemon::api::fleet::daemons::DaemonObject;
+use jobq_daemon::api::fleet::types::{TypeFacts, TypeObject, Types};
+use jobq_daemon::api::format::when;
 use jobq_queue::{Status, Timestamp};
 
 use super::status;

@@ -3,9 +3,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use jobq_daemon::api::daemons::Service;
-use jobq_daemon::api::lookup::job_id;
-use jobq_daemon::api::{daemons, job, when};
+use jobq_daemon::api::fleet::daemons;
+use jobq_daemon::api::fleet::daemons::Service;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::job;
+use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 

@@ -1,7 +1,7 @@
 //! `jobq why ID`: why a job doesn't run, and what to do about it.
 
-use jobq_daemon::api::lookup::job_id;
-use jobq_daemon::api::why::Why;
+use jobq_daemon::api::jobs::lookup::job_id;
+use jobq_daemon::api::jobs::why::Why;
 use jobq_queue::Id;
 
 use crate::context::Context;

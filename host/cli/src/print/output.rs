@@ -6,7 +6,7 @@ use std::io::{self, BufWriter, Stdout, Write};
 use clap::ValueEnum;
 use comfy_table::presets::NOTHING;
 use comfy_table::{Cell, ColumnConstraint, ContentArrangement, Row, Table, Width};
-pub(crate) use jobq_daemon::api::cell::cell;
+pub(crate) use jobq_daemon::api::format::cell::cell;
 use serde::Serialize;
 
 use super::{log, terminal};

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use comfy_table::Cell;
-use jobq_daemon::api::cell::first_line;
-use jobq_daemon::api::job::{Attempt, Change, Step};
-use jobq_daemon::api::when;
+use jobq_daemon::api::format::cell::first_line;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::jobs::job::{Attempt, Change, Step};
 use jobq_queue::LogLine;
 
 use super::output::{Column, cell, table};

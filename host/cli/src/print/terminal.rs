@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::Color;
-use jobq_daemon::api::cell::cell;
+use jobq_daemon::api::format::cell::cell;
 use jobq_queue::{Outcome, Status};
 
 /// Whether to colour this stream: it is a capable terminal and `NO_COLOR` is not set.

@@ -8,8 +8,8 @@ use jobq_worker::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::cell::cell;
-use super::instant::Instant;
+use super::format::cell::cell;
+use super::format::instant::Instant;
 use super::{Code, Failure, RequestError};
 use crate::config::{Settings, suggest};
 

@@ -4,10 +4,10 @@ use jobq_queue::{Counts, Daemon, Overview, Status, TypeOverview, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::daemons::DaemonObject;
-use super::instant::Instant;
-use super::known_types::unserved;
-use super::pauses::PauseObject;
+use super::fleet::daemons::DaemonObject;
+use super::fleet::known_types::unserved;
+use super::fleet::pauses::PauseObject;
+use super::format::instant::Instant;
 use crate::config::Settings;
 
 /// The state of the queue.

@@ -10,11 +10,11 @@ use serde::Serialize;
 use tokio::sync::broadcast;
 
 use super::app::App;
-use crate::api::cell::first_line;
-use crate::api::daemons::running;
-use crate::api::instant::Instant;
+use crate::api::fleet::daemons::running;
+use crate::api::format::cell::first_line;
+use crate::api::format::enums::{AttemptOutcome, JobStatus};
+use crate::api::format::instant::Instant;
 use crate::api::status::StateCounts;
-use crate::api::words::{AttemptOutcome, JobStatus};
 
 /// The least time between two looks.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -12,8 +12,8 @@ use tokio_util::sync::CancellationToken;
 use super::cached::Cached;
 use super::feed::Feed;
 use super::pulse::ChangeNotifier;
-use crate::api::change::Queue;
-use crate::api::dead_groups::DeadGroups;
+use crate::api::jobs::change::Queue;
+use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 use crate::config::Settings;
 

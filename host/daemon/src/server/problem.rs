@@ -8,7 +8,7 @@ use jobq_queue::StoreError;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::change::Interrupted;
+use crate::api::jobs::change::Interrupted;
 use crate::api::{Code, Failure, RequestError};
 
 /// Why a request was not carried out.

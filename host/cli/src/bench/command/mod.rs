@@ -5,7 +5,7 @@ pub mod report;
 
 use std::process::ExitCode;
 
-pub use jobq_daemon::api::parse::duration;
+pub use jobq_daemon::api::format::parse::duration;
 
 use super::BenchError;
 pub use crate::args::parse::positive;

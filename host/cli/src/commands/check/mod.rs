@@ -5,8 +5,9 @@ pub(crate) mod requirements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jobq_daemon::api::external::is_external;
-use jobq_daemon::api::{schedules, when};
+use jobq_daemon::api::fleet::external::is_external;
+use jobq_daemon::api::format::when;
+use jobq_daemon::api::schedules;
 use jobq_daemon::config;
 use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};

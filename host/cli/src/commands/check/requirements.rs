@@ -6,7 +6,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use jobq_daemon::api::when;
+use jobq_daemon::api::format::when;
 use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
 use jobq_queue::{PostgresOptions, Timestamp, UnownedFile};

@@ -1,8 +1,9 @@
 //! `jobq plugin list`: what serves which type.
 
-use jobq_daemon::api::known_types::known_types;
-use jobq_daemon::api::plugins::{PluginFacts, PluginObject};
-use jobq_daemon::api::{daemons, when};
+use jobq_daemon::api::fleet::daemons;
+use jobq_daemon::api::fleet::known_types::known_types;
+use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject};
+use jobq_daemon::api::format::when;
 use jobq_daemon::config::Settings;
 use jobq_queue::{PluginReport, Timestamp, TypeStates};
 

@@ -95,7 +95,7 @@ impl PluginFile {
     fn nearby(&self) -> Option<PathBuf> {
         let name = self.file.file_name()?.to_str()?;
         let name = stem(name).unwrap_or(name);
-        let known = jobq_daemon::api::known_types::known_types(&self.settings);
+        let known = jobq_daemon::api::fleet::known_types::known_types(&self.settings);
         let near = suggest::closest(name, known.iter().map(String::as_str))?;
         let own = || format!("{near}.wasm");
         let file = self.settings.plugins.types.get(near).map_or_else(own, |source| source.file.clone());

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use jobq_daemon::api::daemons;
+use jobq_daemon::api::fleet::daemons;
 use jobq_queue::{Digest, OpenMode};
 use serde::Serialize;
 

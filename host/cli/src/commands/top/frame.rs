@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use comfy_table::Cell;
+use jobq_daemon::api::fleet::daemons;
+use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::count;
-use jobq_daemon::api::{daemons, when};
 use jobq_daemon::config::Settings;
 use jobq_queue::{
     Activities, Activity, Daemon, Filter, JobSummary, Overview, Status, Store, StoreError, Timestamp, TypeOverview,

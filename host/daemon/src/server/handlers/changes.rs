@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::jobs::resolve;
-use crate::api::change;
-use crate::api::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, words};
-use crate::api::edit::EditFields;
-use crate::api::job::Job;
-use crate::api::lookup::no_such_job;
-use crate::api::new_job::even_null;
+use crate::api::jobs::change;
+use crate::api::jobs::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, words};
+use crate::api::jobs::edit::EditFields;
+use crate::api::jobs::job::Job;
+use crate::api::jobs::lookup::no_such_job;
+use crate::api::jobs::new_job::even_null;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::author::Author;

@@ -8,7 +8,7 @@ use jobq_queue::WorkerName;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::daemons::{DaemonObject, running};
+use crate::api::fleet::daemons::{DaemonObject, running};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::author::Author;

@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::{Path, State};
 use jobq_queue::{DropSteps, Status};
 
-use crate::api::change::{Change, ChangedJobs};
-use crate::api::dead_groups::DeadGroups;
+use crate::api::jobs::change::{Change, ChangedJobs};
+use crate::api::jobs::dead_groups::DeadGroups;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::author::Author;

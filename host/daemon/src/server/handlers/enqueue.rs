@@ -10,8 +10,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::api::known_types::KnownTypes;
-use crate::api::new_job::{EnqueuedObject, JobFields, ManyJobs};
+use crate::api::fleet::known_types::KnownTypes;
+use crate::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
 use crate::api::status::count;
 use crate::config::Settings;
 use crate::server::app::App;

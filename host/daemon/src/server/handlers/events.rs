@@ -13,9 +13,9 @@ use jobq_queue::{Id, StoreError};
 use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::api::job::LogLine;
-use crate::api::log_reader::LogReader;
-use crate::api::words::JobStatus;
+use crate::api::format::enums::JobStatus;
+use crate::api::jobs::job::LogLine;
+use crate::api::jobs::log_reader::LogReader;
 use crate::server::app::App;
 use crate::server::feed::{FeedReader, event};
 use crate::server::problem::Problem;

@@ -10,7 +10,7 @@ use jobq_queue::{Activities, Activity, Histogram, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::instant::{Instant, millis};
+use crate::api::format::instant::{Instant, millis};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::parameters::Parameters;

@@ -12,10 +12,10 @@ use serde::Serialize;
 
 use super::events;
 use super::events::wants_events;
-use crate::api::job::{JobDetails, JobSummary, LogLine};
-use crate::api::lookup::job_id;
-use crate::api::parse;
-use crate::api::why::Why;
+use crate::api::format::parse;
+use crate::api::jobs::job::{JobDetails, JobSummary, LogLine};
+use crate::api::jobs::lookup::job_id;
+use crate::api::jobs::why::Why;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::job_filter::JobFilter;

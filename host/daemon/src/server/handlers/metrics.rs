@@ -19,7 +19,7 @@ use jobq_sandbox::plugins::LoadResult;
 use prometheus::proto::{Bucket, Counter, Gauge, Histogram as Buckets, LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{TEXT_FORMAT, TextEncoder};
 
-use crate::api::daemons;
+use crate::api::fleet::daemons;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 

@@ -9,9 +9,9 @@ use jobq_queue::VersionRecord;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::instant::{Instant, millis};
-use crate::api::plugins::{PluginFacts, PluginObject};
-use crate::api::words::PluginVersionState;
+use crate::api::fleet::plugins::{PluginFacts, PluginObject};
+use crate::api::format::enums::PluginVersionState;
+use crate::api::format::instant::{Instant, millis};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;

@@ -7,7 +7,7 @@ use jobq_queue::{Activities, Activity};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::instant::millis;
+use crate::api::format::instant::millis;
 
 /// How many attempts ended in a minute, on average over the last five full minutes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]

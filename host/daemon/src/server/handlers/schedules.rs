@@ -8,7 +8,7 @@ use jobq_queue::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::new_job::EnqueuedObject;
+use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::schedules::{ScheduleObject, find, run_now};
 use crate::server::app::App;
 use crate::server::problem::Problem;

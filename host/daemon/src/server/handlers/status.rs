@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::recent::Rates;
-use crate::api::daemons;
-use crate::api::instant::Instant;
+use crate::api::fleet::daemons;
+use crate::api::format::instant::Instant;
 use crate::api::status::StatusObject;
 use crate::server::app::App;
 use crate::server::problem::Problem;

@@ -10,9 +10,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::recent::Recent;
-use crate::api::parse::MAX_DELAY;
-use crate::api::pauses::{PauseObject, check_reason, require_known_to_pause};
-use crate::api::types::{TypeFacts, TypeObject};
+use crate::api::fleet::pauses::{PauseObject, check_reason, require_known_to_pause};
+use crate::api::fleet::types::{TypeFacts, TypeObject};
+use crate::api::format::parse::MAX_DELAY;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::author::Author;

@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::work_lease::WorkLease;
-use crate::api::external::is_external;
-use crate::api::instant::{Instant, millis};
-use crate::api::known_types::{KnownTypes, known_types};
-use crate::api::new_job::{JobFields, ManyJobs, even_null};
-use crate::api::parse;
+use crate::api::fleet::external::is_external;
+use crate::api::fleet::known_types::{KnownTypes, known_types};
+use crate::api::format::instant::{Instant, millis};
+use crate::api::format::parse;
+use crate::api::jobs::new_job::{JobFields, ManyJobs, even_null};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
 use crate::server::problem::{ItemProblem, Problem};

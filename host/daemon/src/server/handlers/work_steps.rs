@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 
 use super::work::lease_lost;
 use super::work_lease::WorkLease;
-use crate::api::new_job::even_null;
+use crate::api::jobs::new_job::even_null;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::body::JsonBody;

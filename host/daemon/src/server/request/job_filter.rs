@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::parameters::Parameters;
-use crate::api::parse;
+use crate::api::format::parse;
 use crate::server::problem::Problem;
 
 /// Which jobs. Each part that is set must fit.

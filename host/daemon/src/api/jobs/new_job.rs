@@ -11,9 +11,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
-use super::known_types::KnownTypes;
 use super::lookup::{job_id, no_such_job};
-use super::{Code, Failure, RequestError, parse};
+use crate::api::fleet::known_types::KnownTypes;
+use crate::api::format::parse;
+use crate::api::{Code, Failure, RequestError};
 use crate::config::Settings;
 
 /// A job to be enqueued.

@@ -7,8 +7,8 @@ use jobq_queue::{Daemon, Fleet, PluginReport, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::cell::cell;
-use super::instant::Instant;
+use crate::api::format::cell::cell;
+use crate::api::format::instant::Instant;
 
 /// The most types listed for a daemon.
 const LISTED_TYPES: usize = 8;

@@ -10,9 +10,9 @@ use jobq_queue::{
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::cell::cell;
 use super::lookup::{job_id, no_such_job};
-use super::{Code, Failure, RequestError};
+use crate::api::format::cell::cell;
+use crate::api::{Code, Failure, RequestError};
 
 /// Jobs in one transaction: a few milliseconds, so that other writers don't wait long.
 pub const BATCH: usize = 500;

@@ -10,10 +10,10 @@ use serde::Serialize;
 use super::daemons;
 use super::daemons::DaemonObject;
 use super::external::is_external;
-use super::instant::Instant;
 use super::known_types::unserved;
-use super::status::count;
-use super::words::PluginVersionState;
+use crate::api::format::enums::PluginVersionState;
+use crate::api::format::instant::Instant;
+use crate::api::status::count;
 use crate::config::Settings;
 
 /// The object of `jobq status --types`.

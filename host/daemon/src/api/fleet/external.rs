@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jobq_queue::{Daemon, PluginReport, Timestamp};
 
-use super::cell::cell;
-use super::when;
+use crate::api::format::cell::cell;
+use crate::api::format::when;
 use crate::config::Settings;
 
 /// A worker asks at least once a minute, and daemons report it within another.

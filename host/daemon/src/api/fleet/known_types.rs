@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use jobq_queue::{Daemon, JobType, Timestamp};
 use jobq_sandbox::plugins::{NotServed, PluginTypes};
 
-use super::cell::cell;
 use super::daemons::Service;
 use super::external::{is_external, no_worker_warning};
-use super::{Code, Failure};
+use crate::api::format::cell::cell;
+use crate::api::{Code, Failure};
 use crate::config::{Settings, suggest};
 
 /// What helps a user without settings.

@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use super::cell::first_line;
-use super::instant::Instant;
+use crate::api::format::cell::first_line;
+use crate::api::format::instant::Instant;
 
 /// The dead jobs that are grouped: the newest.
 const GROUPED: usize = 10_000;

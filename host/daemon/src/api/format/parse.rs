@@ -7,7 +7,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jobq_queue::{Moment, Tags, Timestamp};
 
-use super::Failure;
+use crate::api::Failure;
 
 /// The farthest that a job may be due from now.
 pub const MAX_DELAY: Duration = Duration::from_secs(1000 * 366 * 86_400);

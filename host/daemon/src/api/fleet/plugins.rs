@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::daemons;
 use super::external::is_external;
-use super::instant::Instant;
+use crate::api::format::instant::Instant;
 use crate::config::Settings;
 
 /// One type in one daemon; without a daemon, what the settings and the directory say.

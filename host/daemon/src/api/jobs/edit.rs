@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
 use super::new_job::{due, even_null, timeout, usage};
-use super::{Code, Failure, RequestError};
+use crate::api::{Code, Failure, RequestError};
 use crate::config::Settings;
 
 /// New values for a job. What is left out stays as it is.

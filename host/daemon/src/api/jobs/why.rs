@@ -9,13 +9,15 @@ use jobq_worker::default_share;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::cell::{cell, first_line};
-use super::daemons::Service;
-use super::external::{last_asked, no_worker_warning, was_asked};
-use super::instant::Instant;
 use super::lookup::no_such_job;
-use super::words::JobStatus;
-use super::{RequestError, daemons, pauses, when};
+use crate::api::RequestError;
+use crate::api::fleet::daemons::Service;
+use crate::api::fleet::external::{last_asked, no_worker_warning, was_asked};
+use crate::api::fleet::{daemons, pauses};
+use crate::api::format::cell::{cell, first_line};
+use crate::api::format::enums::JobStatus;
+use crate::api::format::instant::Instant;
+use crate::api::format::when;
 use crate::config::Settings;
 
 /// The most characters of an error in a message.

@@ -4,10 +4,11 @@ use jobq_queue::{JobType, Pause, PauseScope, Store, Timestamp, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::cell::cell;
-use super::instant::Instant;
 use super::known_types::known_types;
-use super::{Code, Failure, RequestError, when};
+use crate::api::format::cell::cell;
+use crate::api::format::instant::Instant;
+use crate::api::format::when;
+use crate::api::{Code, Failure, RequestError};
 use crate::config::{Settings, suggest};
 
 /// The most characters of a reason.

@@ -2,8 +2,8 @@
 
 use jobq_queue::{Id, Inspector, Resolved};
 
-use super::cell::cell;
-use super::{Code, Failure, RequestError};
+use crate::api::format::cell::cell;
+use crate::api::{Code, Failure, RequestError};
 
 /// Resolves an id or an unambiguous prefix of one. Ids that jobq makes are lower-case, but some programs show them in capitals.
 pub async fn job_id(store: &dyn Inspector, typed: &Id) -> Result<Id, RequestError> {

@@ -7,11 +7,11 @@ use jobq_queue::{Id, Inspector, Status};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::RequestError;
-use super::cell::first_line;
-use super::instant::{Instant, millis};
 use super::lookup::no_such_job;
-use super::words::{AttemptOutcome, Dependency, JobStatus, LineSource};
+use crate::api::RequestError;
+use crate::api::format::cell::first_line;
+use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource};
+use crate::api::format::instant::{Instant, millis};
 
 /// The most characters of an error in a list.
 const MAX_ERROR: usize = 300;

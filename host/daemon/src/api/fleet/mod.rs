@@ -1,0 +1,8 @@
+//! The running daemons and external workers, and the job types that they serve.
+
+pub mod daemons;
+pub mod external;
+pub mod known_types;
+pub mod pauses;
+pub mod plugins;
+pub mod types;

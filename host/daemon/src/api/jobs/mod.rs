@@ -1,0 +1,10 @@
+//! Enqueuing, inspecting and changing jobs.
+
+pub mod change;
+pub mod dead_groups;
+pub mod edit;
+pub mod job;
+pub mod log_reader;
+pub mod lookup;
+pub mod new_job;
+pub mod why;
