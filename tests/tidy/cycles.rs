@@ -43,7 +43,7 @@ fn the_rule_finds_cycles() {
 }
 
 /// The files of a crate, each with the files that it imports.
-fn imports(sources: &[(String, String)]) -> BTreeMap<String, BTreeSet<String>> {
+pub(super) fn imports(sources: &[(String, String)]) -> BTreeMap<String, BTreeSet<String>> {
     let files: BTreeMap<Vec<String>, (&str, &str)> = sources
         .iter()
         .map(|(path, code)| (module_path(path), (path.as_str(), code.split("#[cfg(test)]").next().unwrap_or_default())))

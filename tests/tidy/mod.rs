@@ -1,6 +1,7 @@
 //! Rules about the sources that the compiler does not enforce.
 
 mod cycles;
+mod layers;
 mod workspace;
 
 use std::fs;
