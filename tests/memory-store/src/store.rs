@@ -24,20 +24,7 @@ use crate::daemons::Daemons;
 use crate::rescue::LostAttempts;
 use crate::table::Table;
 
-/// A queue in memory, for tests of applications and of the worker. It ends with the process.
-///
-/// ```
-/// use jobq::queue::memory::MemoryStore;
-/// use jobq::queue::{JobType, NewJob, Payload, Store};
-/// # tokio::runtime::Runtime::new()?.block_on(async {
-/// let store = MemoryStore::new();
-/// let job = NewJob::new(JobType::parse("send_email")?, Payload::parse("{}".into(), 1000)?);
-/// store.enqueue(vec![job]).await?;
-/// assert_eq!(store.counts().await?.values().sum::<u64>(), 1);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// # })?;
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
+/// An in-memory [`Store`]. The store test suite runs on it as well as on the real backends.
 pub struct MemoryStore {
     state: Mutex<State>,
     changes: watch::Sender<ChangeCursor>,
