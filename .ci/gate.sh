@@ -41,6 +41,7 @@ install_test_tools() {
     [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
     apt_install --no-install-recommends postgresql pgbouncer
   fi
+  command -v sqlite3 >/dev/null || apt_install sqlite3
   command -v ps >/dev/null || apt_install procps
 }
 
