@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 
 import { BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, WrongState } from 'jobq-client'
 
-import { Daemon, freePort } from './daemon.js'
+import { Daemon, reservePort } from './daemon.js'
 import { Proxy } from './proxy.js'
 
 /** @type {Daemon} */
@@ -105,14 +105,14 @@ test('errors have classes', async () => {
   // @ts-expect-error There is no such option.
   await assert.rejects(client.enqueue('work', {}, { prio: 1 }), /no option prio/)
   await assert.rejects(client.enqueue('work', {}, { in: 'soon' }), /"soon" is not a duration/)
-  const nobody = new Client({ url: `http://127.0.0.1:${await freePort()}`, timeout: 0 })
+  const nobody = new Client({ url: `http://127.0.0.1:${await reservePort()}`, timeout: 0 })
   await assert.rejects(nobody.get('1'), (error) => error instanceof ConnectionFailed && /ECONNREFUSED/.test(error.message))
 })
 
 test('settings come from the environment', async (t) => {
   const server = createServer((request, response) => response.end(JSON.stringify(request.headers.authorization)))
   t.after(() => server.close())
-  const port = await freePort()
+  const port = await reservePort()
   await once(server.listen(port, '127.0.0.1'), 'listening')
   process.env.JOBQ_URL = `http://127.0.0.1:${port}/`
   process.env.JOBQ_TOKEN = 'secret'

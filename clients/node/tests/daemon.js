@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -53,7 +53,7 @@ export class Daemon {
   }
 
   static async start() {
-    const daemon = new Daemon(await mkdtemp(join(tmpdir(), 'jobq-client-')), await freePort())
+    const daemon = new Daemon(await mkdtemp(join(tmpdir(), 'jobq-client-')), await reservePort())
     await mkdir(join(daemon.path, 'plugins'))
     await writeFile(join(daemon.path, 'jobq.toml'), settings(daemon.port))
     await daemon.start()
@@ -128,12 +128,14 @@ export class Program {
   }
 }
 
-export async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1')
+/** Reserves a port until this process exits. Node can't bind without listening, so an idle connection holds it. */
+export async function reservePort() {
+  const server = createServer((socket) => socket.unref()).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  connect(port, '127.0.0.1').unref()
+  await once(server, 'connection')
   server.close()
-  await once(server, 'close')
   return port
 }
 

@@ -42,7 +42,8 @@ class Daemon:
     def __init__(self) -> None:
         self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
         self.path = Path(self._dir.name)
-        self.port = free_port()
+        self._reservation = reserve_port()
+        self.port: int = self._reservation.getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
         (self.path / "plugins").mkdir()
         (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port))
@@ -72,6 +73,7 @@ class Daemon:
         self.client.close()
         self.process.terminate()
         self.process.wait()
+        self._reservation.close()
         self._dir.cleanup()
 
 
@@ -117,10 +119,12 @@ class Program:
         self.process.communicate()
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        port: int = server.getsockname()[1]
-        return port
+def reserve_port() -> socket.socket:
+    """Binds a port without listening. Connections are refused until a server with `SO_REUSEADDR` listens on it."""
+    reservation = socket.socket()
+    reservation.bind(("127.0.0.1", 0))
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    return reservation
 
 
 def wait_until(what: str, holds: Callable[[], bool]) -> None:

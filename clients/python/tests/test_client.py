@@ -14,7 +14,7 @@ from jobq_client import (
     WrongState,
 )
 
-from .daemon import DaemonTest, free_port
+from .daemon import DaemonTest, reserve_port
 from .proxy import Proxy
 
 
@@ -113,8 +113,8 @@ class ClientTest(DaemonTest):
             self.client.enqueue("work", prio=1)  # type: ignore[call-arg]
         with self.assertRaisesRegex(ValueError, "soon"):
             self.client.enqueue("work", in_="soon")
-        with self.assertRaisesRegex(ConnectionFailed, "Is the daemon running"):
-            Client(f"http://127.0.0.1:{free_port()}", timeout=0).get("1")
+        with reserve_port() as closed, self.assertRaisesRegex(ConnectionFailed, "Is the daemon running"):
+            Client(f"http://127.0.0.1:{closed.getsockname()[1]}", timeout=0).get("1")
 
     def test_settings_come_from_the_environment(self) -> None:
         with patch.dict("os.environ", {"JOBQ_URL": self.daemon.url, "JOBQ_TOKEN": "secret"}):

@@ -1,8 +1,9 @@
 /** A real daemon with the plugins that ship, in a directory of its own. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -50,7 +51,7 @@ export class Daemon {
   }
 
   static async create(): Promise<Daemon> {
-    const daemon = new Daemon(await freePort());
+    const daemon = new Daemon(await reservePort());
     await daemon.start();
     return daemon;
   }
@@ -98,17 +99,17 @@ export class Daemon {
   }
 
   async get<T>(path: string): Promise<T> {
-    return answer(await fetch(this.url + path));
+    return parseBody(await fetch(this.url + path));
   }
 
   async post<T>(path: string, body: unknown): Promise<T> {
-    return answer(
+    return parseBody(
       await fetch(this.url + path, { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
     );
   }
 }
 
-async function answer<T>(response: Response): Promise<T> {
+async function parseBody<T>(response: Response): Promise<T> {
   if (!response.ok) throw new Error(`${response.status}: ${await response.text()}`);
   return (await response.json()) as T;
 }
@@ -121,11 +122,13 @@ async function isReady(url: string): Promise<boolean> {
   }
 }
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
+/** Reserves a port until this process exits. Node can't bind without listening, so an idle connection holds it. */
+async function reservePort(): Promise<number> {
+  const server = createServer((socket) => socket.unref()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  connect(port, '127.0.0.1').unref();
+  await once(server, 'connection');
+  server.close();
+  return port;
 }
