@@ -22,7 +22,7 @@ tests:
       - { eval_time: 50m, alertname: JobqAttemptsFail }
       - { eval_time: 50m, alertname: JobqPluginBroken }
 
-  - name: no daemon answers
+  - name: no daemon is responding
     interval: 1m
     input_series:
       - { series: 'up{job="jobq"}', values: "0x60" }
@@ -32,7 +32,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: No jobq daemon answers
+              summary: No jobq daemon is responding
               description: Jobs are accepted but don't run. Look at `systemctl status jobq`.
 
   - name: jobs wait, fail and die
@@ -154,6 +154,6 @@ tests:
           - exp_labels: { severity: critical, job: jobq, instance: a }
             exp_annotations:
               summary: a can't write to the database
-              description: Jobs wait, and the outcomes of those that ran wait to be recorded. The answer of `/readyz` and the log say why.
+              description: Jobs wait, and the outcomes of those that ran wait to be recorded. The `/readyz` response and the log say why.
       - { eval_time: 30m, alertname: JobqDiskFull }
       - { eval_time: 30m, alertname: JobqWritesFail }

@@ -9,7 +9,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: No jobq daemon answers
+          summary: No jobq daemon is responding
           description: Jobs are accepted but don't run. Look at `systemctl status jobq`.
 
       - alert: JobqJobsWait
@@ -80,7 +80,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} can't write to the database"
-          description: Jobs wait, and the outcomes of those that ran wait to be recorded. The answer of `/readyz` and the log say why.
+          description: Jobs wait, and the outcomes of those that ran wait to be recorded. The `/readyz` response and the log say why.
 
       - alert: JobqWritesSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(jobq_write_seconds_bucket[5m]))) > 1

@@ -41,7 +41,7 @@ fn a_daemon_that_stops_takes_no_new_jobs_but_responds() {
     served.daemon.signal("TERM");
     assert!(served.daemon.await_end().success());
     let gone = served.health();
-    assert!(gone.code == 1 && gone.stderr.contains("no answer from a daemon at"), "{gone:?}");
+    assert!(gone.code == 1 && gone.stderr.contains("no response from a daemon at"), "{gone:?}");
 }
 
 #[test]

@@ -109,7 +109,7 @@ impl OnRuntime {
     fn note(&self, url: &str, sent: &Result<Response<Bytes>, HttpError>) {
         let failure = match sent {
             Ok(response) if response.status().is_success() => None,
-            Ok(response) => Some(format!("it answers with {}", response.status())),
+            Ok(response) => Some(format!("it responded with {}", response.status())),
             Err(error) => Some(with_causes(&**error)),
         };
         match (failure, self.is_failing.load(Ordering::Relaxed)) {

@@ -121,7 +121,7 @@ impl Fetched {
             // A link, so that the file is never missing.
             remove(&self.replaced(name))?;
             fs::hard_link(&file, self.replaced(name)).map_err(|error| cannot("keep", &file, error))?;
-            tracing::warn!("`{name}.wasm` was put there by hand: it is replaced until the pushed plugin is removed");
+            tracing::warn!("`{name}.wasm` was added manually: it is replaced until the pushed plugin is removed");
         }
         put(&file, content)?;
         tracing::info!("fetched `{name}`, which {} has pushed", plugin.pushed_by);

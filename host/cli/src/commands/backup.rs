@@ -12,7 +12,7 @@ use crate::print::output;
 pub(crate) const HELP: &str = "\
 The copy is consistent, and holds the whole file with the tables of other programs. Daemons and
 applications can go on meanwhile. To restore it, stop them all, delete the files DATABASE-wal and
-DATABASE-shm, and put the copy in the place of the database.
+DATABASE-shm, and replace the database with the copy.
 
 Examples:
   jobq backup /var/backups/jobq.db";

@@ -74,7 +74,7 @@ struct Options {
     /// Unique key: while an unfinished job holds it, nothing is added, and the id of that job is printed
     #[arg(long)]
     key: Option<String>,
-    /// Take the place of a waiting job that holds the key, or wait for the end of a running one
+    /// Replace a waiting job that holds the key, or wait for a running one to finish
     #[arg(long, requires = "key", conflicts_with_all = ["after", "after_settled"])]
     replace: bool,
     /// With `--replace`: start at the latest this long after the job was first enqueued
@@ -140,7 +140,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     context.block_on(async {
         job.after = fields.find_parents(&*store).await?;
         let results = store.enqueue(vec![job]).await?;
-        let result = results.into_iter().next().context("the store did not answer")?;
+        let result = results.into_iter().next().context("the store returned no result")?;
         match (&result, &key) {
             (Enqueued::Held(id), Some(key)) => {
                 print_stderr(format!("key `{key}` is held by job {id}; nothing was added"))

@@ -50,16 +50,16 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
     };
     let asked = context.block_on(async {
         let asked = tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await;
-        asked.unwrap_or_else(|_| anyhow::bail!("it has not answered for {} s", TIMEOUT.as_secs()))
+        asked.unwrap_or_else(|_| anyhow::bail!("timed out after {} s", TIMEOUT.as_secs()))
     });
-    let (status, text) = asked.with_context(|| format!("no answer from a daemon at {address}"))?;
+    let (status, text) = asked.with_context(|| format!("no response from a daemon at {address}"))?;
     let reason = match status {
         StatusCode::OK => {
             output::print("ready")?;
             return Ok(Code::Ok);
         }
         StatusCode::SERVICE_UNAVAILABLE => text.trim_end().to_owned(),
-        _ => format!("it answers with {status}, which jobq does not"),
+        _ => format!("it responded with {status}, which jobq never returns"),
     };
     Err(Failure::new(Code::Unexpected, format!("the daemon at {address} is not ready: {reason}")).into())
 }

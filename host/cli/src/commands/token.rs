@@ -30,7 +30,7 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct NewArgs {
-    /// Who will use it; changes by hand are recorded under this name
+    /// Who will use it; manual changes are recorded under this name
     #[arg(value_name = "NAME", value_parser = name)]
     name: String,
     /// What it allows; repeat it for more

@@ -21,9 +21,9 @@ pub struct TypeLimits {
 /// How many jobs may run at once and start in a time. The default is without limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Quota {
-    /// Jobs that run at once, under all daemons together.
+    /// Jobs that run at once, across all daemons.
     pub max_running: Option<NonZeroU32>,
-    /// Jobs that start in a time, under all daemons together.
+    /// Jobs that may start per interval, across all daemons.
     pub rate: Option<Rate>,
 }
 

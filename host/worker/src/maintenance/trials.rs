@@ -35,7 +35,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
                 errors.succeeded();
             }
             Err(error) => {
-                errors.failed(&pool, "look at the trials of plugins", &error);
+                errors.failed(&pool, "poll plugin trials", &error);
                 retry.sleep().await;
                 continue;
             }

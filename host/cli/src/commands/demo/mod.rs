@@ -79,7 +79,7 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     let mut demo_jobs = Vec::new();
     for demo_job in jobs::all()? {
         let results = store.enqueue(vec![demo_job.job.clone()]).await?;
-        let id = results.first().context("the store returned no answer")?.id().clone();
+        let id = results.first().context("the store returned no result")?.id().clone();
         if demo_job.status == Status::Cancelled {
             store.cancel(&id).await?;
         }

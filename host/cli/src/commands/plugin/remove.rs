@@ -11,8 +11,7 @@ use crate::print::output;
 /// Examples for `--help`.
 pub(super) const HELP: &str = "\
 Daemons that have fetched the plugin delete their copy within seconds, or when they start again.
-Files that were put into a plugin directory by hand stay, and come back if the plugin had replaced
-them.
+Files added to a plugin directory manually are kept, and restored if the plugin had replaced them.
 
 Examples:
   jobq plugin remove resize";

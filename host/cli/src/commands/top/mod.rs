@@ -32,7 +32,7 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Time between two looks, at least 200ms
+    /// Refresh interval, at least 200ms
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse::duration)]
     every: Duration,
 }

@@ -25,9 +25,9 @@ pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
 }
 
 fn quota(section: &mut Section<'_, '_>, quota: &mut Quota) {
-    let max = count("a number of jobs").help(PAUSE).doc("Jobs that run at once, under all daemons together.");
+    let max = count("a number of jobs").help(PAUSE).doc("Jobs that run at once, across all daemons.");
     quota.max_running = section.optional("max_running", max);
-    quota.rate = section.optional("rate", rate().doc("Jobs that start in a time, under all daemons together."));
+    quota.rate = section.optional("rate", rate().doc("Jobs that may start per interval, across all daemons."));
     let burst = section.optional("burst", count("a number of jobs").doc("The most of them that start at once."));
     if let (Some(rate), Some(burst)) = (&mut quota.rate, burst) {
         rate.burst = burst;
@@ -42,7 +42,7 @@ fn count<'k>(expected: &'static str) -> Kind<'k, NonZeroU32> {
 /// Starts in a time, such as `100/1m`.
 fn rate<'k>() -> Kind<'k, Rate> {
     Kind::new(json!({ "type": "string", "pattern": r"^\s*[0-9]+\s*/\s*[0-9].*$" }), |setting: &Setting<'_>| {
-        let expected = "starts in a time, such as \"100/1m\"";
+        let expected = "starts per interval, such as \"100/1m\"";
         let text = setting.text(expected)?;
         let problem = || setting.problem("is not a rate", format!("expected {expected}"));
         let (starts, period) = text.split_once('/').ok_or_else(problem)?;

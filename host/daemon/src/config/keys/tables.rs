@@ -84,7 +84,7 @@ fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
         if names.len() < given {
             findings
                 .problems
-                .push(setting.problem("has a name twice", "expected names that differ in more than capitals"));
+                .push(setting.problem("has a name twice", "expected names that are unique, ignoring case"));
         }
         Some(names)
     })

@@ -58,7 +58,7 @@ pub(crate) async fn add(
     job.after = fields.find_parents(&*app.reads).await?;
     job.trace_parent = job.trace_parent.or(trace);
     let (results, is_replay) = enqueue(&app, vec![job], key.as_ref(), &body).await?;
-    let Some(result) = results.first() else { return Err(Problem::unavailable("the queue did not answer", 1)) };
+    let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
     let mut headers = replay_headers(is_replay);

@@ -72,8 +72,7 @@ fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> R
         return Ok(());
     }
     let detail = "a page of another site cannot change the queue";
-    Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail)
-        .hint("use the dashboard, or a program that is no browser"))
+    Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail).hint("use the dashboard, or a non-browser client"))
 }
 
 /// Nobody else can make an address, or `localhost`, point to this machine.

@@ -21,7 +21,7 @@ pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Orig
     // Byte by byte, because what follows belongs to the tunnel.
     while !head.ends_with(b"\r\n\r\n") {
         if head.len() == MAX_HEAD {
-            return Err(failed(&"its answer is too long"));
+            return Err(failed(&"its response is too long"));
         }
         head.push(tcp.read_u8().await.map_err(|_| failed(&"it closed the connection"))?);
     }
@@ -29,7 +29,7 @@ pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Orig
     let line = head.lines().next().unwrap_or_default();
     match line.strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..)) {
         Some(status) if status.starts_with('2') => Ok(()),
-        Some(status) => Err(failed(&format_args!("it answered {}", status.escape_default()))),
-        None => Err(failed(&"its answer is not HTTP")),
+        Some(status) => Err(failed(&format_args!("it responded with {}", status.escape_default()))),
+        None => Err(failed(&"its response is not HTTP")),
     }
 }
