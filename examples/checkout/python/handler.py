@@ -1,6 +1,6 @@
 """The handler of the job type `checkout`: charges an order, waits, and asks the customer for a review.
 
-Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt goes on behind the last
+Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after the last
 step that was recorded.
 """
 
