@@ -184,7 +184,7 @@ fn filter_suggestions(error: &mut clap::Error) {
     }
     if error.kind() == ErrorKind::UnknownArgument {
         error.remove(ContextKind::Suggested);
-        // The value of `enqueue --wait` is optional, so it is only taken behind a `=`.
+        // The value of `enqueue --wait` is optional, so it is only accepted after a `=`.
         let mut arguments = std::env::args().skip_while(|argument| argument != "--wait").skip(1);
         if let (Some(ContextValue::String(typed)), Some(next)) = (error.get(ContextKind::InvalidArg), arguments.next())
             && *typed == next

@@ -69,7 +69,7 @@ pub enum OpenError {
     /// This user cannot write it. [`OpenMode::ReadOnly`] may work.
     #[error("{0}")]
     ReadOnly(String),
-    /// No server answers now.
+    /// No server is responding.
     #[error("{0}")]
     Unreachable(String),
     /// Anything else.

@@ -20,13 +20,13 @@ use crate::JobTypes;
 pub struct JobOptions {
     /// Time limit of one attempt.
     pub timeout: Option<String>,
-    /// The group whose turns and limits it shares.
+    /// The group it belongs to, for round-robin scheduling and limits.
     pub group: Option<String>,
     /// Names with values, by which it can be found.
     pub tags: BTreeMap<String, String>,
     /// It is cancelled if its first attempt has not started this long after it is due.
     pub start_within: Option<String>,
-    /// Whether it takes the place of a waiting job that holds its key, or waits for the end of a running one.
+    /// Whether it replaces a waiting job that holds its key, or waits for a running one to finish.
     pub replace: bool,
     /// With `replace`: it starts at the latest this long after the job was first enqueued.
     pub max_wait: Option<String>,

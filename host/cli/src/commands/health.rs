@@ -36,10 +36,10 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {}
 
-/// How long the daemon may take to answer.
+/// How long the daemon may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Bytes of an answer that are read.
+/// The maximum number of response bytes to read.
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {

@@ -12,7 +12,7 @@ use crate::exit::{Code, Failure};
 use crate::print::output::{Format, cell, print_stderr};
 use crate::print::{output, render};
 
-/// How often `--follow` looks for new lines.
+/// How often `--follow` polls for new lines.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The same where the system reports writes.

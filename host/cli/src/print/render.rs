@@ -66,7 +66,7 @@ pub(crate) fn steps(steps: &[Step]) -> String {
     table(columns, steps.iter().map(row))
 }
 
-/// Changes by hand for people: one line each.
+/// Formats manual changes for display, one line each.
 pub(crate) fn changes(changes: &[Change]) -> String {
     let columns = [Column::Whole("CHANGED"), Column::Optional("BY"), Column::Whole("ACTION"), Column::Cut("DETAIL")];
     let row = |change: &Change| {

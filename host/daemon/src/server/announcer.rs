@@ -16,7 +16,7 @@ use crate::api::format::enums::{AttemptOutcome, JobStatus};
 use crate::api::format::instant::Instant;
 use crate::api::status::StateCounts;
 
-/// The least time between two looks.
+/// The minimum poll interval.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// How often to check whether somebody still reads.

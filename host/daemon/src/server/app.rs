@@ -67,7 +67,7 @@ pub(super) struct App {
     pub(super) external: ExternalWorkers,
     /// The plugins of the daemon.
     pub(super) plugins: Arc<Registry>,
-    /// Places for clients that stay connected.
+    /// Slots for clients that stay connected.
     pub(super) streams: Arc<Semaphore>,
 }
 

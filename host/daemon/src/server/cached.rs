@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 /// A value stays valid for this many times as long as it took to read.
 const COOLDOWN_FACTOR: u32 = 20;
 
-/// A value that takes longer to read is read behind the back of whoever asks.
+/// A value that takes longer to read than this is refreshed in the background.
 const TIMEOUT: Duration = Duration::from_millis(20);
 
 /// A value that is older helps nobody.

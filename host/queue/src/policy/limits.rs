@@ -18,7 +18,7 @@ pub struct TypeLimits {
     pub per_group: Quota,
 }
 
-/// How many jobs may run at once and start in a time. The default is without limits.
+/// How many jobs may run at once and start per interval. The default is without limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Quota {
     /// Jobs that run at once, across all daemons.

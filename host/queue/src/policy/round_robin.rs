@@ -37,7 +37,7 @@ pub trait Groups {
     /// The highest priority below this one that a job has.
     fn next_priority(&self, below: i64) -> Result<Option<i64>, Self::Error>;
 
-    /// The first job with this priority of the next group behind that of the job `after`, or of the first group; and how much of
+    /// The first job with this priority of the next group after that of the job `after`, or of the first group; and how much of
     /// its limits that group uses.
     fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Self::Error>;
 
@@ -91,7 +91,7 @@ struct Member {
 }
 
 impl RoundRobin {
-    /// Begins behind the group of the job `last`. `limit`: how many jobs will be taken.
+    /// Starts after the group of the job `last`. `limit`: how many jobs will be taken.
     pub fn begin<G: Groups>(groups: &G, last: Option<JobRef>, limit: usize, now: Timestamp) -> Result<Self, G::Error> {
         let mut round_robin = Self {
             quota: groups.quota(),
@@ -113,12 +113,12 @@ impl RoundRobin {
         Ok(round_robin)
     }
 
-    /// The job whose turn it is.
+    /// The next job in round-robin order.
     pub fn first(&self) -> Option<Head> {
         self.first.as_ref().map(|member| member.head)
     }
 
-    /// Takes the job whose turn it is. Returns it with what its group used of its limits before.
+    /// Takes the next job in round-robin order. Returns it with its group's prior usage of its limits.
     pub fn take(&mut self) -> Option<(Head, Usage)> {
         let mut member = self.first.take()?;
         let taken = (member.head, member.usage);
@@ -180,7 +180,7 @@ impl RoundRobin {
         self.first.is_none() && !self.is_exhausted && self.visited >= MAX_VISITED
     }
 
-    /// Goes on with the next lower priority, behind the group that had its turn last.
+    /// Continues at the next lower priority, after the group that was served last.
     fn descend<G: Groups>(&mut self, groups: &G) -> Result<(), G::Error> {
         match groups.next_priority(self.priority)? {
             Some(priority) => {

@@ -72,7 +72,7 @@ pub enum OpenError {
         "{0}\nhint: `sslrootcert` in the URL names the file with the certificate that has signed it; `sslmode=require` doesn't check it"
     )]
     Untrusted(String),
-    /// No server answers, or it is starting or stopping.
+    /// No server is responding, or it is starting or stopping.
     #[error("the server cannot be reached: {0}")]
     Unreachable(String),
     /// Any other error of the server.

@@ -11,7 +11,7 @@ pub enum Enqueued {
     Added(Id),
     /// The job with this id holds its key. Nothing was added.
     Held(Id),
-    /// It took the place of the job with this id, which held its key.
+    /// It replaced the job with this id, which held its key.
     Replaced(Id),
 }
 

@@ -1,4 +1,4 @@
-//! What a type may connect to over TCP: `host:port`, with `/tls` behind it if the host speaks TLS for the guest.
+//! What a type may connect to over TCP: `host:port`, with a `/tls` suffix if the host speaks TLS for the guest.
 
 use std::fmt;
 use std::net::IpAddr;

@@ -102,7 +102,7 @@ async fn a_request_of_0_1_1_is_still_sent() {
     }
 }
 
-/// Answers one request, and returns it.
+/// Responds to one request, and returns it.
 fn serve_one(listener: &TcpListener) -> String {
     let (mut stream, _) = listener.accept().expect("a connection");
     let mut reader = BufReader::new(stream.try_clone().expect("a second handle"));
@@ -114,7 +114,7 @@ fn serve_one(listener: &TcpListener) -> String {
     reader.read_exact(&mut body).expect("the body");
     request.push_str(&String::from_utf8_lossy(&body));
     let response = "HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nContent-Length: 5\r\n\r\nhello";
-    stream.write_all(response.as_bytes()).expect("it reads the answer");
+    stream.write_all(response.as_bytes()).expect("it reads the response");
     request
 }
 

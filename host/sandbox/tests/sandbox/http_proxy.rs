@@ -14,7 +14,7 @@ use super::http_tls::secure_server;
 use super::server::{Server, head_of, ok};
 use super::support::{MIB, Run, file};
 
-/// A proxy that records the first line of each request. It answers requests itself, and opens every tunnel to `target`,
+/// A proxy that records the first line of each request. It responds to requests itself, and opens every tunnel to `target`,
 /// or none.
 async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<String>>>) {
     let lines = Arc::new(Mutex::new(Vec::new()));
@@ -45,7 +45,7 @@ async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<S
     (server, lines)
 }
 
-/// The answers to requests that go through this proxy.
+/// The responses to requests that go through this proxy.
 async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
     let proxy = Some(HttpProxy::parse(proxy).expect("a proxy"));
     let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB }).expect("a sandbox");

@@ -15,7 +15,7 @@ use tokio::io::AsyncWriteExt;
 use super::server::{Server, head_of, header, ok};
 use super::support::Run;
 
-/// The answers of names that end in `.test`, one list after the other; the last one stays.
+/// The DNS responses for names that end in `.test`, one list after the other; the last one stays.
 static NAMES: LazyLock<Mutex<HashMap<String, Vec<Vec<IpAddr>>>>> = LazyLock::new(Mutex::default);
 
 struct TestResolver;
@@ -59,7 +59,7 @@ pub(super) async fn responses(run: &Run) -> Vec<Value> {
     serde_json::from_str(result).expect("a list")
 }
 
-/// The answer to one request.
+/// The response to one request.
 pub(super) async fn response(request: Value, grants: &[&str]) -> Value {
     responses(&sending(json!([request]), grants)).await.remove(0)
 }

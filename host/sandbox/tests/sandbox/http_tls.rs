@@ -54,7 +54,7 @@ pub(super) fn acceptor(issuer: &Issuer, name: &str, is_expired: bool, protocols:
     TlsAcceptor::from(Arc::new(config))
 }
 
-/// HTTP/1.1 over TLS: answers each request with `response`.
+/// HTTP/1.1 over TLS: responds to each request with `response`.
 async fn secure(acceptor: TlsAcceptor, response: String) -> Server {
     Server::doing(move |stream, _| {
         let (acceptor, response) = (acceptor.clone(), response.clone());
@@ -130,7 +130,7 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
     assert!(head.contains("x-own: 1") && !head.contains("authorization"), "{followed}");
 }
 
-/// HTTP/2: answers with the version, the length of the body and the `host`, or with 1,000 headers.
+/// HTTP/2: responds with the version, the length of the body and the `host`, or with 1,000 headers.
 async fn http2() -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
     let (acceptor, seen) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]), Arc::clone(&requests));

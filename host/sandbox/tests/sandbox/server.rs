@@ -143,7 +143,7 @@ pub(super) async fn request_of(stream: &mut (impl AsyncReadExt + Unpin)) -> Opti
 }
 
 impl Server {
-    /// Answers every request of every connection with what `response` makes of it, and keeps connections open.
+    /// Responds to every request of every connection with what `response` makes of it, and keeps connections open.
     pub(super) async fn serving(response: impl Fn(&str, &[u8]) -> Vec<u8> + Send + Sync + 'static) -> Self {
         let response = Arc::new(response);
         Self::doing(move |mut stream, closed_tx| {

@@ -14,10 +14,10 @@ use crate::WorkerOptions;
 use crate::attempt::{record, run};
 use crate::state::PoolState;
 
-/// How often to look for jobs while nothing says that there are any: the clock may have been set.
+/// How often to poll for jobs while nothing says that there are any: the clock may have been set.
 const RECHECK: Duration = Duration::from_secs(5);
 
-/// The pause before another look if the last one has not seen every due job.
+/// The pause before the next poll if the last one has not seen every due job.
 const SOON: Duration = Duration::from_millis(10);
 
 /// What a worker asks for.
@@ -117,7 +117,7 @@ impl ExternalClaims {
         }
     }
 
-    /// Claims what may run now. If that is nothing, the time until it is worth another look is returned too.
+    /// Claims what may run now. If that is nothing, the time until it is worth polling again is returned too.
     async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<(Option<Granted>, Duration), StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
         let claim = Claim {

@@ -6,7 +6,7 @@ use jobq_sandbox::{StartedStep, StepError, StepLimits};
 use super::workers::{ExternalWorkers, Over};
 use crate::machine::steps::{Begin, StepCache};
 
-/// The answer to a call about a step.
+/// The response to a call about a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepResponse<T> {
     /// It is written, or was before.
@@ -39,7 +39,7 @@ impl ExternalWorkers {
             Err(error) => return Ok(StepResponse::Refused(reason(&error))),
         };
         if started.interrupted > 0 {
-            // This attempt may have begun it before, and repeat the call because the answer was lost.
+            // This attempt may have begun it before, and repeat the call because the response was lost.
             let steps = self.pool.store.steps(&job.id).await?;
             let step = steps.iter().find(|step| step.name == name);
             started.interrupted = step.map_or(0, |step| step.interrupted(Some(lease.token)));

@@ -139,7 +139,7 @@ impl ExternalWorkers {
         Ok(Reported::Recorded)
     }
 
-    /// Ends an attempt. A report that is repeated, because its answer was lost, is answered like the first.
+    /// Ends an attempt. A report that is resent because its response was lost gets the same response.
     ///
     /// # Errors
     /// When the store fails: nothing was recorded.
@@ -180,7 +180,7 @@ impl ExternalWorkers {
     }
 }
 
-/// The answer to a report about an attempt that has ended: the same as before if this report has ended it.
+/// The response to a report about an attempt that has ended: the same as before if this report has ended it.
 fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     let reported = match report {
         Report::Completed(..) => Outcome::Completed,

@@ -22,7 +22,7 @@ pub trait Handlers: Send + Sync + 'static {
     /// The handler of `job_type`. A running attempt keeps the one it started with.
     fn current(&self, job_type: &str) -> Option<Arc<dyn Handler>>;
 
-    /// Changes whenever the answers of the other methods may have changed.
+    /// Changes whenever the results of the other methods may have changed.
     fn changes(&self) -> watch::Receiver<u64>;
 
     /// The newest version of each type for which [`admit`](Self::admit) decides which versions serve. By default there is none.

@@ -44,7 +44,7 @@ pub(crate) struct Capacity {
 /// An event for the state machine.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// The claim with this number was answered. `None`: it failed.
+    /// The response to the claim with this number. `None`: it failed.
     Claimed(u64, Option<Claims>),
     /// The parked claim with this number was withdrawn before it took any job.
     Withdrawn(u64),
@@ -142,7 +142,7 @@ pub(crate) struct Dispatch {
     running: usize,
     ready: usize,
     pending: Pending,
-    /// The number of claims so far. Each has its number, so that its answer can be told from others.
+    /// The number of claims so far. Each has its number, so that its response can be told from others.
     claims: u64,
     /// The number of jobs claimed so far.
     positions: u64,
@@ -280,7 +280,7 @@ impl Dispatch {
         }
     }
 
-    /// Updates the backlog of the claimed types from an answer. `is_current`: the queue has not changed since the claim.
+    /// Updates the backlog of the claimed types from a response. `is_current`: the queue has not changed since the claim.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
         let (min_poll, max_poll) = self.capacity.poll;
         if !claims.jobs.is_empty() {
@@ -529,7 +529,7 @@ mod tests {
             }
         }
 
-        /// Answers a claim with `count` jobs of a type, and returns the next actions.
+        /// Responds to a claim with `count` jobs of a type, and returns the next actions.
         fn reply(&mut self, number: u64, name: &str, count: usize) -> Vec<Action> {
             let exhausted = self.exhausted(name, count);
             let jobs = (0..count).map(|_| self.job(name)).collect();

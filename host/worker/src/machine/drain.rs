@@ -7,7 +7,7 @@
 /// What to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Nothing; look again after the next event.
+    /// Nothing; check again after the next event.
     Wait,
     /// Claim once more.
     Claim,

@@ -29,7 +29,7 @@ pub(crate) enum Decision {
     Advance(HookState, Option<Message>),
 }
 
-/// `oldest_due`: for how long the oldest due job of each type has been due; `None` if nobody has looked yet.
+/// `oldest_due`: for how long the oldest due job of each type has been due; `None` if nobody has polled yet.
 pub(crate) fn decide(
     hook: &HookOptions,
     pending: &PendingHookEvents,
@@ -163,7 +163,7 @@ mod tests {
         let reported = HookState { last_at: Some(NOW), is_late: true, ..state };
         assert_eq!(poll(state, 5), Decision::Advance(reported, Some(late)));
         assert_eq!(poll(reported, 60), Decision::Idle);
-        assert_eq!(decide(&hook(), &pending_events(reported, vec![]), None), Decision::Idle, "nobody has looked");
+        assert_eq!(decide(&hook(), &pending_events(reported, vec![]), None), Decision::Idle, "nobody has polled");
         assert_eq!(poll(reported, 1), Decision::Advance(HookState { is_late: false, ..reported }, None));
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct Decision {
 /// What the daemon has to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
-    /// Store that this is the newest version of its type. Then look again.
+    /// Store that this is the newest version of its type. Then poll again.
     Activate(JobType, Digest),
     /// Let these versions serve.
     Admit(JobType, Decision),
@@ -80,7 +80,7 @@ impl Trials {
         actions
     }
 
-    /// Whether another look may decide otherwise although no plugin and no setting has changed: a version is on trial, or it is
+    /// Whether another poll may decide otherwise although no plugin and no setting has changed: a version is on trial, or it is
     /// quarantined, from which `jobq plugin release` frees it.
     pub(crate) fn is_open(&self) -> bool {
         let is_good = |known: &Known| known.decision.as_ref().is_some_and(|it| it.state == VersionState::Good);

@@ -20,7 +20,7 @@ use crate::{HookOptions, WorkerOptions};
 /// How long changes of the queue are ignored after a poll, and the pause after an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
-/// The longest pause between two looks.
+/// The maximum poll interval.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The most jobs or versions that a message lists one by one.
@@ -63,7 +63,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     }
 }
 
-/// Tells a hook what is new, and returns when it is worth another look.
+/// Tells a hook what is new, and returns when it is worth polling again.
 async fn poll(
     pool: &PoolState,
     hook: &HookOptions,

@@ -8,10 +8,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::state::PoolState;
 
-/// How long changes of the queue are ignored after a look.
+/// How long changes of the queue are ignored after a poll.
 const COOLDOWN: Duration = Duration::from_millis(500);
 
-/// The longest pause between two looks.
+/// The maximum poll interval.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Follows the requests until it is cancelled.
@@ -22,7 +22,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
         written.mark_unchanged();
         match pool.store.is_quiet(&pool.worker).await {
             Ok(is_quiet) => set(&pool, is_quiet),
-            // The next look may succeed.
+            // The next poll may succeed.
             Err(error) => pool.stop_if_fatal(&error),
         }
         tokio::select! {

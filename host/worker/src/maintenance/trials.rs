@@ -17,7 +17,7 @@ use crate::machine::trials::{Action, Decision, Trials};
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 
-/// The pause between two looks at what other daemons have found out.
+/// How often to poll for what other daemons have found out.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Runs until it is cancelled.

@@ -178,7 +178,7 @@ impl Dispatcher {
         });
     }
 
-    /// If the claim was already taken, its answer is on the way.
+    /// If the claim was already taken, its response is on the way.
     fn withdraw(&mut self, number: u64) {
         if self.parked.take().is_some_and(|parked| parked.withdraw()) {
             self.machine.take(Event::Withdrawn(number), Instant::now());

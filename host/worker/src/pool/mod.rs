@@ -56,7 +56,7 @@ pub struct Pool {
 pub struct Waker(Arc<PoolState>);
 
 impl Waker {
-    /// Makes the pool look for due jobs now.
+    /// Makes the pool poll for due jobs now.
     pub fn wake(&self) {
         self.0.wake.notify_one();
     }

@@ -11,7 +11,7 @@ use crate::machine::schedule::{Decision, decide};
 
 const HISTORIES: u64 = 1_000;
 
-/// The most seconds for which no daemon looks, or by which the clock is set ahead. 100 slots are made up for.
+/// The most seconds for which no daemon polls, or by which the clock is set ahead. 100 slots are made up for.
 const OUTAGE: u64 = 40;
 
 /// After a larger step back, slots are repeated.
@@ -60,7 +60,7 @@ impl History {
         };
     }
 
-    /// Writes what a daemon has decided. If the answer is lost, it tries the same again later.
+    /// Writes what a daemon has decided. If the response is lost, it tries the same again later.
     fn write(&mut self, daemon: usize, is_reply_lost: bool) {
         let Some(tick) = self.daemons[daemon].take() else { return };
         if is_reply_lost {

@@ -90,7 +90,7 @@ pub(super) enum Input {
     Lock { pause: Duration },
     /// Every call to the store fails.
     Fail { pause: Duration },
-    /// Some answers of the store are lost after their commit.
+    /// Some responses from the store are lost after their commit.
     LoseReplies { pause: Duration },
     /// A daemon stops serving a type for a while.
     Unserve { daemon: usize, kind: usize, pause: Duration },

@@ -1,4 +1,4 @@
-//! Trials of plugin versions: several daemons notice new files, look at the versions table and run jobs, in any order.
+//! Trials of plugin versions: several daemons notice new files, poll the versions table and run jobs, in any order.
 //!
 //! Version 0 completes every job, the others crash on each.
 
@@ -21,7 +21,7 @@ const GOOD: Digest = Digest([0; 32]);
 
 const MAX_ATTEMPTS: u32 = 3;
 
-/// A look that leads to this many others doesn't end.
+/// A poll that triggers this many more is treated as an infinite loop.
 const MAX_POLLS: usize = 3;
 
 #[derive(Clone, Debug)]
@@ -155,7 +155,7 @@ impl World {
                 return;
             }
         }
-        panic!("{MAX_POLLS} looks were not enough");
+        panic!("{MAX_POLLS} polls were not enough");
     }
 
     fn states(&self) -> BTreeMap<Digest, VersionState> {

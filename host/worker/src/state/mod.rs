@@ -75,7 +75,7 @@ pub(crate) struct PoolState {
 pub(crate) enum DispatcherMessage {
     /// An event for its state machine.
     Event(Event),
-    /// The answer to a claim. Its leases hold at least until their length after `asked`.
+    /// The response to a claim. Its leases hold at least until their length after `asked`.
     Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
 }
 

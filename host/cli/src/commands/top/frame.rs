@@ -18,7 +18,7 @@ use crate::commands::status::{counted, paused};
 use crate::print::output::{Column, cell};
 use crate::print::{output, terminal};
 
-/// What a look has found.
+/// The result of one poll.
 pub(super) struct Facts {
     now: Timestamp,
     overview: Overview,

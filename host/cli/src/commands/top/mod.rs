@@ -37,7 +37,7 @@ pub(crate) struct Args {
     every: Duration,
 }
 
-/// The shortest time between two looks.
+/// The minimum poll interval.
 const MIN_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {

@@ -155,7 +155,7 @@ fn tcp_peers<'k>() -> Kind<'k, Vec<TcpGrant>> {
     })
 }
 
-/// A peer that the type may connect to: `host:port`, with `/tls` behind it if jobq speaks TLS.
+/// A peer that the type may connect to: `host:port`, with a `/tls` suffix if jobq speaks TLS.
 fn tcp_peer<'k>() -> Kind<'k, TcpGrant> {
     Kind::new(json!({ "type": "string", "pattern": "^[^/?#@]+:[0-9]+(/tls)?$" }), |setting| {
         let text = setting.text("a string such as \"db.example.com:5432\"")?;

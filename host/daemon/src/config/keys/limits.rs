@@ -39,7 +39,7 @@ fn count<'k>(expected: &'static str) -> Kind<'k, NonZeroU32> {
     integer(COUNT, expected).map(|count| u32::try_from(count).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN))
 }
 
-/// Starts in a time, such as `100/1m`.
+/// Starts per interval, such as `100/1m`.
 fn rate<'k>() -> Kind<'k, Rate> {
     Kind::new(json!({ "type": "string", "pattern": r"^\s*[0-9]+\s*/\s*[0-9].*$" }), |setting: &Setting<'_>| {
         let expected = "starts per interval, such as \"100/1m\"";

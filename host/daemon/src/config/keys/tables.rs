@@ -90,7 +90,7 @@ fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
     })
 }
 
-/// Reads `[worker]`: how much runs at once, and how the daemon looks for work.
+/// Reads `[worker]`: how much runs at once, and how the daemon polls for work.
 pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions) {
     let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
     section.key("concurrency", slots.help("\"auto\" is 4 for each core"), &mut options.concurrency);

@@ -1,4 +1,4 @@
-//! What changes jobs by hand: `PATCH` and `DELETE` of a job, retries and cancellations, of one job or of all that match a
+//! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job or of all that match a
 //! filter.
 
 use std::sync::Arc;

@@ -75,7 +75,7 @@ fn respond(stream: EventStream) -> Events {
 
 struct EventStream {
     app: Arc<App>,
-    /// One of the places for streams, free again when the client is gone.
+    /// A stream slot, released when the client disconnects.
     _permit: OwnedSemaphorePermit,
     source: Source,
 }

@@ -37,7 +37,7 @@ const COUNTED: usize = 10_000;
 /// The longest wait for the end of a job.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
-/// The most log lines of an answer.
+/// The maximum number of log lines in a response.
 const LINES: usize = 10_000;
 
 /// A page of jobs.

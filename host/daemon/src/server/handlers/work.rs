@@ -417,7 +417,7 @@ fn to_response(reported: Reported) -> Result<NoContent, Problem> {
     }
 }
 
-/// The answer to every request about a lease that is over.
+/// The response to every request about a lease that is over.
 pub(crate) fn lease_lost(over: Over) -> Problem {
     let why = match over {
         Over::Cancelled => "the job was cancelled",

@@ -1,4 +1,4 @@
-//! Describes the routes for `/openapi.json`: what each does, takes and answers. Bodies and responses come from the
+//! Describes the routes for `/openapi.json`: what each does, accepts and returns. Bodies and responses come from the
 //! handler's [`signature`].
 
 pub(super) mod signature;
@@ -27,7 +27,7 @@ pub(super) struct Operation {
     has_filter: bool,
     body: Option<MakeSchema>,
     response: Option<MakeSchema>,
-    /// The type of an answer that is no JSON.
+    /// The content type of a non-JSON response.
     text: Option<&'static str>,
     status: u16,
     /// What a client needs, if anything.
@@ -64,7 +64,7 @@ impl Operation {
         Self { role: None, ..self }
     }
 
-    /// Adds a parameter behind the `?`.
+    /// Adds a query parameter.
     pub(super) fn query(self, name: &str, about: &str) -> Self {
         self.parameter(name, "query", about)
     }
@@ -90,12 +90,12 @@ impl Operation {
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
-    /// The answer is a JSON value of this type.
+    /// The response is a JSON value of this type.
     fn responds_with<T: JsonSchema>(self) -> Self {
         Self { response: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
-    /// The answer is text of this type.
+    /// The response is text of this type.
     fn responds_with_text(self, text: &'static str) -> Self {
         Self { text: Some(text), ..self }
     }

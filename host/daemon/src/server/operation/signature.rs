@@ -2,7 +2,7 @@
 //!
 //! `Request`, `Response` and `StatusCode` deliberately implement none of these traits: a route whose handler hides its types
 //! doesn't compile. `aide` works the same way, but has a single schema generator, whereas requests and responses differ in which
-//! fields are required. `utoipa` needs responses declared by hand.
+//! fields are required. `utoipa` needs responses declared manually.
 
 use axum::Json;
 use axum::extract::{Path, State};

@@ -65,7 +65,7 @@ impl Client {
     }
 }
 
-/// Answers only clients with this role.
+/// Serves only clients with this role.
 pub(crate) async fn require(role: Role, request: Request, next: Next) -> Response {
     let client = request.extensions().get().unwrap_or(&Client::Anonymous);
     match client.check(role) {

@@ -82,7 +82,7 @@ fn is_own_name(host: &str, hosts: &[String]) -> bool {
     address.parse::<IpAddr>().is_ok() || name == "localhost" || name.ends_with(".localhost") || hosts.contains(&name)
 }
 
-/// A program that is no browser sends neither header.
+/// A non-browser client sends neither header.
 fn is_from_own_page(headers: &HeaderMap, host: &Authority) -> bool {
     match (headers.get(FETCH_SITE), headers.get(ORIGIN)) {
         (Some(site), _) => site == "same-origin",
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn other_sites_cannot_post() {
         let post = |more: &[(HeaderName, &str)]| status(&Method::POST, &[&[(HOST, "localhost:7440")], more].concat());
-        assert_eq!(post(&[]), 200, "no browser");
+        assert_eq!(post(&[]), 200, "a non-browser client");
         assert_eq!(post(&[(FETCH_SITE, "same-origin"), (ORIGIN, "http://localhost:7440")]), 200);
         assert_eq!(post(&[(ORIGIN, "http://localhost:7440")]), 200);
         for site in ["cross-site", "same-site", "none"] {

@@ -54,7 +54,7 @@ impl RequestKey {
         }
     }
 
-    /// The answers for jobs that the same request has added before; `None` if it hasn't.
+    /// The responses for jobs that the same request has added before; `None` if it hasn't.
     ///
     /// # Errors
     /// When another request had the same key.

@@ -35,7 +35,7 @@ const MAX_CONNECTIONS: usize = 512;
 /// How long a client may take for the head of a request, and how long a connection without a request stays open.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A client that takes nothing of an answer for this long is gone.
+/// A client that reads none of its response for this long is considered disconnected.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Bytes of the longest head of a request.
@@ -47,7 +47,7 @@ const MAX_HEADERS: usize = 64;
 /// The pause after no connection could be accepted, because the process has no descriptor left.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How long answers may take to reach their clients when the daemon stops.
+/// How long responses may take to reach their clients when the daemon stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Serves connections until `stop` is cancelled, through TLS while there is a certificate.
@@ -82,7 +82,7 @@ pub(crate) async fn accept(
     _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
 }
 
-/// A client, and what it needs to be answered.
+/// A client, and what is needed to serve it.
 struct Connection {
     peer: Peer,
     router: Router,
@@ -137,13 +137,13 @@ struct Connections(Mutex<BTreeMap<u64, Arc<Client>>>);
 
 #[derive(Default)]
 struct Client {
-    /// Whether a request of it is being answered.
+    /// Whether one of its requests is in flight.
     is_busy: AtomicBool,
     evicted: CancellationToken,
 }
 
 impl Connections {
-    /// A place for a new connection. If there is none, the oldest connection without a request loses its own; `None` if all have
+    /// A slot for a new connection. If there is none, the oldest connection without a request loses its own; `None` if all have
     /// one. So clients that never send a request can't keep others out.
     fn admit(self: &Arc<Self>) -> Option<ConnectionSlot> {
         let mut open = self.0.lock();
@@ -158,7 +158,7 @@ impl Connections {
     }
 }
 
-/// A place among the connections, free again when this is dropped.
+/// A connection slot, released on drop.
 struct ConnectionSlot {
     connections: Arc<Connections>,
     id: u64,
@@ -175,7 +175,7 @@ impl Drop for ConnectionSlot {
     }
 }
 
-/// Marks a client as busy from its request to the end of the answer.
+/// Marks a client as busy from its request to the end of the response.
 struct Busy(Arc<Client>);
 
 impl Busy {
@@ -191,7 +191,7 @@ impl Drop for Busy {
     }
 }
 
-/// The body of an answer.
+/// The body of a response.
 struct TrackedBody {
     body: Body,
     _busy: Busy,
@@ -229,7 +229,7 @@ mod tests {
         let new = connections.admit().unwrap();
         assert!(!slots[0].client.evicted.is_cancelled() && slots[1].client.evicted.is_cancelled());
         slots.remove(1);
-        assert_eq!(connections.0.lock().len(), MAX_CONNECTIONS, "the place of the evicted client was taken");
+        assert_eq!(connections.0.lock().len(), MAX_CONNECTIONS, "the evicted client's slot was reused");
         let all: Vec<Busy> = slots.iter().chain([&new]).map(|slot| Busy::new(slot.client.clone())).collect();
         assert!(connections.admit().is_none(), "everybody has a request");
         drop((all, busy, slots, new));

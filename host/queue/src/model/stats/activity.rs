@@ -21,7 +21,7 @@ pub struct Activity {
     pub fuel: u64,
     /// The most memory that an attempt used, in bytes.
     pub peak_memory: u64,
-    /// How long a job had been due that nobody had claimed, at most, whenever a daemon looked. Zero: none was due.
+    /// How long a job had been due that nobody had claimed, at most, whenever a daemon polled. Zero: none was due.
     pub oldest_due: Duration,
 }
 

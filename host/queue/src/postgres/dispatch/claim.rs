@@ -5,7 +5,7 @@
 //!
 //! Daemons claim at the same time: one skips what another is just leasing. Only types with limits, and those whose jobs have
 //! groups, are claimed by one daemon after the other (`gates`). Jobs with a group are leased one by one, because each may change
-//! whose turn is next ([`GroupRoundRobin`]).
+//! the round-robin position ([`GroupRoundRobin`]).
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -182,7 +182,7 @@ impl Wanted {
         leased.iter().for_each(|(_, job)| *started.entry(&job.job_type).or_default() += 1);
         for found in &mut self.open {
             let started = started.get(&found.want.job_type).copied().unwrap_or_default();
-            // Another daemon has taken the others, and there may be more behind them.
+            // Another daemon has taken the others, and there may be more after them.
             found.scan.is_exhausted &=
                 started == picked.iter().filter(|(name, _)| *name == found.want.job_type).count();
             if let Some(limited) = &mut found.limited {
@@ -192,7 +192,7 @@ impl Wanted {
         Ok(leased.into_iter().map(|(_, job)| job).collect())
     }
 
-    /// The result of the claim. Remembers whose turn is next.
+    /// The result of the claim. Remembers the round-robin position.
     async fn reply(self, db: &Session, jobs: Vec<Claimed>, present: &Present) -> Result<Claims> {
         let mut exhausted = self.closed;
         for found in self.open {
@@ -212,7 +212,7 @@ fn closed_until(db: &Session, job_type: &JobType, until: Option<Timestamp>, is_h
     Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(db.now())), is_held }
 }
 
-/// For a type at its limits. If it waits for its rate, looks whether a job is due.
+/// For a type at its limits. If it waits for its rate, checks whether a job is due.
 async fn limited_until(db: &Session, name: &JobType, until: Option<Timestamp>, present: &Present) -> Result<Exhausted> {
     let is_held = until.is_some() && {
         let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
@@ -272,7 +272,7 @@ impl TypeClaim {
         self.scan.first().into_iter().chain(first_of_groups).min()
     }
 
-    /// Leases the job whose turn it is; `None` if it can't be leased any more.
+    /// Leases the next job in round-robin order; `None` if it can't be leased any more.
     async fn lease_grouped(&mut self, db: &Session, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
         let Some(round_robin) = &mut self.round_robin else { return Ok(None) };
         let Some((head, usage)) = round_robin.take() else { return Ok(None) };

@@ -11,7 +11,7 @@ use crate::{JobType, Timestamp};
 
 /// The first due jobs of each type and priority, and the next one that is not due. Without locks: other claims see them too.
 ///
-/// `first` is the first job of a type at or behind a position, or of a higher priority. Its parts are read in order until one has
+/// `first` is the first job of a type at or after a position, or of a higher priority. Its parts are read in order until one has
 /// a job. The others are searched from there, so that dead index entries are read once.
 const FRONT: &str = r#"
 WITH RECURSIVE lanes AS (

@@ -81,12 +81,12 @@ impl GroupRoundRobin {
         }
     }
 
-    /// The job whose turn it is.
+    /// The next job in round-robin order.
     pub(crate) fn first(&self) -> Option<Head> {
         self.round_robin.first()
     }
 
-    /// Takes the job whose turn it is. Returns it with what its group used of its limits before.
+    /// Takes the next job in round-robin order. Returns it with its group's prior usage of its limits.
     pub(crate) fn take(&mut self) -> Option<(Head, Usage)> {
         self.round_robin.take()
     }

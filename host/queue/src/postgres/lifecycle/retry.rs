@@ -77,7 +77,7 @@ impl Found {
         if self.status.after(Event::Retry).is_none() {
             return Ok(Retried::Forbidden(self.status));
         }
-        // Whoever takes the key after this look makes the update fail.
+        // Whoever takes the key after this check makes the update fail.
         if let Some(key) = self.key.filter(|_| self.status.is_terminal())
             && let Some(holder) = enqueue::holder(db, &key).await?
         {

@@ -22,7 +22,7 @@ use crate::{ChangeCursor, StoreError};
 /// The time between two notifications. Other daemons hear of the first write at once.
 const PACE: Duration = Duration::from_millis(100);
 
-/// A number is taken from the sequence before its row is committed, so there are more looks after it has moved.
+/// A number is taken from the sequence before its row is committed, so the watcher polls again after it advances.
 const REPOLL_DELAYS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
 
 const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
@@ -46,7 +46,7 @@ impl ChangeWatcher {
         (watcher, Changes { sender, poll_requested, own: Arc::default(), is_dirty: Cell::default() })
     }
 
-    /// Waits for a change after `since`. Looks for writes of other programs every `poll`.
+    /// Waits for a change after `since`. Polls for writes by other processes every `poll`.
     pub(crate) async fn wait_for_change(
         &self,
         since: ChangeCursor,
@@ -129,7 +129,7 @@ impl Changes {
                     changes.own.notified().await;
                     let connection = link.lock().await.connection().await;
                     if let Ok(connection) = connection {
-                        // If this fails, the others notice the write when they look.
+                        // If this fails, the others notice the write when they poll.
                         _ = connection.batch(&notify).await;
                     }
                     sleep(PACE).await;
@@ -143,7 +143,7 @@ impl Changes {
                     Ok(connection) => self::last(&connection).await,
                     Err(error) => Err(error),
                 };
-                // Without notifications, any look may be the first after a change of another daemon.
+                // Without notifications, any poll may be the first after a change by another daemon.
                 if is_deaf && found.is_ok() {
                     self.changed();
                 }

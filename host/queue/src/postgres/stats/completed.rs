@@ -11,7 +11,7 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
 
-/// Completed jobs after the place, in the order of the index.
+/// Completed jobs after the watermark, in the order of the index.
 macro_rules! after_watermark {
     ($select:literal, $which:literal) => {
         concat!(
@@ -31,7 +31,7 @@ const COMPLETED: &str = concat!(
     ")"
 );
 
-/// Moves the place on to the last job that completed before `$1`, and adds the rows up.
+/// Advances the watermark to the last job that completed before `$1`, and adds the rows up.
 const ADVANCE_WATERMARK: &str = concat!(
     "WITH next AS MATERIALIZED (",
     after_watermark!("completed_at, seq", "AND completed_at < $1"),
@@ -44,7 +44,7 @@ SELECT (SELECT sum(completed) FROM old) + (SELECT count(*) FROM next),
 FROM old WHERE old.completed_at IS NOT NULL"#
 );
 
-/// Counts all jobs up to the place, if that was not done since `$1`.
+/// Counts all jobs up to the watermark, if that was not done since `$1`.
 const RECOUNT: &str = r#"
 WITH due AS (
   DELETE FROM "jobs__counted" WHERE EXISTS (SELECT 1 FROM "jobs__counted" WHERE recounted_at < $1)
@@ -55,7 +55,7 @@ SELECT (SELECT count(*) FROM "jobs" AS job WHERE status IN ('completed', 'dead',
   due.completed_at, due.seq, $2
 FROM due WHERE due.completed_at IS NOT NULL"#;
 
-/// The place stays this far behind the clock, so that the jobs of transactions that are under way come after it.
+/// The watermark stays this far behind the clock, so that the jobs of transactions that are under way come after it.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// How often the number is corrected.
@@ -66,7 +66,7 @@ pub(crate) async fn completed(db: &Session) -> Result<u64> {
     Ok(db.first(COMPLETED, &[], |found| row::u64(found, 0)).await?.unwrap_or_default())
 }
 
-/// Moves the place on. Only one daemon may do so at a time.
+/// Advances the watermark. Only one daemon may do so at a time.
 pub(crate) async fn count(db: &Session) -> Result<()> {
     db.execute(ADVANCE_WATERMARK, &[&db.now().before(MARGIN)]).await?;
     db.execute(RECOUNT, &[&db.now().before(RECOUNT_INTERVAL), &db.now()]).await.map(drop)

@@ -43,7 +43,7 @@ pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connectio
     })
 }
 
-/// Takes the place of the write connection where nothing may be written.
+/// Replaces the write connection when writes aren't allowed.
 fn reader(options: &QueueOptions) -> Result<Connection, OpenError> {
     let connection = read_only(&options.database)?;
     migrations::migrate(&connection, &options.table, OpenMode::ReadOnly, &LockWait::to_open(options.busy_timeout))?;

@@ -179,7 +179,7 @@ impl Wanted<Opening> {
 }
 
 impl Wanted<TypeClaim> {
-    /// The result of the claim. Remembers whose turn is next.
+    /// The result of the claim. Remembers the round-robin position.
     fn reply(self, db: &Session<'_>, jobs: Vec<Claimed>, present: Present) -> Result<Claims> {
         let mut exhausted = self.closed;
         for found in self.open {
@@ -196,7 +196,7 @@ fn closed_until(db: &Session<'_>, job_type: &JobType, until: Option<Timestamp>, 
     Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(db.now())), is_held }
 }
 
-/// For a type at its limits. If it waits for its rate, looks whether a job is due.
+/// For a type at its limits. If it waits for its rate, checks whether a job is due.
 fn limited_until(db: &Session<'_>, name: &JobType, until: Option<Timestamp>, present: Present) -> Result<Exhausted> {
     let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
     let is_held = until.is_some() && {

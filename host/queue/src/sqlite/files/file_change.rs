@@ -12,9 +12,9 @@ pub(crate) struct FileStamp {
     pub(crate) size: u64,
 }
 
-/// One look at the file, and at the log before and after it.
+/// A snapshot of the file, and of the log before and after it.
 ///
-/// The order matters. A checkpoint that wrote to the file before this look and after an earlier one ended either before
+/// The order matters. A checkpoint that wrote to the file before this snapshot and after an earlier one ended either before
 /// `after` was read, and shows, or is still running.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileSnapshot {
@@ -77,7 +77,7 @@ mod tests {
             self.directory.path().join("queue.db")
         }
 
-        /// A commit of ours that writes `pages` pages, and the look after it.
+        /// A commit of ours that writes `pages` pages, and the snapshot after it.
         fn commit_and_poll(&mut self, pages: i64) -> bool {
             let row = "x".repeat(4000);
             self.ours.execute("DELETE FROM ours", []).unwrap();
@@ -98,7 +98,7 @@ mod tests {
         assert!(std::process::Command::new("cp").args([backup, database]).status().unwrap().success());
     }
 
-    /// What another program may do between two looks: write, give pages back, checkpoint in every way.
+    /// What another program may do between polls: write, give pages back, checkpoint in every way.
     const EXTERNAL_WRITES: [&str; 9] = [
         "PRAGMA wal_checkpoint(PASSIVE)",
         "PRAGMA wal_checkpoint(FULL)",

@@ -58,7 +58,7 @@ fn schedule(row: &Row<'_>) -> Result<Schedule> {
     })
 }
 
-/// The answer if the queue has exactly these schedules.
+/// The result if the queue has exactly these schedules.
 pub(crate) fn precheck(db: &Session<'_>, specs: &[ScheduleSpec]) -> Result<Option<ScheduleChanges>> {
     let changes = ScheduleChanges::between(&db.all(ALL, [], schedule)?, specs);
     Ok(changes.is_empty().then_some(changes))

@@ -109,7 +109,7 @@ pub(crate) struct SortKey {
     pub(crate) scheduled_at: Option<Timestamp>,
 }
 
-/// The places of those jobs that are in one of the states and of the type of the filter.
+/// The sort keys of the given jobs that match the filter's states and type.
 pub(crate) fn sort_keys(
     db: &Session<'_>,
     filter: &Filter,

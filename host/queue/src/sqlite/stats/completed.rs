@@ -45,16 +45,16 @@ UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, comple
 const CORRECT: &str = r#"
 UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#;
 
-/// The place stays this far behind the clock, so that no job completes before it if the clock is set back a little.
+/// The watermark stays this far behind the clock, so that no job completes before it if the clock is set back a little.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// The most jobs that one call counts: some milliseconds.
 const MAX_COUNTED: i64 = 20_000;
 
-/// A place in the index: `completed_at` and `seq`.
+/// A position in the index: `completed_at` and `seq`.
 type Watermark = (i64, i64);
 
-/// Moves the place on. Returns whether there is more to count.
+/// Advances the watermark. Returns whether there is more to count.
 pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
     let jobs = next(db, counted(db)?.watermark, MAX_COUNTED)?;
     if let Some((_, (completed_at, seq))) = jobs.last() {
@@ -64,7 +64,7 @@ pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
     Ok(jobs.len() as i64 == MAX_COUNTED)
 }
 
-/// Whether the place can move on.
+/// Whether the watermark can advance.
 pub(crate) fn is_behind(db: &Session<'_>) -> Result<bool> {
     Ok(!next(db, counted(db)?.watermark, 1)?.is_empty())
 }
@@ -115,7 +115,7 @@ fn counted(db: &Session<'_>) -> Result<Counted> {
     Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
 }
 
-/// The jobs after a place, and whether each is counted as enqueued.
+/// The jobs after a watermark, and whether each is counted as enqueued.
 fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<Vec<(bool, Watermark)>> {
     let until = db.now().before(MARGIN).as_millis();
     let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));

@@ -6,7 +6,7 @@ use crate::model::stats::activity::Tally;
 use crate::sqlite::db::session::Session;
 use crate::{Activities, Timestamp};
 
-/// Jobs that were not counted yet, in order of insertion, and whether the place up to which completed jobs are counted includes
+/// Jobs that were not counted yet, in order of insertion, and whether the watermark of completed jobs includes
 /// them: another program may insert a job that has long been completed.
 const NEW: &str = r#"
 SELECT seq, type, created_at,

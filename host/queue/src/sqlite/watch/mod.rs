@@ -27,7 +27,7 @@ use crate::{ChangeCursor, StoreError};
 /// Changes whenever another connection commits. Read from shared memory in about 3 µs.
 const DATA_VERSION: &str = "PRAGMA data_version";
 
-/// The pause after a failed look; doubled after each further one.
+/// The pause after a failed poll; doubled after each further one.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
@@ -146,7 +146,7 @@ impl PersistentError {
 }
 
 impl WatchLoop {
-    /// Looks when it is time to, until the handle is closed. Sleeps while there are no requests.
+    /// Polls on schedule, until the handle is closed. Sleeps while there are no requests.
     fn run(mut self) {
         while self.take_requests() {
             let Some(intervals) = self.intervals() else {

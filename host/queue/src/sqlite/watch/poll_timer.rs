@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-/// The delays before the looks that follow a write. The disk may take its time between the write and the commit.
+/// The delays before the polls that follow a write. The disk may take its time between the write and the commit.
 const DELAYS: [Duration; 11] = [
     Duration::from_micros(300),
     Duration::from_micros(500),
@@ -34,7 +34,7 @@ const MAX_BACKOFF: Duration = Duration::from_millis(10);
 /// After this many changes without a write event, events are not trusted.
 const MAX_MISSED: u32 = 3;
 
-/// The time between regular looks.
+/// The time between regular polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PollIntervals {
     /// If write events are not available or not reliable.
@@ -52,7 +52,7 @@ pub(crate) enum WriteEvents {
     Unreliable,
 }
 
-/// The state between two looks.
+/// The state between polls.
 #[derive(Debug)]
 pub(crate) struct PollTimer {
     /// Whether write events are available and reliable.
@@ -89,7 +89,7 @@ impl PollTimer {
         }
     }
 
-    /// When to look next.
+    /// When to poll next.
     pub(crate) fn due(&self, intervals: PollIntervals, now: Instant) -> Instant {
         let interval = if self.watched { intervals.watched } else { intervals.polled };
         let polled = self.polled.and_then(|polled| polled.checked_add(interval));
@@ -154,7 +154,7 @@ impl PollTimer {
         self.step = step.filter(|_| delay.is_some()).map(|step| step + 1);
     }
 
-    /// A look failed: the next one is after `pause`.
+    /// A poll failed: the next one is after `pause`.
     pub(crate) fn failed(&mut self, now: Instant, pause: Duration) {
         self.step = None;
         self.pause = None;
@@ -173,10 +173,10 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    /// A timer that has looked once at `now` and is idle.
+    /// A timer that has polled once at `now` and is idle.
     fn idle(now: Instant) -> PollTimer {
         let mut timer = PollTimer::new(true);
-        assert_eq!(timer.due(INTERVALS, now), now, "the first look is at once");
+        assert_eq!(timer.due(INTERVALS, now), now, "the first poll is immediate");
         timer.polled(now, false, true);
         timer.polled(now + ms(1), false, false);
         assert!(timer.waits_for_writes());
@@ -238,7 +238,7 @@ mod tests {
         timer.polled(due, false, false);
         let due = timer.due(INTERVALS, start);
         timer.polled(due, true, true);
-        assert_eq!(timer.due(INTERVALS, start) - due, ms(1), "after an idle look it is quick again");
+        assert_eq!(timer.due(INTERVALS, start) - due, ms(1), "after an idle poll it is quick again");
     }
 
     #[test]
@@ -251,7 +251,7 @@ mod tests {
         assert!(timer.due.is_some(), "the write may belong to another commit");
         timer.polled(timer.due(INTERVALS, start), false, false);
         timer.written(start + ms(20));
-        assert!(timer.due(INTERVALS, start) < start + ms(21), "and a new write is looked at just as quickly");
+        assert!(timer.due(INTERVALS, start) < start + ms(21), "and a new write triggers a poll just as quickly");
     }
 
     #[test]

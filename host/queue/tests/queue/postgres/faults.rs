@@ -167,7 +167,7 @@ async fn a_commit_without_a_reply_is_neither_lost_nor_repeated() {
     }
     proxy.cut_next(Cut::Reply);
     let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
-    assert_eq!(claimed.len(), 4, "the answer has the jobs that were leased before the connection was lost");
+    assert_eq!(claimed.len(), 4, "the response has the jobs that were leased before the connection was lost");
     for (claimed, cut) in claimed.iter().zip([Cut::Request, Cut::Reply]) {
         proxy.cut_next(cut);
         assert_eq!(store.complete(receipt(claimed), "done".into(), vec![]).await.unwrap(), AttemptWrite::Done);

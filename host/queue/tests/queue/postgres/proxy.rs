@@ -17,7 +17,7 @@ const COMMIT: &[u8] = b"Q\0\0\0\x0bCOMMIT\0";
 pub(super) enum Cut {
     /// The connection is lost before it reaches the server.
     Request,
-    /// The server commits, and the connection is lost before its answer arrives.
+    /// The server commits, and the connection is lost before its response arrives.
     Reply,
 }
 

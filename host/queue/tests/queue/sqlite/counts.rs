@@ -39,7 +39,7 @@ async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
     assert_eq!(completed(&store).await, 30_000);
 
     insert(&external, 500, later - HOUR.as_millis() as i64);
-    assert_eq!(completed(&store).await, 30_500, "before the place up to which jobs are counted");
+    assert_eq!(completed(&store).await, 30_500, "before the watermark");
     external.execute("DELETE FROM jobs WHERE seq > 30400 OR seq <= 200", []).unwrap();
     assert_eq!(completed(&store).await, 30_200);
     run_upkeep(&store).await;

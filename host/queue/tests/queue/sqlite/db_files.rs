@@ -86,7 +86,7 @@ async fn waiting_for_a_change_ends_when_a_file_is_lost() {
         tokio::pin!(change);
         assert!(timeout(Duration::from_millis(20), &mut change).await.is_err());
         fs::remove_file(file.path().with_extension(format!("db{suffix}"))).unwrap();
-        let outcome = timeout(Duration::from_secs(60), change).await.expect("nobody looked");
+        let outcome = timeout(Duration::from_secs(60), change).await.expect("nobody polled");
         assert!(matches!(outcome, Err(StoreError::Gone(_))), "{suffix}: {outcome:?}");
     }
 }

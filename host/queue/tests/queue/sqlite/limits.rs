@@ -1,4 +1,4 @@
-//! Limits and groups in a file: rows of foreign programs, and rows that nobody needs any more.
+//! Limits and groups in a file: rows written by other processes, and rows that nobody needs any more.
 
 use std::time::Duration;
 

@@ -21,7 +21,7 @@ use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
-/// A directory for a database that stores and foreign programs open.
+/// A directory for a database that stores and other processes open.
 pub(crate) struct File {
     directory: TempDir,
 }

@@ -129,7 +129,7 @@ async fn external_commits_are_noticed_without_polling() {
     external.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0").unwrap();
     let mut seen = ChangeCursor::default();
     for size in (0..40).map(|round| round * 50) {
-        // Otherwise the looks that follow a new request or a change might find it.
+        // Otherwise the polls that follow a new request or a change might find it.
         let change = loop {
             let mut change = Box::pin(store.wait_for_change(seen, NEVER, NEVER));
             match timeout(Duration::from_millis(150), &mut change).await {
@@ -142,7 +142,7 @@ async fn external_commits_are_noticed_without_polling() {
             external.execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
         }
         external.execute_batch("COMMIT").unwrap();
-        seen = timeout(Duration::from_secs(60), change).await.expect("nobody looked").unwrap();
+        seen = timeout(Duration::from_secs(60), change).await.expect("nobody polled").unwrap();
     }
 }
 

@@ -58,7 +58,7 @@ async fn a_dropped_call_misses_nothing() {
     for _ in 0..50 {
         queue.add(job("work")).await;
         for _ in 0..3 {
-            // A notification could be lost between the look and the reply.
+            // A notification could be lost between the poll and the reply.
             let micros = fastrand::u64(0..300);
             if let Ok(change) =
                 timeout(Duration::from_micros(micros), queue.store.wait_for_change(seen, NEVER, NEVER)).await

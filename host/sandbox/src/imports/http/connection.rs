@@ -67,7 +67,7 @@ pub(super) struct NoResponse {
     pub(super) error: hyper::Error,
     /// The request, if nothing of it was written.
     pub(super) unsent: Option<Request<RequestBody>>,
-    /// Whether the server has answered anything.
+    /// Whether the server has sent any response.
     pub(super) received: bool,
 }
 

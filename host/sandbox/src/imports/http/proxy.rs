@@ -6,7 +6,7 @@ use tokio::net::TcpStream;
 use super::errors::{Failure, SendError};
 use crate::grants::origin::{HttpProxy, Origin};
 
-/// Bytes of the answer to CONNECT.
+/// The maximum size in bytes of the response to CONNECT.
 const MAX_HEAD: usize = 8 << 10;
 
 /// Asks the proxy at the other end of `tcp` for a tunnel to `origin`.

@@ -106,7 +106,7 @@ impl Connection {
 
     /// Ready once there is something to read, or nothing will follow.
     fn poll_received(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        // The peer may wait for the rest before it answers.
+        // The peer may wait for the rest before it responds.
         _ = self.poll_sent(context);
         if !self.received.is_empty() || !matches!(self.receiving, Direction::Open) {
             return Poll::Ready(());

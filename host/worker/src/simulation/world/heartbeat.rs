@@ -25,7 +25,7 @@ impl World<'_> {
         }
     }
 
-    /// A renewal was answered.
+    /// The response to a renewal.
     pub(super) fn renewed(&mut self, daemon: usize, asked: Instant, leases: &[Lease], stale: Option<Vec<StaleLease>>) {
         let Some(process) = &mut self.daemons[daemon] else { return };
         if stale.is_some() {
@@ -36,7 +36,7 @@ impl World<'_> {
         self.checked(daemon, stale);
     }
 
-    /// The question which leases are stale was answered.
+    /// The response to the query for stale leases.
     pub(super) fn checked(&mut self, daemon: usize, stale: Option<Vec<StaleLease>>) {
         let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return };
@@ -47,7 +47,7 @@ impl World<'_> {
         self.after_check(daemon);
     }
 
-    /// A rescue was answered: how many jobs were rescued, and whether any job runs now.
+    /// The response to a rescue: how many jobs were rescued, and whether any job runs now.
     pub(super) fn rescued(&mut self, daemon: usize, reply: Option<(usize, bool)>) {
         let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return };

@@ -108,7 +108,7 @@ pub(super) struct World<'s> {
     /// When the clock was last set twice within the length of a lease. If the second time undoes the first before the next
     /// heartbeat, no daemon can notice, and leases granted in between are wrong.
     clock_swung_at: Option<Instant>,
-    /// Jobs that a daemon has claimed without receiving the answer.
+    /// Jobs that a daemon has claimed without receiving the response.
     orphans: BTreeSet<Id>,
     /// Until when each type is paused, by the wall clock.
     paused_until: [Timestamp; TYPES.len()],

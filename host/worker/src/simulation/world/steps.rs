@@ -114,7 +114,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// The store has answered; `None` if the call failed or its answer was lost.
+    /// The store has responded; `None` if the call failed or its response was lost.
     pub(super) fn on_step_reply(
         &mut self,
         daemon: usize,

@@ -15,7 +15,7 @@ pub(super) enum Call {
     Step(Box<StepCall>),
 }
 
-/// The answer to a call. `None`: it failed.
+/// The response to a call. `None`: it failed.
 pub(super) enum Reply {
     Claim(u64, Instant, Option<Claims>),
     Renew(Instant, Vec<Lease>, Option<Vec<StaleLease>>),
@@ -53,7 +53,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Executes a call if it `runs`. Returns the answer, which is lost unless `has_reply`, and whether the queue changed.
+    /// Executes a call if it `runs`. Returns the response, which is lost unless `has_reply`, and whether the queue changed.
     fn transact(&mut self, asked: Instant, call: Call, runs: bool, has_reply: bool) -> Result<(Reply, bool), String> {
         let now = self.timestamp();
         Ok(match call {
