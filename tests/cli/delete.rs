@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::standing;
+use super::fixture;
 use crate::project::TestProject;
 
 fn rows(project: &TestProject, table: &str) -> i64 {
@@ -11,7 +11,7 @@ fn rows(project: &TestProject, table: &str) -> i64 {
 
 #[test]
 fn finished_and_waiting_jobs_are_deleted_by_id_with_their_attempts_and_logs() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let ids = [&jobs.pending, &jobs.completed, &jobs.failed, &jobs.dead, &jobs.cancelled];
     let output = project.jobq(&[&["delete"][..], &ids.map(String::as_str)].concat());
     assert_eq!((output.code, output.stdout.as_str()), (0, ""), "{output:?}");
@@ -22,7 +22,7 @@ fn finished_and_waiting_jobs_are_deleted_by_id_with_their_attempts_and_logs() {
 
 #[test]
 fn a_running_job_is_refused() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let output = project.jobq(&["delete", &jobs.running, "nobody", &jobs.dead]);
     assert_eq!(output.code, 4, "the first error decides: {output:?}");
     assert!(output.stderr.contains(&format!("`jobq cancel {}`", jobs.running)), "{output:?}");
@@ -34,7 +34,7 @@ fn a_running_job_is_refused() {
 
 #[test]
 fn a_filter_takes_finished_jobs_unless_it_names_other_states() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let json = |args: &[&str]| -> Value {
         let output = project.jobq(&[args, &["-o", "json"]].concat());
         assert_eq!(output.code, 0, "{output:?}");
@@ -53,7 +53,7 @@ fn a_filter_takes_finished_jobs_unless_it_names_other_states() {
 
 #[test]
 fn a_job_that_the_application_refers_to_is_kept() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let refer =
         format!("CREATE TABLE invoices (job TEXT REFERENCES jobs(id)); INSERT INTO invoices VALUES ('{}')", jobs.dead);
     project.sql().execute_batch(&refer).unwrap();

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::standing;
+use super::fixture;
 use crate::project::TestProject;
 
 /// The example object of each heading.
@@ -58,7 +58,7 @@ fn first(project: &TestProject, args: &[&str]) -> Value {
 
 #[test]
 fn every_documented_object_has_the_keys_that_are_printed() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let running = TestProject::new("");
     running.plugin("echo", "echo");
     running.enqueue("echo", "1", &["--in", "1h"]);
@@ -133,7 +133,7 @@ const ONLY_SHOWN: [&str; 5] = ["attempts_log", "steps", "parents", "children", "
 
 #[test]
 fn a_job_has_the_same_keys_wherever_it_is_printed() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let mut shown = one(&project, &["show", &jobs.running]);
     for key in ONLY_SHOWN {
         assert_eq!(shown.as_object_mut().unwrap().remove(key), Some(Value::Array(vec![])), "{key}");

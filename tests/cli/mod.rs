@@ -2,14 +2,15 @@
 
 mod backup;
 mod bench;
+mod broken_pipe;
 mod check;
-mod closed;
 mod delete;
 mod demo;
 mod dependencies;
 mod docs;
 mod enqueue;
 mod errors;
+mod fixture;
 mod follow;
 mod full_disk;
 mod init;
@@ -20,7 +21,6 @@ mod plugin;
 mod plugin_steps;
 mod read;
 mod read_only;
-mod standing;
 mod terminal;
 mod transcript;
 mod wait;

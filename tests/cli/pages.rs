@@ -48,7 +48,7 @@ fn each_command_has_a_manual_page() {
     let help: Vec<_> =
         fs::read_dir(project.path("man/man1")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     // Commands that `--help` does not list have no page.
-    let is_internal = |name: &str| name.contains("help") || name.contains("foreign-writer");
+    let is_internal = |name: &str| name.contains("help") || name.contains("external-writer");
     assert!(help.iter().all(|name| !is_internal(&name.to_string_lossy())), "{help:?}");
 }
 

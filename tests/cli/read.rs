@@ -9,7 +9,7 @@ use std::process::Stdio;
 use jobq_harness::eventually;
 use serde_json::Value;
 
-use super::standing;
+use super::fixture;
 use crate::project::TestProject;
 
 #[test]
@@ -125,7 +125,7 @@ fn what_is_claimed_ahead_is_pending_for_readers() {
 
 #[test]
 fn a_list_takes_several_states_an_order_and_prints_ids_alone() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let ids = |args: &[&str]| -> Vec<String> {
         let output = project.jobq(&[&["list", "-q"][..], args].concat());
         assert_eq!(output.code, 0, "{output:?}");

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use jobq_harness::skip;
 
-use super::standing;
+use super::fixture;
 use crate::project::{CommandOutput, JOBQ, TestProject};
 
 /// A user who owns no files.
@@ -28,8 +28,8 @@ fn as_other_user(project: &TestProject, args: &[&str]) -> CommandOutput {
 }
 
 /// A queue that others may read and not write.
-fn readable() -> (TestProject, standing::Standing) {
-    let (project, jobs) = standing::project();
+fn readable() -> (TestProject, fixture::FixtureJobs) {
+    let (project, jobs) = fixture::project();
     for (name, mode) in [("", 0o755), ("plugins", 0o755), ("jobq.toml", 0o644), ("jobq.db", 0o644)] {
         set_mode(&project, name, mode);
     }

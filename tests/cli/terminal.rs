@@ -11,7 +11,7 @@ use jobq_harness::eventually;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
 
-use super::standing;
+use super::fixture;
 use crate::project::TestProject;
 
 /// A command whose stdout and stderr are a terminal.
@@ -79,7 +79,7 @@ fn seen(project: &TestProject, args: &[&str], columns: u16, colour: bool) -> Str
 /// What the commands print on terminals of several widths. The ids are the same in every run.
 #[test]
 fn tables_fit_the_terminal() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let ids = [&jobs.cancelled, &jobs.dead, &jobs.completed, &jobs.failed, &jobs.running, &jobs.pending];
     for (at, id) in ids.iter().enumerate() {
         let fixed = format!("0193a5c{at}-7f3b-7c1e-9d0a-3f6b8c2d4e10");
@@ -112,7 +112,7 @@ fn tables_fit_the_terminal() {
 
 #[test]
 fn top_shows_the_queue_until_it_is_told_to_stop_and_restores_the_terminal() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let seen = on_terminal(&mut project.command(&["top", "--every", "200ms"]), 120);
     seen.await_text("no daemon runs");
     seen.await_text(&jobs.running);
@@ -153,7 +153,7 @@ fn shortened_ids_still_name_one_job_each() {
 
 #[test]
 fn states_have_colour_on_a_terminal_unless_it_is_unwanted() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let plain = seen(&project, &["list"], 140, false);
     let coloured = seen(&project, &["list"], 140, true);
     assert!(!plain.contains('\u{1b}'), "{plain:?}");

@@ -8,7 +8,7 @@ use std::fs;
 
 use jobq_harness::guest;
 
-use super::standing;
+use super::fixture;
 use crate::project::{CommandOutput, TestProject};
 
 /// Commands and what they said.
@@ -140,7 +140,7 @@ fn every_command_has_examples_in_its_help() {
 
 #[test]
 fn tables() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let mut transcript = Transcript::of(&project);
     transcript.run(&["status"]);
     transcript.run(&["status", "--types"]);
@@ -160,7 +160,7 @@ fn tables() {
 
 #[test]
 fn why() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let due = project.enqueue("report", "{}", &[]);
     let mut transcript = Transcript::of(&project);
     for id in [&jobs.pending, &jobs.failed, &jobs.running, &jobs.completed, &jobs.dead, &jobs.cancelled, &due] {
@@ -173,7 +173,7 @@ fn why() {
 
 #[test]
 fn json() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let mut transcript = Transcript::of(&project);
     transcript.run(&["status", "-o", "json"]);
     transcript.run(&["show", &jobs.dead, "-o", "json"]);
@@ -220,7 +220,7 @@ fn enqueue() {
 
 #[test]
 fn retry_and_cancel() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     let mut transcript = Transcript::of(&project);
     transcript.run(&["retry"]);
     transcript.run(&["retry", "--dry-run"]);
@@ -246,7 +246,7 @@ fn retry_and_cancel() {
 
 #[test]
 fn pause_and_resume() {
-    let (project, _) = standing::project();
+    let (project, _) = fixture::project();
     let mut transcript = Transcript::of(&project);
     transcript.run(&["pause"]);
     transcript.run(&["pause", "sendemail"]);
@@ -268,7 +268,7 @@ fn pause_and_resume() {
 
 #[test]
 fn cleanup() {
-    let (project, _) = standing::project();
+    let (project, _) = fixture::project();
     let mut transcript = Transcript::of(&project);
     transcript.run(&["cleanup", "--status", "pending"]);
     transcript.run(&["cleanup", "--older-than", "yesterday"]);

@@ -103,7 +103,7 @@ impl AttemptHandle {
     }
 
     /// Whether the guest has computed for about 10 ms, waits not included.
-    pub fn has_computed_long(&self) -> bool {
+    pub fn is_cpu_bound(&self) -> bool {
         self.ticks.load(Ordering::Relaxed) >= LONG
     }
 

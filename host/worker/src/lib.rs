@@ -25,7 +25,7 @@ pub use self::attempt::end::{AttemptEnd, decide};
 pub use self::external::attempts::is_external;
 pub use self::external::claims::{ExternalJob, Wanted};
 pub use self::external::steps::StepResponse;
-pub use self::external::workers::{ExternalWorkers, Over, Report, Reported};
+pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};
 pub use self::machine::dispatch::default_share;

@@ -102,13 +102,13 @@ impl<Q> BenchPool<Q> {
 
     /// Stops the pool and its running attempts, and closes the queue.
     pub async fn stop_at_once(self) -> StoppedPool<Q> {
-        let at_once = CancellationToken::new();
-        at_once.cancel();
-        self.stop_with(at_once).await
+        let force = CancellationToken::new();
+        force.cancel();
+        self.stop_with(force).await
     }
 
-    async fn stop_with(self, at_once: CancellationToken) -> StoppedPool<Q> {
-        self.pool.stop(at_once).await;
+    async fn stop_with(self, force: CancellationToken) -> StoppedPool<Q> {
+        self.pool.stop(force).await;
         self.store.close().await;
         StoppedPool { queue: self.queue }
     }

@@ -147,7 +147,7 @@ where
     let (mut code, mut done) = (Code::Ok, Vec::new());
     let mut line = (format != Format::Table).then(LiveLine::on_stderr).flatten();
     for batch in ids.chunks(BATCH) {
-        for (id, was) in batch.iter().zip(at_once(batch, &act).await?) {
+        for (id, was) in batch.iter().zip(run_concurrently(batch, &act).await?) {
             let one = ChangedJob { id: id.as_str().to_owned(), was: None, status: None, error: None };
             match was {
                 Ok(was) => {
@@ -176,7 +176,7 @@ where
 }
 
 /// The results of `act` in the order of `ids`.
-async fn at_once<F, T>(ids: &[Id], act: impl Fn(Id) -> F) -> anyhow::Result<Vec<anyhow::Result<T>>>
+async fn run_concurrently<F, T>(ids: &[Id], act: impl Fn(Id) -> F) -> anyhow::Result<Vec<anyhow::Result<T>>>
 where
     F: Future<Output = Result<T, RequestError>> + Send + 'static,
     T: Send + 'static,
@@ -204,7 +204,7 @@ async fn dry_run_each(
     let (mut code, mut selected) = (Code::Ok, Selected::default());
     for batch in ids.chunks(BATCH) {
         let preview = |typed| preview(queue.store.clone(), operation.done, operation.from, typed);
-        for found in at_once(batch, preview).await? {
+        for found in run_concurrently(batch, preview).await? {
             match found {
                 Ok((id, job)) => {
                     selected.jobs.push(job);

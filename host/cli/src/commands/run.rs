@@ -99,8 +99,8 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     log_ready(&daemon);
     let end = run_to_end(&mut daemon, args, &mut signals, context).await;
 
-    let (grace, at_once) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
-    let stopped = daemon.stop(at_once.clone());
+    let (grace, force) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
+    let stopped = daemon.stop(force.clone());
     match end {
         End::Drained => report_drained(&*store).await,
         _ if grace.is_zero() => tracing::info!("stopping"),
@@ -111,7 +111,7 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     }
     tokio::spawn(async move {
         signals.stop().await;
-        at_once.cancel();
+        force.cancel();
     });
     stopped.await;
     tracing::info!("stopped");

@@ -14,7 +14,7 @@ use crate::print::output::cell;
 use crate::print::{output, render, terminal};
 
 /// Parents and children that are shown to people.
-const FEW: usize = 5;
+const MAX_RELATIVES_SHOWN: usize = 5;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -124,11 +124,12 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
 
 /// The first few parents or children, each with its state.
 fn few(jobs: &[Relative]) -> String {
-    let shown = jobs.iter().take(FEW).map(|job| format!("{} ({})", cell(&job.id, 255), job.status.as_str()));
+    let shown =
+        jobs.iter().take(MAX_RELATIVES_SHOWN).map(|job| format!("{} ({})", cell(&job.id, 255), job.status.as_str()));
     let more = match jobs.len() {
-        0..=FEW => String::new(),
+        0..=MAX_RELATIVES_SHOWN => String::new(),
         Relatives::LISTED.. => " and more".to_owned(),
-        all => format!(" and {} more", all - FEW),
+        all => format!(" and {} more", all - MAX_RELATIVES_SHOWN),
     };
     format!("{}{more}", shown.collect::<Vec<_>>().join(", "))
 }

@@ -76,7 +76,7 @@ pub(crate) async fn await_end(
 ) -> anyhow::Result<Code> {
     let mut printer = Printer { format, is_one: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
     let mut watch = Watch::start(limit, ids.len())?;
-    let (mut left, mut over) = (ids, None);
+    let (mut left, mut reason) = (ids, None);
     loop {
         let (mut unfinished, mut ended) = (Vec::new(), Vec::new());
         for id in left {
@@ -92,11 +92,11 @@ pub(crate) async fn await_end(
             watch.service = Service::of(&first.job_type, &daemons::running(store).await?);
         }
         // The jobs were read again after the end of the wait, so none is reported as unfinished that ended in time.
-        if let Some(over) = over {
-            printer.code = watch.give_up(over, &unfinished);
+        if let Some(reason) = reason {
+            printer.code = watch.give_up(reason, &unfinished);
             return printer.finish();
         }
-        over = watch.until_change(store, &unfinished).await?;
+        reason = watch.until_change(store, &unfinished).await?;
         left = unfinished.into_iter().map(|job| job.id).collect();
     }
 }
@@ -164,7 +164,7 @@ const fn severity(code: Code) -> u8 {
 
 /// Why the wait ended before the jobs did.
 #[derive(Clone, Copy, Debug)]
-enum Over {
+enum StopReason {
     TimedOut,
     Interrupted,
 }
@@ -196,12 +196,12 @@ impl Watch {
     }
 
     /// Returns when somebody has written to the queue, or why the wait is over.
-    async fn until_change(&mut self, store: &dyn Store, unfinished: &[Job]) -> anyhow::Result<Option<Over>> {
+    async fn until_change(&mut self, store: &dyn Store, unfinished: &[Job]) -> anyhow::Result<Option<StopReason>> {
         let mut drawn: Option<Instant> = None;
         loop {
             let left = self.limit.map(|limit| limit.saturating_sub(self.started.elapsed()));
             if left == Some(Duration::ZERO) {
-                return Ok(Some(Over::TimedOut));
+                return Ok(Some(StopReason::TimedOut));
             }
             if drawn.is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
                 self.draw(unfinished);
@@ -214,19 +214,19 @@ impl Watch {
                     return Ok(None);
                 }
                 () = tokio::time::sleep(pause) => {}
-                () = interrupt(&mut self.terminal) => return Ok(Some(Over::Interrupted)),
+                () = interrupt(&mut self.terminal) => return Ok(Some(StopReason::Interrupted)),
             }
         }
     }
 
     /// Reports the jobs that have not ended.
-    fn give_up(&mut self, over: Over, unfinished: &[Job]) -> Code {
+    fn give_up(&mut self, reason: StopReason, unfinished: &[Job]) -> Code {
         self.terminal = None;
         for job in unfinished.iter().take(LISTED) {
             let (id, status) = (&job.id, job.status);
-            let message = match over {
-                Over::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
-                Over::Interrupted => format!("interrupted; job {id} is {status}"),
+            let message = match reason {
+                StopReason::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
+                StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
             };
             let is_first = unfinished.first().is_some_and(|first| first.id == *id);
             let pending = (is_first && status == Status::Pending).then_some(&self.service);
@@ -239,9 +239,9 @@ impl Watch {
         if more > 0 {
             report_error(&format!("and {more} more jobs have not ended"), None);
         }
-        match over {
-            Over::TimedOut => Code::TimedOut,
-            Over::Interrupted => Code::Interrupted,
+        match reason {
+            StopReason::TimedOut => Code::TimedOut,
+            StopReason::Interrupted => Code::Interrupted,
         }
     }
 

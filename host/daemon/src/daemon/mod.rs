@@ -154,14 +154,14 @@ impl Daemon {
 
     /// Stops the daemon and closes the store. The HTTP API refuses new jobs as soon as this is called.
     ///
-    /// Running attempts get `worker.shutdown_grace` to finish, and are requeued after that. Cancelling `at_once` ends the
+    /// Running attempts get `worker.shutdown_grace` to finish, and are requeued after that. Cancelling `force` ends the
     /// grace period early.
-    pub fn stop(self, at_once: CancellationToken) -> impl Future<Output = ()> {
+    pub fn stop(self, force: CancellationToken) -> impl Future<Output = ()> {
         self.http.begin_shutdown();
         drop(self.plugin_sync);
         let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
         async move {
-            self.pool.stop(at_once.clone()).await;
+            self.pool.stop(force.clone()).await;
             #[cfg(feature = "otlp")]
             if let Some(exporter) = self.exporter {
                 exporter.stop().await;
@@ -176,7 +176,7 @@ impl Daemon {
             };
             tokio::select! {
                 () = close => {}
-                () = final_flush(grace_end, &at_once, CLOSE_TIMEOUT) => {
+                () = final_flush(grace_end, &force, CLOSE_TIMEOUT) => {
                     tracing::warn!("the database could not be closed in time; nothing is lost");
                 }
             }

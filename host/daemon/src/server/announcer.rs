@@ -71,13 +71,13 @@ struct PluginEvent<'p> {
 pub(super) async fn run(app: Arc<App>) {
     loop {
         app.feed.joined().await;
-        let (mut pulse, mut seen) = (app.pulse.listen(), Seen::new(app.failures.subscribe()));
+        let (mut notifier, mut seen) = (app.notifier.listen(), Seen::new(app.failures.subscribe()));
         while app.feed.has_readers() {
             // The next poll finds what this one has missed.
             _ = seen.announce(&app).await;
             tokio::time::sleep(PAUSE).await;
             tokio::select! {
-                changed = pulse.changed() => if changed.is_err() { return },
+                changed = notifier.changed() => if changed.is_err() { return },
                 () = tokio::time::sleep(CHECK) => {}
             }
         }

@@ -10,8 +10,8 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use super::cached::Cached;
+use super::change_notifier::ChangeNotifier;
 use super::feed::Feed;
-use super::pulse::ChangeNotifier;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
@@ -53,7 +53,7 @@ pub(super) struct App {
     /// Cancelled when the daemon begins to stop.
     pub(super) stopping: CancellationToken,
     /// Changes of the queue.
-    pub(super) pulse: ChangeNotifier,
+    pub(super) notifier: ChangeNotifier,
     /// The number of jobs in each state. Counting millions of completed jobs takes a while.
     counts: Cached<Counts>,
     /// Dead jobs in groups.
@@ -75,7 +75,7 @@ impl App {
     pub(super) fn new(setup: Setup) -> Self {
         let Setup { store, reads, settings, worker, failures, external, plugins } = setup;
         Self {
-            pulse: ChangeNotifier::start(reads.clone()),
+            notifier: ChangeNotifier::start(reads.clone()),
             store,
             reads,
             settings: ArcSwap::from_pointee(settings),

@@ -6,11 +6,11 @@
 mod announcer;
 mod app;
 mod cached;
+mod change_notifier;
 mod feed;
 mod handlers;
 mod operation;
 mod problem;
-mod pulse;
 mod request;
 mod response;
 mod routes;

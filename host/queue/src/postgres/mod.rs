@@ -21,7 +21,7 @@ mod runtime;
 mod stats;
 mod store;
 
-pub use self::db::rights::missing_rights;
+pub use self::db::privileges::missing_privileges;
 pub use self::import::{ImportError, import};
 pub use self::migrations::schema;
 pub use self::open_error::OpenError;

@@ -32,7 +32,7 @@ const PANIC_MACHINERY: [&str; 5] = ["std::", "core::", "alloc::", "__rustc::", "
 pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, handle: &AttemptHandle) -> String {
     let Some(backtrace) = error.downcast_ref::<WasmBacktrace>() else { return String::new() };
     let locations = match debug_info {
-        Some(debug_info) => in_time(locations(addresses(backtrace), Arc::clone(debug_info)), handle).await,
+        Some(debug_info) => with_timeout(locations(addresses(backtrace), Arc::clone(debug_info)), handle).await,
         None => Vec::new(),
     };
     let locations = locations.into_iter().chain(std::iter::repeat(None));
@@ -61,7 +61,7 @@ pub(crate) fn named(frames: &str) -> String {
 }
 
 /// The output of `work`, or the default if it takes too long or the attempt is stopped.
-async fn in_time<T: Default>(work: impl Future<Output = T>, handle: &AttemptHandle) -> T {
+async fn with_timeout<T: Default>(work: impl Future<Output = T>, handle: &AttemptHandle) -> T {
     tokio::select! {
         biased;
         () = handle.wait_for_stop() => T::default(),
@@ -157,16 +157,16 @@ fn without_hashes(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{AttemptHandle, Frame, in_time, lines, named, readable};
+    use super::{AttemptHandle, Frame, lines, named, readable, with_timeout};
 
     #[tokio::test]
     async fn a_lookup_that_hangs_is_abandoned_after_a_timeout_and_on_stop() {
         let handle = AttemptHandle::default();
-        assert_eq!(in_time(std::future::ready(7), &handle).await, 7);
-        assert_eq!(in_time(std::future::pending::<u32>(), &handle).await, 0);
+        assert_eq!(with_timeout(std::future::ready(7), &handle).await, 7);
+        assert_eq!(with_timeout(std::future::pending::<u32>(), &handle).await, 0);
         handle.stop();
         let no_worker_warning = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
-        assert_eq!(in_time::<u32>(no_worker_warning, &handle).await, 0);
+        assert_eq!(with_timeout::<u32>(no_worker_warning, &handle).await, 0);
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub(crate) struct JobSteps {
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
     /// `None` until the first call.
-    book: Mutex<Option<StepCache>>,
+    cache: Mutex<Option<StepCache>>,
 }
 
 impl JobSteps {
@@ -37,12 +37,12 @@ impl JobSteps {
         reuse: StepReuse,
     ) -> Self {
         let (id, lease, attempt, has_stored) = (job.id.clone(), job.lease.clone(), job.attempt, job.has_steps);
-        Self { pool, id, lease, attempt, digest, hold, reuse, has_stored, book: Mutex::default() }
+        Self { pool, id, lease, attempt, digest, hold, reuse, has_stored, cache: Mutex::default() }
     }
 
     /// Whether the job has steps now.
     pub(crate) async fn has_any(&self) -> bool {
-        self.book.lock().await.as_ref().map_or(self.has_stored, |book| self.has_stored || !book.is_empty())
+        self.cache.lock().await.as_ref().map_or(self.has_stored, |cache| self.has_stored || !cache.is_empty())
     }
 
     /// Steps that earlier attempts have stored and this one has not begun.
@@ -50,29 +50,29 @@ impl JobSteps {
         if !self.has_stored {
             return Vec::new();
         }
-        let Ok(book) = self.book().await else { return Vec::new() };
-        book.unreached().into_iter().map(str::to_owned).collect()
+        let Ok(cache) = self.cache().await else { return Vec::new() };
+        cache.unreached().into_iter().map(str::to_owned).collect()
     }
 
     /// Loads the steps if that has not happened yet.
-    async fn book(&self) -> Result<MappedMutexGuard<'_, StepCache>, StepError> {
-        let mut book = self.book.lock().await;
-        let loaded = match book.take() {
+    async fn cache(&self) -> Result<MappedMutexGuard<'_, StepCache>, StepError> {
+        let mut cache = self.cache.lock().await;
+        let loaded = match cache.take() {
             Some(loaded) => loaded,
             None if self.has_stored => self.load().await?,
             None => StepCache::default(),
         };
-        Ok(MutexGuard::map(book, |book| book.insert(loaded)))
+        Ok(MutexGuard::map(cache, |cache| cache.insert(loaded)))
     }
 
     async fn load(&self) -> Result<StepCache, StepError> {
         let load = || self.pool.store.load_steps(self.lease.clone());
         let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
-        let (book, dropped) = StepCache::load(stored, self.digest, self.reuse);
+        let (cache, dropped) = StepCache::load(stored, self.digest, self.reuse);
         if !dropped.is_empty() {
             self.forget_all(&dropped).await?;
         }
-        Ok(book)
+        Ok(cache)
     }
 
     async fn forget_all(&self, names: &[String]) -> Result<(), StepError> {
@@ -106,8 +106,8 @@ impl JobSteps {
 #[async_trait]
 impl Steps for JobSteps {
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let mut book = self.book().await?;
-        let (position, started) = match book.begin(name)? {
+        let mut cache = self.cache().await?;
+        let (position, started) = match cache.begin(name)? {
             Begin::Replay(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
             Begin::Write { position, started } => (position, started),
         };
@@ -116,13 +116,13 @@ impl Steps for JobSteps {
             self.pool.store.begin_step(StepBegin { lease, attempt, digest, name: name.to_owned(), position })
         };
         written(self.retried("begin a step", begin).await?)?;
-        book.begun(name, position);
+        cache.begun(name, position);
         Ok(started)
     }
 
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        let mut book = self.book().await?;
-        if !book.finish(name, value.len())? {
+        let mut cache = self.cache().await?;
+        if !cache.finish(name, value.len())? {
             return Ok(());
         }
         let asked = Instant::now();
@@ -131,15 +131,15 @@ impl Steps for JobSteps {
             self.pool.store.finish_step(StepFinish { lease, name, value: value.clone(), hold })
         };
         written(self.retried("store a step", finish).await?)?;
-        book.finished(name, value.len());
+        cache.finished(name, value.len());
         self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.hold);
         Ok(())
     }
 
     async fn forget(&self, name: &str) -> Result<(), StepError> {
-        let mut book = self.book().await?;
+        let mut cache = self.cache().await?;
         self.forget_all(&[name.to_owned()]).await?;
-        book.forgotten(name);
+        cache.forgotten(name);
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ use crate::state::PoolState;
 const RECHECK: Duration = Duration::from_secs(5);
 
 /// The pause before the next poll if the last one has not seen every due job.
-const SOON: Duration = Duration::from_millis(10);
+const REPOLL_DELAY: Duration = Duration::from_millis(10);
 
 /// What a worker asks for.
 #[derive(Clone, Debug)]
@@ -136,7 +136,7 @@ impl ExternalClaims {
         let has_more = claims.exhausted.len() < wanted.types.len();
         line.set_more(has_more);
         let next = claims.exhausted.iter().filter_map(|exhausted| exhausted.next_in).min();
-        let pause = if has_more { SOON } else { next.unwrap_or(RECHECK).min(RECHECK) };
+        let pause = if has_more { REPOLL_DELAY } else { next.unwrap_or(RECHECK).min(RECHECK) };
         Ok((Some(granted).filter(|granted| !granted.jobs.is_empty()), pause))
     }
 }

@@ -3,7 +3,7 @@
 use jobq_queue::{HeldJob, Lease, LeaseState, StepBegin, StepFinish, StepWrite, StoreError};
 use jobq_sandbox::{StartedStep, StepError, StepLimits};
 
-use super::workers::{ExternalWorkers, Over};
+use super::workers::{ExternalWorkers, LeaseEndReason};
 use crate::machine::steps::{Begin, StepCache};
 
 /// The response to a call about a step.
@@ -12,7 +12,7 @@ pub enum StepResponse<T> {
     /// It is written, or was before.
     Done(T),
     /// Nothing was written: the lease is over.
-    Over(Over),
+    LeaseEnded(LeaseEndReason),
     /// Nothing was written, for this reason.
     Refused(String),
 }
@@ -27,11 +27,11 @@ impl ExternalWorkers {
             let reason = format!("the name of a step has {} bytes: expected 1 to {}", name.len(), StepLimits::NAME);
             return Ok(StepResponse::Refused(reason));
         }
-        let (job, mut book) = match self.steps_of(lease).await? {
+        let (job, mut cache) = match self.steps_of(lease).await? {
             Ok(found) => found,
-            Err(over) => return Ok(StepResponse::Over(over)),
+            Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
-        let (position, mut started) = match book.begin(name) {
+        let (position, mut started) = match cache.begin(name) {
             Ok(Begin::Replay(value)) => {
                 return Ok(StepResponse::Done(StartedStep { value: Some(value), interrupted: 0 }));
             }
@@ -57,11 +57,11 @@ impl ExternalWorkers {
         if value.len() > StepLimits::VALUE {
             return Ok(StepResponse::Refused(reason(&StepError::TooLarge(StepLimits::VALUE as u64))));
         }
-        let (_, book) = match self.steps_of(lease).await? {
+        let (_, cache) = match self.steps_of(lease).await? {
             Ok(found) => found,
-            Err(over) => return Ok(StepResponse::Over(over)),
+            Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
-        match book.finish(name, value.len()) {
+        match cache.finish(name, value.len()) {
             Ok(true) => {}
             Ok(false) => return Ok(StepResponse::Done(())),
             Err(error) => return Ok(StepResponse::Refused(reason(&error))),
@@ -72,23 +72,23 @@ impl ExternalWorkers {
     }
 
     /// The job of a lease and its steps, or why the lease is over.
-    async fn steps_of(&self, lease: &Lease) -> Result<Result<(HeldJob, StepCache), Over>, StoreError> {
+    async fn steps_of(&self, lease: &Lease) -> Result<Result<(HeldJob, StepCache), LeaseEndReason>, StoreError> {
         let job = match self.state(lease).await? {
             LeaseState::Held(job) => *job,
-            state => return Ok(Err(Over::from(&state))),
+            state => return Ok(Err(LeaseEndReason::from(&state))),
         };
         let stored = if job.has_steps { self.pool.store.load_steps(lease.clone()).await? } else { Some(Vec::new()) };
-        let Some(stored) = stored else { return Ok(Err(Over::Lost)) };
+        let Some(stored) = stored else { return Ok(Err(LeaseEndReason::Lost)) };
         // Such a job has no version, so that every attempt may use what earlier ones have stored.
-        let (book, _) = StepCache::load(stored, None, crate::machine::steps::StepReuse::AnyVersion);
-        Ok(Ok((job, book)))
+        let (cache, _) = StepCache::load(stored, None, crate::machine::steps::StepReuse::AnyVersion);
+        Ok(Ok((job, cache)))
     }
 }
 
 fn to_response<T>(write: StepWrite, value: T) -> StepResponse<T> {
     match write {
         StepWrite::Done => StepResponse::Done(value),
-        StepWrite::LeaseLost => StepResponse::Over(Over::Lost),
+        StepWrite::LeaseLost => StepResponse::LeaseEnded(LeaseEndReason::Lost),
         StepWrite::NotBegun => StepResponse::Refused("the step was not begun".to_owned()),
     }
 }

@@ -39,7 +39,7 @@ pub enum Report {
 
 /// Why a lease is over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Over {
+pub enum LeaseEndReason {
     /// The job was cancelled.
     Cancelled,
     /// The attempt has reached its time limit.
@@ -48,7 +48,7 @@ pub enum Over {
     Lost,
 }
 
-impl From<&LeaseState> for Over {
+impl From<&LeaseState> for LeaseEndReason {
     fn from(state: &LeaseState) -> Self {
         match state {
             LeaseState::Ended(Outcome::Cancelled) => Self::Cancelled,
@@ -64,7 +64,7 @@ pub enum Reported {
     /// It is recorded, perhaps by an earlier request.
     Recorded,
     /// Nothing was recorded: the lease is over.
-    Over(Over),
+    LeaseEnded(LeaseEndReason),
     /// Nothing was recorded: the result is longer than the type allows. The attempt goes on.
     TooLarge {
         /// Bytes allowed.
@@ -107,14 +107,14 @@ impl ExternalWorkers {
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<(Lease, Over)>, StoreError> {
+    pub async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<(Lease, LeaseEndReason)>, StoreError> {
         if leases.is_empty() {
             return Ok(Vec::new());
         }
         let stale = self.pool.store.renew(leases, self.lease()).await?;
         let stale: Vec<Lease> = stale.into_iter().map(|stale| stale.lease).collect();
         let states = if stale.is_empty() { Vec::new() } else { self.pool.store.lease_states(stale.clone()).await? };
-        Ok(stale.into_iter().zip(states.iter().map(Over::from)).collect())
+        Ok(stale.into_iter().zip(states.iter().map(LeaseEndReason::from)).collect())
     }
 
     /// Stores log lines, as many as the type allows, and progress.
@@ -129,7 +129,7 @@ impl ExternalWorkers {
     ) -> Result<Reported, StoreError> {
         let job = match self.state(&lease).await? {
             LeaseState::Held(job) => job,
-            state => return Ok(Reported::Over(Over::from(&state))),
+            state => return Ok(Reported::LeaseEnded(LeaseEndReason::from(&state))),
         };
         let max_log = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_log;
         let lines = within(lines, max_log, job.logged);
@@ -187,7 +187,7 @@ fn reply_for(report: &Report, state: &LeaseState) -> Reported {
         Report::Failed(..) | Report::Fatal(_) => Outcome::Failed,
         Report::Snoozed(_) => Outcome::Snoozed,
     };
-    if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::Over(state.into()) }
+    if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::LeaseEnded(state.into()) }
 }
 
 /// The lines that fit into `max_log` after `logged` bytes. The last one says that there may have been more.
@@ -235,11 +235,11 @@ mod tests {
             (&failed, ended(Outcome::Failed), Reported::Recorded),
             (&Report::Fatal("no".into()), ended(Outcome::Failed), Reported::Recorded),
             (&Report::Snoozed(Duration::ZERO), ended(Outcome::Snoozed), Reported::Recorded),
-            (&failed, ended(Outcome::Completed), Reported::Over(Over::Lost)),
-            (&done, ended(Outcome::Cancelled), Reported::Over(Over::Cancelled)),
-            (&done, ended(Outcome::TimedOut), Reported::Over(Over::TimedOut)),
-            (&done, ended(Outcome::Lost), Reported::Over(Over::Lost)),
-            (&done, LeaseState::Unknown, Reported::Over(Over::Lost)),
+            (&failed, ended(Outcome::Completed), Reported::LeaseEnded(LeaseEndReason::Lost)),
+            (&done, ended(Outcome::Cancelled), Reported::LeaseEnded(LeaseEndReason::Cancelled)),
+            (&done, ended(Outcome::TimedOut), Reported::LeaseEnded(LeaseEndReason::TimedOut)),
+            (&done, ended(Outcome::Lost), Reported::LeaseEnded(LeaseEndReason::Lost)),
+            (&done, LeaseState::Unknown, Reported::LeaseEnded(LeaseEndReason::Lost)),
         ] {
             assert_eq!(reply_for(report, &state), expected, "{report:?} {state:?}");
         }

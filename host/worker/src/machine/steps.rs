@@ -61,18 +61,18 @@ impl StepCache {
     /// The steps that earlier attempts have stored. Also returns the names of those that must be deleted, because another
     /// version of the handler finished them. What another version didn't finish is kept: its effects may have happened.
     pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
-        let (mut book, mut dropped) = (Self::default(), Vec::new());
+        let (mut cache, mut dropped) = (Self::default(), Vec::new());
         for StoredStep { name, position, begun, digest: of, value } in stored {
-            book.next = book.next.max(position.saturating_add(1));
+            cache.next = cache.next.max(position.saturating_add(1));
             if reuse == StepReuse::SameVersion && value.is_some() && of != digest {
                 dropped.push(name);
                 continue;
             }
-            book.total += value.as_ref().map_or(0, Vec::len);
+            cache.total += value.as_ref().map_or(0, Vec::len);
             let value = value.map_or(Value::None, Value::Stored);
-            book.steps.insert(name, Known { position, begun, value, is_reached: false });
+            cache.steps.insert(name, Known { position, begun, value, is_reached: false });
         }
-        (book, dropped)
+        (cache, dropped)
     }
 
     /// Begins a step. The gate in front has refused a name that this attempt has begun before.
@@ -153,7 +153,7 @@ mod tests {
         StoredStep { name: name.to_owned(), position, begun: 2, digest, value: value.map(<[u8]>::to_vec) }
     }
 
-    fn book(stored: Vec<StoredStep>) -> StepCache {
+    fn cache(stored: Vec<StoredStep>) -> StepCache {
         StepCache::load(stored, None, StepReuse::AnyVersion).0
     }
 
@@ -163,57 +163,57 @@ mod tests {
 
     #[test]
     fn a_finished_step_is_replayed_and_an_interrupted_one_reports_how_often() {
-        let mut book = book(vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)]);
-        assert_eq!(book.begin("fetch").unwrap(), Begin::Replay(b"7".to_vec()));
-        assert_eq!(book.begin("charge").unwrap(), written(1, 2));
-        assert_eq!(book.begin("mail").unwrap(), written(2, 0));
+        let mut cache = cache(vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)]);
+        assert_eq!(cache.begin("fetch").unwrap(), Begin::Replay(b"7".to_vec()));
+        assert_eq!(cache.begin("charge").unwrap(), written(1, 2));
+        assert_eq!(cache.begin("mail").unwrap(), written(2, 0));
     }
 
     #[test]
     fn steps_that_were_not_begun_are_unreached_in_their_order() {
-        let mut book = book(vec![stored("z", 0, Some(b"")), stored("b", 1, Some(b"")), stored("a", 2, None)]);
-        book.begin("b").unwrap();
-        assert_eq!(book.unreached(), ["z", "a"]);
-        book.begin("a").unwrap();
-        book.begun("a", 2);
-        assert_eq!(book.unreached(), ["z"]);
+        let mut cache = cache(vec![stored("z", 0, Some(b"")), stored("b", 1, Some(b"")), stored("a", 2, None)]);
+        cache.begin("b").unwrap();
+        assert_eq!(cache.unreached(), ["z", "a"]);
+        cache.begin("a").unwrap();
+        cache.begun("a", 2);
+        assert_eq!(cache.unreached(), ["z"]);
     }
 
     #[test]
     fn step_1_001_of_a_job_is_refused_and_a_known_one_is_not() {
-        let mut book = StepCache::default();
+        let mut cache = StepCache::default();
         for number in 0..StepLimits::STEPS {
-            let Begin::Write { position, .. } = book.begin(&number.to_string()).unwrap() else { panic!() };
-            book.begun(&number.to_string(), position);
+            let Begin::Write { position, .. } = cache.begin(&number.to_string()).unwrap() else { panic!() };
+            cache.begun(&number.to_string(), position);
         }
-        assert_eq!(book.begin("one more"), Err(StepError::TooMany(1_000)));
-        assert!(book.begin("7").is_ok());
-        book.forgotten("7");
-        assert!(book.begin("one more").is_ok());
+        assert_eq!(cache.begin("one more"), Err(StepError::TooMany(1_000)));
+        assert!(cache.begin("7").is_ok());
+        cache.forgotten("7");
+        assert!(cache.begin("one more").is_ok());
     }
 
     #[test]
     fn the_values_of_a_job_are_limited_together() {
         let limit = StepLimits::TOTAL - 10;
-        let mut book = book(vec![stored("large", 0, Some(&vec![0; limit]))]);
-        book.begun("a", 1);
-        assert_eq!(book.finish("a", 11), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
-        assert_eq!(book.finish("a", 10), Ok(true));
-        book.finished("a", 10);
-        book.begun("b", 2);
-        assert_eq!(book.finish("b", 1), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
-        book.forgotten("large");
-        assert_eq!(book.finish("b", limit), Ok(true));
-        assert_eq!(book.finish("a", 1), Ok(false), "the first value stays");
+        let mut cache = cache(vec![stored("large", 0, Some(&vec![0; limit]))]);
+        cache.begun("a", 1);
+        assert_eq!(cache.finish("a", 11), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
+        assert_eq!(cache.finish("a", 10), Ok(true));
+        cache.finished("a", 10);
+        cache.begun("b", 2);
+        assert_eq!(cache.finish("b", 1), Err(StepError::TooLarge(StepLimits::TOTAL as u64)));
+        cache.forgotten("large");
+        assert_eq!(cache.finish("b", limit), Ok(true));
+        assert_eq!(cache.finish("a", 1), Ok(false), "the first value stays");
     }
 
     #[test]
     fn same_version_drops_what_another_version_finished_and_keeps_what_it_interrupted() {
         let all = || vec![stored("fetch", 0, Some(b"7")), stored("charge", 1, None)];
-        let (mut book, dropped) = StepCache::load(all(), Some(Digest([2; 32])), StepReuse::SameVersion);
+        let (mut cache, dropped) = StepCache::load(all(), Some(Digest([2; 32])), StepReuse::SameVersion);
         assert_eq!(dropped, ["fetch"]);
-        assert_eq!(book.begin("fetch").unwrap(), written(2, 0));
-        assert_eq!(book.begin("charge").unwrap(), written(1, 2));
+        assert_eq!(cache.begin("fetch").unwrap(), written(2, 0));
+        assert_eq!(cache.begin("charge").unwrap(), written(1, 2));
         let (_, dropped) = StepCache::load(all(), Some(Digest([1; 32])), StepReuse::SameVersion);
         assert_eq!(dropped, [""; 0]);
     }

@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-/// Returns at the end of the grace period, or at once when `at_once` is cancelled, but not before `min_wait` has passed.
+/// Returns at the end of the grace period, or at once when `force` is cancelled, but not before `min_wait` has passed.
 ///
 /// If the attempts end early, a slow disk may use the rest of their time. The daemon ends in time all the same (I13).
-pub async fn final_flush(grace_end: Instant, at_once: &CancellationToken, min_wait: Duration) {
+pub async fn final_flush(grace_end: Instant, force: &CancellationToken, min_wait: Duration) {
     let min_wait = tokio::time::sleep(min_wait);
     tokio::select! {
         () = tokio::time::sleep_until(grace_end.into()) => {}
-        () = at_once.cancelled() => {}
+        () = force.cancelled() => {}
     }
     min_wait.await;
 }
@@ -22,15 +22,15 @@ mod tests {
 
     #[tokio::test]
     async fn the_rest_of_the_grace_period_may_be_used_unless_somebody_hurries() {
-        let (at_once, grace_end) = (CancellationToken::new(), Instant::now() + Duration::from_secs(3600));
-        let moments = final_flush(grace_end, &at_once, Duration::ZERO);
+        let (force, grace_end) = (CancellationToken::new(), Instant::now() + Duration::from_secs(3600));
+        let moments = final_flush(grace_end, &force, Duration::ZERO);
         tokio::pin!(moments);
         tokio::select! {
             biased;
             () = &mut moments => panic!("there is an hour left"),
             () = tokio::task::yield_now() => {}
         }
-        at_once.cancel();
+        force.cancel();
         moments.await;
         final_flush(Instant::now(), &CancellationToken::new(), Duration::ZERO).await;
     }

@@ -156,10 +156,10 @@ impl Pool {
     }
 
     /// Stops claiming, unclaims jobs that have not started, and waits for running attempts. Those that have not ended
-    /// after `shutdown_grace`, or when `at_once` is cancelled, are stopped and their jobs requeued.
+    /// after `shutdown_grace`, or when `force` is cancelled, are stopped and their jobs requeued.
     ///
     /// Returns within the grace plus one second, whatever the guests do.
-    pub async fn stop(self, at_once: CancellationToken) {
+    pub async fn stop(self, force: CancellationToken) {
         let (grace, now) = (self.options.borrow().shutdown_grace, Instant::now());
         let mut machine = Shutdown::begin(grace, now);
         self.stopping.cancel();
@@ -176,7 +176,7 @@ impl Pool {
             let event = tokio::select! {
                 biased;
                 () = &mut all_ended => Event::AllEnded,
-                () = at_once.cancelled(), if !is_forced => {
+                () = force.cancelled(), if !is_forced => {
                     is_forced = true;
                     Event::ForceStop
                 }
@@ -199,7 +199,7 @@ impl Pool {
             retired = state.store.retire(&state.worker) => if let Err(error) = retired {
                 tracing::warn!("cannot remove the status of this daemon: {error}");
             },
-            () = final_flush(now + grace, &at_once, DEREGISTER_TIMEOUT) => {
+            () = final_flush(now + grace, &force, DEREGISTER_TIMEOUT) => {
                 tracing::warn!("cannot remove the status of this daemon in time");
             }
         }

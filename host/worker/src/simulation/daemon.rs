@@ -32,7 +32,7 @@ pub(super) struct Guest {
 #[derive(Default)]
 pub(super) struct GuestSteps {
     /// `None` until it is loaded.
-    pub(super) book: Option<StepCache>,
+    pub(super) cache: Option<StepCache>,
     /// The step that it is at.
     pub(super) at: usize,
     /// What `begin` returned for this step.

@@ -29,7 +29,7 @@ impl CpuRuntime {
         let mut attempt = Box::pin(attempt);
         let has_ended = poll_fn(|context| match attempt.as_mut().poll(context) {
             Poll::Ready(()) => Poll::Ready(true),
-            Poll::Pending if handle.has_computed_long() => Poll::Ready(false),
+            Poll::Pending if handle.is_cpu_bound() => Poll::Ready(false),
             Poll::Pending => Poll::Pending,
         });
         if has_ended.await {

@@ -25,7 +25,7 @@ Examples:
   jobq bench latency --samples 1000 -o json";
 
 /// What starts the other process.
-const EXTERNAL_WRITER: [&str; 2] = ["bench", "foreign-writer"];
+const EXTERNAL_WRITER: [&str; 2] = ["bench", "external-writer"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -16,14 +16,14 @@ pub(crate) enum Command {
     Latency(latency::Args),
     /// The other process of `latency`, which enqueues by plain SQL
     #[command(hide = true)]
-    ForeignWriter(latency::ExternalWriterArgs),
+    ExternalWriter(latency::ExternalWriterArgs),
 }
 
 pub(crate) fn run(command: Command, context: &Context) -> anyhow::Result<Code> {
     let done = match command {
         Command::Throughput(args) => throughput::run(&args, context),
         Command::Latency(args) => latency::run(&args, context),
-        Command::ForeignWriter(args) => latency::run_external_writer(&args, context),
+        Command::ExternalWriter(args) => latency::run_external_writer(&args, context),
     };
     done.map(|()| Code::Ok).map_err(crate::bench::command::explain)
 }

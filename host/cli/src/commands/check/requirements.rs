@@ -85,7 +85,7 @@ fn database_problem(database: &Path) -> Option<String> {
 
 /// Why the server cannot be used; `None` if it can. A queue that is missing will be created.
 pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
-    let missing = match jobq_queue::postgres::missing_rights(options) {
+    let missing = match jobq_queue::postgres::missing_privileges(options) {
         Ok(missing) if missing.is_empty() => match jobq_queue::open(options.clone(), jobq_queue::OpenMode::Existing) {
             Ok(_) | Err(jobq_queue::OpenError::Missing(_)) => return None,
             Err(error) => Err(error),

@@ -50,7 +50,7 @@ struct Report {
     /// Why it can't be loaded.
     problem: Option<String>,
     contract: Option<String>,
-    made_by: Vec<Made>,
+    made_by: Vec<Producer>,
     trace: Option<Trace>,
     memory: Memory,
     fuel: Option<u64>,
@@ -59,7 +59,7 @@ struct Report {
 }
 
 #[derive(Debug, Serialize)]
-struct Made {
+struct Producer {
     role: String,
     name: String,
     version: String,
@@ -122,7 +122,7 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
         kind: plugin.map(|plugin| kind(plugin.kind())),
         problem: None,
         contract: plugin.and_then(Plugin::contract).map(|version| format!("jobq:handler@{version}")),
-        made_by: tools.map(|tool| Made { role: tool.role, name: tool.name, version: tool.version }).collect(),
+        made_by: tools.map(|tool| Producer { role: tool.role, name: tool.name, version: tool.version }).collect(),
         trace: metadata.map(|metadata| Trace { names: metadata.has_names, lines: metadata.has_lines }),
         memory: Memory { minimum_bytes: plugin.map(Plugin::minimum_memory), limit_bytes: limits.memory },
         fuel: limits.fuel,
@@ -174,7 +174,7 @@ fn facts(report: &Report) -> Vec<(&'static str, String)> {
     facts.push(("size", bytes(report.size_bytes as u64)));
     facts.push(("digest", report.digest.clone()));
     if !report.made_by.is_empty() {
-        let tool = |made: &Made| cell(format!("{} {}", made.name, made.version).trim_end(), SHOWN);
+        let tool = |producer: &Producer| cell(format!("{} {}", producer.name, producer.version).trim_end(), SHOWN);
         facts.push(("made by", report.made_by.iter().map(tool).collect::<Vec<_>>().join(", ")));
     }
     if let Some(trace) = &report.trace {

@@ -17,12 +17,12 @@ pub fn is_external(job_type: &str, settings: &Settings) -> bool {
 }
 
 /// When a worker last asked for jobs of an external type, or else when the daemons started. `None` if the type isn't external.
-pub(crate) fn last_asked(job_type: &str, daemons: &[Daemon]) -> Option<Timestamp> {
+pub(crate) fn last_polled(job_type: &str, daemons: &[Daemon]) -> Option<Timestamp> {
     reports(job_type, daemons).map(|report| report.since).max()
 }
 
 /// Whether any worker has asked for jobs of an external type since the daemons started.
-pub(crate) fn was_asked(job_type: &str, daemons: &[Daemon]) -> bool {
+pub(crate) fn was_polled(job_type: &str, daemons: &[Daemon]) -> bool {
     reports(job_type, daemons).any(|report| report.reason.is_none())
 }
 
@@ -33,7 +33,7 @@ fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item =
 
 /// Says that no worker asks for jobs of a type, if that is so.
 pub(crate) fn no_worker_warning(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
-    let since = last_asked(job_type, daemons).filter(|since| now.since(*since) >= SILENT)?;
+    let since = last_polled(job_type, daemons).filter(|since| now.since(*since) >= SILENT)?;
     let (job_type, time) = (cell(job_type, 64), when::coarse(now.since(since)));
     Some(format!("`{job_type}` is served by external workers, and none has asked for jobs for {time}"))
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
-use super::new_job::{due, even_null, timeout, usage};
+use super::new_job::{deserialize_some, due, timeout, usage};
 use crate::api::{Code, Failure, RequestError};
 use crate::config::Settings;
 
@@ -24,7 +24,7 @@ pub struct EditFields {
     /// Higher is claimed first.
     pub priority: Option<Priority>,
     /// Any JSON value. Steps that are finished keep their results.
-    #[serde(default, deserialize_with = "even_null")]
+    #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     pub payload: Option<Box<RawValue>>,
     /// Attempts before the job is dead; it gets another one in any case.

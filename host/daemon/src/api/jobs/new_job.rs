@@ -26,7 +26,7 @@ pub struct JobFields {
     pub r#type: String,
     /// The input of its handler: any JSON value, kept byte for byte. Default `{}`.
     // `null` is a payload too; only an object without the field gets the default.
-    #[serde(default, deserialize_with = "even_null")]
+    #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     pub payload: Option<Box<RawValue>>,
     /// Higher is claimed first. Default: that of the type.
@@ -68,7 +68,7 @@ pub struct JobFields {
 }
 
 /// Tells `null` from an absent value.
-pub(crate) fn even_null<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Box<RawValue>>, D::Error> {
+pub(crate) fn deserialize_some<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::<RawValue>::deserialize(value).map(Some)
 }
 

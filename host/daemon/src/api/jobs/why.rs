@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::lookup::no_such_job;
 use crate::api::RequestError;
 use crate::api::fleet::daemons::Service;
-use crate::api::fleet::external::{last_asked, no_worker_warning, was_asked};
+use crate::api::fleet::external::{last_polled, no_worker_warning, was_polled};
 use crate::api::fleet::{daemons, pauses};
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::enums::JobStatus;
@@ -131,7 +131,7 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
         // External workers aren't daemons.
         Status::Running
             if !daemons.iter().any(|it| Some(&it.worker) == job.worker.as_ref())
-                && last_asked(&job.job_type, daemons).is_none() =>
+                && last_polled(&job.job_type, daemons).is_none() =>
         {
             let until = job.lease_until.filter(|until| until > now);
             let when = until.map_or("within seconds".to_owned(), |until| {
@@ -237,10 +237,10 @@ fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
 
 /// It waits for a program outside the daemon.
 fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
-    let asked = last_asked(&job.job_type, daemons)?;
+    let asked = last_polled(&job.job_type, daemons)?;
     let message = no_worker_warning(&job.job_type, daemons, *now).unwrap_or_else(|| {
         let waits = format!("it waits for an external worker of `{}`", cell(&job.job_type, 64));
-        if was_asked(&job.job_type, daemons) {
+        if was_polled(&job.job_type, daemons) {
             format!("{waits} that has room: the last one asked for jobs {}", when::relative(asked, *now))
         } else {
             format!("{waits}, and none has asked for jobs yet: start one")

@@ -17,7 +17,7 @@ use crate::api::jobs::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, w
 use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
-use crate::api::jobs::new_job::even_null;
+use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::author::Author;
@@ -33,7 +33,7 @@ pub(crate) struct RetryOptions {
     /// Delete the results of this step and of those begun after it.
     from_step: Option<String>,
     /// Another input for its handler: any JSON value.
-    #[serde(deserialize_with = "even_null")]
+    #[serde(deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     payload: Option<Box<RawValue>>,
 }
@@ -82,7 +82,7 @@ pub(crate) async fn edit(
 ) -> Result<Json<Job>, Problem> {
     let id = resolve(&app, &id).await?;
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
-    author.does(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
+    author.scope(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
     Ok(Json(Job::from(&job)))
 }
@@ -108,7 +108,7 @@ pub(crate) async fn retry(
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
-    let was = author.does(change::retry(&app.queue(), &id, steps, payload)).await?;
+    let was = author.scope(change::retry(&app.queue(), &id, steps, payload)).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
 }
@@ -126,7 +126,7 @@ async fn one(app: &App, typed: &str, author: Author, change: Change) -> Result<C
     let id = resolve(app, typed).await?;
     let now = change.operation().now;
     let is_delete = matches!(change, Change::Delete);
-    let was = author.does(change.one(app.queue(), id.clone())).await?;
+    let was = author.scope(change.one(app.queue(), id.clone())).await?;
     if is_delete {
         app.store.erase_deleted().await;
     }
@@ -185,7 +185,7 @@ async fn many(app: &App, author: Author, selection: Selection, change: Change) -
     if selection.dry_run {
         return Ok(Json(Changed::Would(DryRun::from(&selected))));
     }
-    let sum = author.does(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;
+    let sum = author.scope(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;
     app.dead.forget();
     Ok(Json(Changed::Done(change.object(&sum))))
 }

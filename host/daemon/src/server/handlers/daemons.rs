@@ -51,7 +51,7 @@ pub(crate) async fn renamed_to_quiet() -> Problem {
 }
 
 async fn set_quiet(app: &App, worker: &str, is_quiet: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
-    author.does(app.store.set_quiet(&WorkerName::new(worker), is_quiet)).await?;
+    author.scope(app.store.set_quiet(&WorkerName::new(worker), is_quiet)).await?;
     let daemons = app.store.daemons().await?;
     match daemons.iter().find(|daemon| daemon.worker == worker) {
         Some(daemon) => Ok(Json(DaemonObject::from(daemon))),

@@ -28,7 +28,7 @@ pub(crate) async fn retry(
         return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
     };
     let change = Change::Retry(DropSteps::None);
-    let sum = author.does(change.many(&app.queue(), &jobs, &[Status::Dead], |_| ())).await?;
+    let sum = author.scope(change.many(&app.queue(), &jobs, &[Status::Dead], |_| ())).await?;
     app.dead.forget();
     Ok(Json(change.object(&sum)))
 }

@@ -113,7 +113,7 @@ impl EventStream {
 
 /// Waits for new lines of a job, or for its end.
 async fn log_piece(app: &App, id: &Id, reader: &mut LogReader) -> (Bytes, bool) {
-    let mut pulse = app.pulse.listen();
+    let mut notifier = app.notifier.listen();
     loop {
         let (text, continues) = match new_lines(app, id, reader).await {
             Ok(piece) => piece,
@@ -122,7 +122,7 @@ async fn log_piece(app: &App, id: &Id, reader: &mut LogReader) -> (Bytes, bool) 
         if !text.is_empty() || !continues {
             return (text.into(), continues);
         }
-        if pulse.changed().await.is_err() {
+        if notifier.changed().await.is_err() {
             return (Bytes::new(), false);
         }
     }

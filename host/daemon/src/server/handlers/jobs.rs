@@ -26,7 +26,7 @@ use crate::server::response::JsonOrEvents;
 const MAX_PAGE_SIZE: usize = 200;
 
 /// Jobs of a page if the request doesn't say.
-const USUAL: usize = 50;
+const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// How long jobs are compared with a filter before a page is returned as it is.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -79,7 +79,7 @@ pub(crate) async fn list(State(app): State<Arc<App>>, mut parameters: Parameters
     })?;
     parameters.end()?;
     let filter = in_order(&which, sort)?;
-    let page = page(&app, Filter { after, limit: limit.unwrap_or(USUAL), ..filter }).await?;
+    let page = page(&app, Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), ..filter }).await?;
     Ok(Json(page))
 }
 
@@ -142,14 +142,14 @@ pub(crate) async fn one(
 
 /// Returns when a job has ended or is gone, or the daemon stops.
 async fn ended(app: &App, id: &Id) {
-    let mut pulse = app.pulse.listen();
+    let mut notifier = app.notifier.listen();
     loop {
         match app.reads.find(id).await {
             Ok(Some(job)) if !job.status.is_terminal() => {}
             _ => return,
         }
         tokio::select! {
-            changed = pulse.changed() => if changed.is_err() { return },
+            changed = notifier.changed() => if changed.is_err() { return },
             () = app.stopping.cancelled() => return,
         }
     }

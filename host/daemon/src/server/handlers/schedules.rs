@@ -35,7 +35,7 @@ pub(crate) async fn run(
     Path(name): Path<String>,
     author: Author,
 ) -> Result<Json<EnqueuedObject>, Problem> {
-    let result = author.does(run_now(&*app.store, &name, &app.settings())).await?;
+    let result = author.scope(run_now(&*app.store, &name, &app.settings())).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
 
@@ -47,7 +47,7 @@ pub(crate) async fn pause(
     Path(name): Path<String>,
     author: Author,
 ) -> Result<Json<ScheduleObject>, Problem> {
-    author.does(app.store.pause_schedule(&name)).await?;
+    author.scope(app.store.pause_schedule(&name)).await?;
     one(&app, &name).await
 }
 
@@ -57,7 +57,7 @@ pub(crate) async fn resume(
     Path(name): Path<String>,
     author: Author,
 ) -> Result<Json<ScheduleObject>, Problem> {
-    author.does(app.store.resume_schedule(&name)).await?;
+    author.scope(app.store.resume_schedule(&name)).await?;
     one(&app, &name).await
 }
 

@@ -76,7 +76,7 @@ pub(crate) async fn pause(
     }
     let reason = options.reason.map(|reason| check_reason(&reason)).transpose()?;
     let length = options.for_ms.map(|millis| Duration::from_millis(millis).min(MAX_DELAY));
-    let pause = author.does(app.store.pause(scope.clone(), length, reason)).await?;
+    let pause = author.scope(app.store.pause(scope.clone(), length, reason)).await?;
     Ok(Json(PauseObject::of(&scope, &pause)))
 }
 
@@ -87,7 +87,7 @@ pub(crate) async fn resume(
     author: Author,
 ) -> Result<Json<PauseObject>, Problem> {
     let scope = scope(&job_type)?;
-    match author.does(app.store.resume(scope.clone())).await? {
+    match author.scope(app.store.resume(scope.clone())).await? {
         Some(pause) => Ok(Json(PauseObject::of(&scope, &pause))),
         None => Err(Problem::not_found(format!("there is no pause of {scope}"))),
     }

@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::NoContent;
 use jobq_queue::{JobType, NewJob};
-use jobq_worker::{ExternalJob, Over, Report, Reported, Wanted};
+use jobq_worker::{ExternalJob, LeaseEndReason, Report, Reported, Wanted};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -19,7 +19,7 @@ use crate::api::fleet::external::is_external;
 use crate::api::fleet::known_types::{KnownTypes, known_types};
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
-use crate::api::jobs::new_job::{JobFields, ManyJobs, even_null};
+use crate::api::jobs::new_job::{JobFields, ManyJobs, deserialize_some};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
 use crate::server::problem::{ItemProblem, Problem};
@@ -126,7 +126,7 @@ pub(crate) async fn claim(
         return Err(Problem::unavailable("this daemon is quiet, and gives out no jobs", 5));
     }
     let jobs = tokio::select! {
-        claimed = app.external.claim(&wanted, app.pulse.listen()) => claimed?,
+        claimed = app.external.claim(&wanted, app.notifier.listen()) => claimed?,
         () = app.stopping.cancelled() => Vec::new(),
         () = app.external.wait_until_quiet() => Vec::new(),
     };
@@ -208,12 +208,12 @@ enum EndReason {
     Lost,
 }
 
-impl From<Over> for EndReason {
-    fn from(over: Over) -> Self {
-        match over {
-            Over::Cancelled => Self::Cancelled,
-            Over::TimedOut => Self::TimedOut,
-            Over::Lost => Self::Lost,
+impl From<LeaseEndReason> for EndReason {
+    fn from(reason: LeaseEndReason) -> Self {
+        match reason {
+            LeaseEndReason::Cancelled => Self::Cancelled,
+            LeaseEndReason::TimedOut => Self::TimedOut,
+            LeaseEndReason::Lost => Self::Lost,
         }
     }
 }
@@ -230,7 +230,7 @@ pub(crate) async fn renew(
     let over = app.external.renew(leases.iter().map(|lease| lease.0.clone()).collect()).await?;
     let is_held = |lease: &WorkLease| !over.iter().any(|(ended, _)| *ended == lease.0);
     let held = leases.into_iter().filter(is_held).collect();
-    let ended = |(lease, over)| EndedLease { lease: WorkLease(lease), reason: EndReason::from(over) };
+    let ended = |(lease, reason)| EndedLease { lease: WorkLease(lease), reason: EndReason::from(reason) };
     Ok(Json(Renewed { held, ended: over.iter().cloned().map(ended).collect() }))
 }
 
@@ -314,7 +314,7 @@ pub(crate) async fn progress(
 pub(crate) struct CompleteBody {
     lease: WorkLease,
     /// Any JSON value, kept byte for byte, up to `max_result` of the type. Default `null`.
-    #[serde(default, deserialize_with = "even_null")]
+    #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
     /// Jobs to add in the same transaction. Needs the role `enqueue` too.
@@ -413,16 +413,18 @@ fn to_response(reported: Reported) -> Result<NoContent, Problem> {
             let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
             Err(problem.hint("the attempt goes on: complete it with another result, or let it fail"))
         }
-        Reported::Over(over) => Err(lease_lost(over)),
+        Reported::LeaseEnded(reason) => Err(lease_lost(reason)),
     }
 }
 
 /// The response to every request about a lease that is over.
-pub(crate) fn lease_lost(over: Over) -> Problem {
-    let why = match over {
-        Over::Cancelled => "the job was cancelled",
-        Over::TimedOut => "the attempt has reached its time limit",
-        Over::Lost => "it was not renewed in time, the attempt was ended by another report, or the job was deleted",
+pub(crate) fn lease_lost(reason: LeaseEndReason) -> Problem {
+    let why = match reason {
+        LeaseEndReason::Cancelled => "the job was cancelled",
+        LeaseEndReason::TimedOut => "the attempt has reached its time limit",
+        LeaseEndReason::Lost => {
+            "it was not renewed in time, the attempt was ended by another report, or the job was deleted"
+        }
     };
     let detail = format!("nothing was recorded, because the lease is over: {why}");
     Problem::new(StatusCode::CONFLICT, "lease_lost", detail).hint("stop working on this job")

@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 
 use super::work::lease_lost;
 use super::work_lease::WorkLease;
-use crate::api::jobs::new_job::even_null;
+use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::body::JsonBody;
@@ -55,7 +55,7 @@ pub(crate) struct FinishBody {
     lease: WorkLease,
     name: String,
     /// Any JSON value, at most 256 KiB. Default `null`.
-    #[serde(default, deserialize_with = "even_null")]
+    #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     value: Option<Box<RawValue>>,
 }
@@ -72,7 +72,7 @@ pub(crate) async fn finish(
 fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {
     match response {
         StepResponse::Done(value) => Ok(value),
-        StepResponse::Over(over) => Err(lease_lost(over)),
+        StepResponse::LeaseEnded(reason) => Err(lease_lost(reason)),
         StepResponse::Refused(reason) => Err(Problem::bad_request(reason)),
     }
 }

@@ -31,7 +31,7 @@ impl<S: Sync> FromRequestParts<S> for Author {
 
 impl Author {
     /// Runs `change` in the name of the client.
-    pub(crate) async fn does<T>(self, change: impl Future<Output = T>) -> T {
+    pub(crate) async fn scope<T>(self, change: impl Future<Output = T>) -> T {
         acting_for(self.0, change).await
     }
 }

@@ -5,7 +5,7 @@ pub(crate) mod connection;
 pub(crate) mod copy_text;
 pub(crate) mod error;
 pub(crate) mod link;
-pub(crate) mod rights;
+pub(crate) mod privileges;
 pub(crate) mod row;
 pub(crate) mod session;
 pub(crate) mod session_key;

@@ -11,7 +11,7 @@ use crate::postgres::db::session::Session;
 use crate::{Filter, JobRef, JobTime, Status, Timestamp};
 
 /// The most jobs that are looked up one by one. More are read in the order that is asked for.
-const FEW: usize = 10_000;
+const MAX_POINT_LOOKUPS: usize = 10_000;
 
 /// Without its collation, `lower` would change other letters than those of ASCII.
 const MATCHING: &str = r#"
@@ -99,20 +99,20 @@ impl<'f> Search<'f> {
 /// They may not fit the other parts of the filter.
 pub(crate) async fn few(db: &Session, filter: &Filter) -> Result<Option<Vec<JobRef>>> {
     let reference = |found: &Row| row::reference(found, 0);
-    let limit = row::number(FEW + 1);
+    let limit = row::number(MAX_POINT_LOOKUPS + 1);
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
     if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {
         return db.all(HOLDER, &[&AnyText(key)], reference).await.map(Some);
     }
     if let Some(id) = &filter.id {
         let found = db.all(BY_ID, &[&AnyText(id), &limit], reference).await?;
-        if found.len() <= FEW {
+        if found.len() <= MAX_POINT_LOOKUPS {
             return Ok(Some(found));
         }
     }
     if let Some(tags) = filter.tags.to_json() {
         let found = db.all(TAGGED, &[&tags, &limit], reference).await?;
-        if found.len() <= FEW {
+        if found.len() <= MAX_POINT_LOOKUPS {
             return Ok(Some(found));
         }
     }

@@ -8,7 +8,7 @@ use crate::sqlite::db::session::Session;
 use crate::{Filter, JobRef, JobTime, Status, Timestamp};
 
 /// The most jobs that are looked up one by one. More are read in the order that is asked for.
-const FEW: usize = 10_000;
+const MAX_POINT_LOOKUPS: usize = 10_000;
 
 /// `error` comes after payload and result, so it is read only if the filter has one.
 const FITS: &str = r#"
@@ -86,14 +86,14 @@ pub(crate) fn few(db: &Session<'_>, filter: &Filter) -> Result<Option<Vec<JobRef
         return db.all(HOLDER, [key], |row| row::reference(row, 0)).map(Some);
     }
     if let Some(id) = &filter.id {
-        let found = db.all(BY_ID, params![id, FEW as i64 + 1], |row| row::reference(row, 0))?;
-        if found.len() <= FEW {
+        let found = db.all(BY_ID, params![id, MAX_POINT_LOOKUPS as i64 + 1], |row| row::reference(row, 0))?;
+        if found.len() <= MAX_POINT_LOOKUPS {
             return Ok(Some(found));
         }
     }
     for (name, value) in filter.tags.iter() {
-        if let Some(found) = tag_indexes::find(db, name, value, FEW + 1)?
-            && found.len() <= FEW
+        if let Some(found) = tag_indexes::find(db, name, value, MAX_POINT_LOOKUPS + 1)?
+            && found.len() <= MAX_POINT_LOOKUPS
         {
             return Ok(Some(found));
         }

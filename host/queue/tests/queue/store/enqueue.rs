@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{AttemptWrite, Due, Enqueued, Id, Key, NewJob, Next, Payload, Status, StoreError, Timestamp};
 
-use super::{DAY, Queue, at_once, failure, is_since, job, keyed, receipt};
+use super::{DAY, Queue, enqueue_concurrently, failure, is_since, job, keyed, receipt};
 
 #[test]
 async fn a_job_is_stored_as_it_was_given() {
@@ -96,7 +96,9 @@ async fn a_refused_call_does_not_fail_others_in_the_same_transaction() {
     let queue = Queue::fresh();
     let taken = job("work");
     queue.add(taken.clone()).await;
-    let results = at_once(&queue, (0..40).map(|number| if number == 20 { taken.clone() } else { job("work") })).await;
+    let results =
+        enqueue_concurrently(&queue, (0..40).map(|number| if number == 20 { taken.clone() } else { job("work") }))
+            .await;
     let refused: Vec<usize> = (0..40).filter(|&number| results[number].is_err()).collect();
     assert_eq!(refused, [20]);
     assert_eq!(queue.claim(99).await.len(), 40);
@@ -123,7 +125,7 @@ async fn a_key_is_held_by_one_unfinished_job() {
 #[test]
 async fn concurrent_enqueues_with_one_key_add_one_job() {
     let queue = Queue::fresh();
-    let results = at_once(&queue, (0..50).map(|_| keyed("k"))).await;
+    let results = enqueue_concurrently(&queue, (0..50).map(|_| keyed("k"))).await;
     let results: Vec<Enqueued> = results.into_iter().map(|result| result.unwrap().remove(0)).collect();
     let ids: BTreeSet<&Id> = results.iter().map(Enqueued::id).collect();
     assert_eq!(ids.len(), 1);

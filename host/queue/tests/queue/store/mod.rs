@@ -23,7 +23,6 @@ mod hooks;
 mod lease_states;
 pub(crate) mod limits;
 mod model;
-mod moves;
 mod parked_claim;
 mod pause;
 mod plugin_files;
@@ -40,6 +39,7 @@ mod select;
 mod snooze;
 mod steps;
 mod text;
+mod transitions;
 mod unclaim;
 mod versions;
 
@@ -234,7 +234,7 @@ pub(crate) fn tester() -> WorkerName {
 }
 
 /// Enqueues each job in a call of its own, concurrently.
-pub(crate) async fn at_once(
+pub(crate) async fn enqueue_concurrently(
     queue: &Queue,
     jobs: impl Iterator<Item = NewJob>,
 ) -> Vec<Result<Vec<Enqueued>, StoreError>> {

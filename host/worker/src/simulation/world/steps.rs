@@ -48,12 +48,12 @@ impl World<'_> {
                 return Ok(());
             }
             let (step, has_steps) = (guest.steps.at, guest.job.has_steps);
-            if guest.steps.book.is_none() && has_steps {
+            if guest.steps.cache.is_none() && has_steps {
                 self.call_step(daemon, key, StepOperation::Load);
                 return Ok(());
             }
-            let book = guest.steps.book.get_or_insert_default();
-            match book.begin(&name(step)).map_err(|error| format!("steps: {error:?}"))? {
+            let cache = guest.steps.cache.get_or_insert_default();
+            match cache.begin(&name(step)).map_err(|error| format!("steps: {error:?}"))? {
                 Begin::Replay(value) => {
                     guest.steps.at += 1;
                     let recorded = self.truth(key, step).recorded;
@@ -132,7 +132,7 @@ impl World<'_> {
                 Ok(())
             }
             (Some(StepReply::Loaded(Some(stored))), _) => {
-                guest.steps.book = Some(StepCache::load(stored, None, StepReuse::AnyVersion).0);
+                guest.steps.cache = Some(StepCache::load(stored, None, StepReuse::AnyVersion).0);
                 self.advance_steps(daemon, key)
             }
             (Some(StepReply::Loaded(None) | StepReply::Written(StepWrite::LeaseLost)), _) => {
@@ -140,15 +140,15 @@ impl World<'_> {
             }
             (Some(StepReply::Written(StepWrite::NotBegun)), _) => Err(format!("steps: {key:?} finishes what is gone")),
             (Some(StepReply::Written(StepWrite::Done)), StepOperation::Finish) => {
-                let book = guest.steps.book.get_or_insert_default();
-                book.finished(&name(call.step), 8);
+                let cache = guest.steps.cache.get_or_insert_default();
+                cache.finished(&name(call.step), 8);
                 guest.steps.at += 1;
                 process.leases.renewed(std::slice::from_ref(&call.lease), asked, LEASE);
                 process.promises.insert(key, asked + LEASE);
                 self.advance_steps(daemon, key)
             }
             (Some(StepReply::Written(StepWrite::Done)), StepOperation::Begin { position }) => {
-                guest.steps.book.get_or_insert_default().begun(&name(call.step), position);
+                guest.steps.cache.get_or_insert_default().begun(&name(call.step), position);
                 let delay = self.micros(1..50_000);
                 self.schedule_in(daemon, delay, ProcessEvent::Effect(key));
                 Ok(())

@@ -28,7 +28,7 @@ const MAX_REDIRECTS: u32 = 5;
 const MAX_DRAINED: u64 = 16 << 10;
 
 /// How long that may take.
-const DRAIN: Duration = Duration::from_millis(100);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
 impl HttpHost for Host {
     async fn send(&mut self, request: Request) -> wasmtime::Result<Result<Response, HttpError>> {
@@ -67,7 +67,7 @@ async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpErr
 /// Reads the rest of a short body.
 async fn drain(body: ResponseBody) {
     if body.size_hint().upper().is_some_and(|bytes| bytes <= MAX_DRAINED) {
-        _ = timeout(DRAIN, body.collect()).await;
+        _ = timeout(DRAIN_TIMEOUT, body.collect()).await;
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use super::standing;
+use super::fixture;
 use crate::project::{CommandOutput, TestProject};
 
 /// A pipe that nobody reads from.
@@ -25,7 +25,7 @@ fn end(command: &mut Command) -> CommandOutput {
 
 #[test]
 fn a_closed_stdout_is_no_error() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     for args in [
         &["list"][..],
         &["list", "-o", "json"],
@@ -52,7 +52,7 @@ fn a_closed_stdout_is_no_error() {
 
 #[test]
 fn a_closed_stderr_is_no_error() {
-    let (project, jobs) = standing::project();
+    let (project, jobs) = fixture::project();
     for (args, code) in [
         (&["list", "--type", "nothing"][..], 0),
         (&["show", "nobody"], 3),

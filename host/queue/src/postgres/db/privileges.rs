@@ -1,4 +1,4 @@
-//! Which rights the role of a daemon lacks.
+//! Which privileges the role of a daemon lacks.
 
 use tokio::task::LocalSet;
 
@@ -6,7 +6,7 @@ use super::connection::Connection;
 use crate::postgres::open_error::OpenError;
 use crate::postgres::options::PostgresOptions;
 
-/// The statements that grant what is missing. A role that may create the tables owns them, and has all rights.
+/// The statements that grant what is missing. A role that may create the tables owns them, and has all privileges.
 const MISSING: &str = r#"
 WITH place AS (SELECT oid FROM pg_namespace WHERE nspname = '{schema}'),
 queue AS (SELECT class.oid, relkind, relname FROM pg_class AS class JOIN place ON relnamespace = place.oid
@@ -32,7 +32,7 @@ WHERE EXISTS (SELECT FROM queue WHERE relkind = 'S' AND NOT (has_sequence_privil
 ///
 /// # Errors
 /// When the server can't be asked.
-pub fn missing_rights(options: &PostgresOptions) -> Result<Vec<String>, OpenError> {
+pub fn missing_privileges(options: &PostgresOptions) -> Result<Vec<String>, OpenError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let ask = async {
         let db = Connection::open(options, None).await?;

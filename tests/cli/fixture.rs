@@ -9,7 +9,7 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 
 /// The ids, one for each state.
-pub(super) struct Standing {
+pub(super) struct FixtureJobs {
     pub(super) pending: String,
     pub(super) running: String,
     pub(super) completed: String,
@@ -23,11 +23,11 @@ pub(super) fn now() -> i64 {
 }
 
 /// Jobs of the types `send_email` and `report`. Ages are half-way between two hours or days, so that a slow machine prints the same.
-pub(super) fn project() -> (TestProject, Standing) {
+pub(super) fn project() -> (TestProject, FixtureJobs) {
     let project = TestProject::new("[jobs.send_email]\nmax_attempts = 5\n[jobs.report]\ntimeout = \"10m\"\n");
     project.plugin("send_email", "echo").plugin("report", "context");
     let enqueue = |job_type, more: &[&str]| project.enqueue(job_type, r#"{"to": "ana@example.com"}"#, more);
-    let jobs = Standing {
+    let jobs = FixtureJobs {
         cancelled: enqueue("report", &[]),
         dead: enqueue("send_email", &["--max-attempts", "2"]),
         completed: enqueue("report", &["--key", "weekly"]),
@@ -80,7 +80,7 @@ pub(super) fn project() -> (TestProject, Standing) {
     (project, jobs)
 }
 
-fn attempts(project: &TestProject, jobs: &Standing, started: i64) {
+fn attempts(project: &TestProject, jobs: &FixtureJobs, started: i64) {
     let insert = "INSERT INTO jobs__attempts (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, \
                   peak_memory_bytes) SELECT seq, ?2, ?2, ?3, ?4, ?5, ?6, ?7, 1245184 FROM jobs WHERE id = ?1";
     let sql = project.sql();
