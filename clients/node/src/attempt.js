@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 
-import { Fatal, Retry, Snooze } from './answers.js'
+import { Fatal, Retry, Snooze } from './outcomes.js'
 import { isTransient } from './client.js'
 import { ApiError } from './errors.js'
 import { RunningJob } from './running-job.js'
@@ -56,20 +56,20 @@ export class Attempt {
    * Sends what the handler has logged since the last time, one request after the other. If the daemon can't be reached,
    * it is kept.
    */
-  sendNews() {
-    const sent = this.#sent.catch(() => {}).then(() => this.#sendNews())
+  sendUpdates() {
+    const sent = this.#sent.catch(() => {}).then(() => this.#sendUpdates())
     this.#sent = sent
     return sent
   }
 
-  async #sendNews() {
-    for (let news = this.job.takeNews(); !news.isEmpty; news = this.job.takeNews()) {
+  async #sendUpdates() {
+    for (let updates = this.job.takeUpdates(); !updates.isEmpty; updates = this.job.takeUpdates()) {
       try {
-        if (news.lines.length > 0) await this.send('log', { lines: news.lines })
-        news.lines = []
-        if (news.progress) await this.send('progress', news.progress)
+        if (updates.lines.length > 0) await this.send('log', { lines: updates.lines })
+        updates.lines = []
+        if (updates.progress) await this.send('progress', updates.progress)
       } catch (error) {
-        if (isTransient(error)) this.job.putBack(news)
+        if (isTransient(error)) this.job.putBack(updates)
         // What is refused is dropped. If the lease is lost, the next renewal says why.
         if (!(error instanceof ApiError) || isTransient(error)) throw error
       }
@@ -92,9 +92,9 @@ export class Attempt {
  * @returns {Report}
  */
 function failure(error) {
-  const isAnswer = error instanceof Retry || error instanceof Fatal
-  const details = isAnswer ? error.cause : error
-  const parts = [isAnswer && error.message, details !== undefined && inspect(details)].filter(Boolean)
+  const isOutcome = error instanceof Retry || error instanceof Fatal
+  const details = isOutcome ? error.cause : error
+  const parts = [isOutcome && error.message, details !== undefined && inspect(details)].filter(Boolean)
   return failed(parts.join('\n') || 'the handler asked for a retry', {
     retry: !(error instanceof Fatal),
     after: error instanceof Retry ? error.after : null,

@@ -25,11 +25,11 @@ import { fieldsOf } from './new-job.js'
  * @property {unknown} [body] sent as JSON
  * @property {Record<string, string>} [headers]
  * @property {number} [timeout] in milliseconds, for all repetitions together
- * @property {boolean} [repeat] whether it may be sent more than once if the answer doesn't arrive; default `true`
- * @property {AbortSignal} [signal] ends the wait for an answer; one that is on its way still arrives
+ * @property {boolean} [repeat] whether it may be sent more than once if the response doesn't arrive; default `true`
+ * @property {AbortSignal} [signal] ends the wait for a response; one that is on its way still arrives
  */
 
-/** A request that waits for something is answered at the latest after this many milliseconds. */
+/** A request that waits for something returns at the latest after this many milliseconds. */
 export const MAX_WAIT = 30_000
 
 /**
@@ -113,7 +113,7 @@ export class Client {
       if (job.status === 'completed') return job
       if (job.status === 'dead' || job.status === 'cancelled') throw new JobFailed(job)
       if (performance.now() >= giveUp) throw new WaitTimeout(`job ${id} is ${job.status} after ${timeout}`)
-      // A daemon that is stopping answers at once.
+      // A daemon that is stopping responds immediately.
       await sleep(50)
     }
   }
@@ -171,13 +171,13 @@ export class Client {
     const options = { body: JSON.stringify(body), headers: { ...this.#headers, ...type, ...headers }, timeout, signal }
     const response = await this.#connections.send(method, path, options).catch((cause) => {
       const reason = cause.message || cause.code
-      throw new ConnectionFailed(`no answer from ${this.url}: ${reason}. Is the daemon running?`, { cause })
+      throw new ConnectionFailed(`no response from ${this.url}: ${reason}. Is the daemon running?`, { cause })
     })
     if (response.status >= 400) throw apiError(response)
     try {
       return response.text === '' ? null : JSON.parse(response.text)
     } catch (cause) {
-      throw new ConnectionFailed(`${this.url} answers, but is no jobq daemon`, { cause })
+      throw new ConnectionFailed(`${this.url} responds, but is not a jobq daemon`, { cause })
     }
   }
 }

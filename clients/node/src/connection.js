@@ -1,8 +1,8 @@
 import http from 'node:http'
 import https from 'node:https'
 
-/** Milliseconds until a daemon that was told that this side has finished must have answered. */
-const LAST_ANSWER = 2000
+/** Milliseconds until a daemon that was told that this side has finished must have responded. */
+const FINAL_RESPONSE_TIMEOUT = 2000
 
 /**
  * @typedef {object} HttpResponse
@@ -30,7 +30,7 @@ export class Connections {
   }
 
   /**
-   * Sends a request once. When `signal` is aborted, only an answer that is on its way still arrives.
+   * Sends a request once. When `signal` is aborted, only a response that is on its way still arrives.
    * @param {string} method
    * @param {string} path
    * @param {{ body?: string, headers: Record<string, string>, timeout: number, signal?: AbortSignal }} options
@@ -44,7 +44,7 @@ export class Connections {
       const finish = () => {
         request.socket?.end()
         clearTimeout(timer)
-        timer = setTimeout(late, LAST_ANSWER)
+        timer = setTimeout(late, FINAL_RESPONSE_TIMEOUT)
       }
       signal?.addEventListener('abort', finish)
       request.on('response', (response) => {

@@ -10,7 +10,7 @@ export class JobqError extends Error {
   }
 }
 
-/** The daemon didn't answer: it doesn't run, or the network is down. */
+/** The daemon didn't respond: it doesn't run, or the network is down. */
 export class ConnectionFailed extends JobqError {}
 
 /** The job has not ended in time. It goes on. */
@@ -101,8 +101,8 @@ const BY_CODE = {
 }
 
 /**
- * The error of an answer. A proxy may answer with something else than JSON.
- * @param {HttpResponse} answer
+ * The error of a response. A proxy may respond with something other than JSON.
+ * @param {HttpResponse} response
  */
 export function apiError({ status, retryAfter, text }) {
   /** @type {Problem} */

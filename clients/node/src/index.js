@@ -1,4 +1,4 @@
-export { Fatal, Retry, Snooze } from './answers.js'
+export { Fatal, Retry, Snooze } from './outcomes.js'
 export { Client } from './client.js'
 export {
   ApiError,

@@ -18,7 +18,7 @@
  * @property {string | null} group
  * @property {Record<string, string>} tags
  * @property {{ percent: number, message: string | null } | null} progress
- * @property {any} raw the whole answer, also with `attempts_log`, `changes`, `parents` and `children`
+ * @property {any} raw the whole response, also with `attempts_log`, `changes`, `parents` and `children`
  */
 
 /**

@@ -62,7 +62,7 @@ export class Leases {
     for (const attempt of this.held()) {
       if (performance.now() >= attempt.deadline) attempt.job.cancel('timed_out')
       // What can't be sent now is sent with the next look, or with the report.
-      attempt.sendNews().catch(() => {})
+      attempt.sendUpdates().catch(() => {})
     }
     await this.#renew()
     this.#lookAt = Number.POSITIVE_INFINITY

@@ -118,7 +118,7 @@ export class RunningJob {
    * The next lines and the progress that weren't sent yet. Called by the worker.
    * @internal
    */
-  takeNews() {
+  takeUpdates() {
     let characters = 0
     const rest = this.#lines.findIndex(({ message }) => (characters += message.length) > MAX_SENT_CHARS)
     const lines = this.#lines.splice(0, rest === -1 ? this.#lines.length : rest)
@@ -128,8 +128,8 @@ export class RunningJob {
   }
 
   /**
-   * News that couldn't be sent. Called by the worker.
-   * @param {{ lines: Line[], progress: Progress | null }} news
+   * Updates that couldn't be sent. Called by the worker.
+   * @param {{ lines: Line[], progress: Progress | null }} updates
    * @internal
    */
   putBack({ lines, progress }) {

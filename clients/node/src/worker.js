@@ -17,7 +17,7 @@ import { Leases } from './leases.js'
 const MAX_CLAIMED = 100
 
 /** Milliseconds until a job runs again that a worker gave back. */
-const GIVEN_BACK = 100
+const REQUEUE_DELAY = 100
 
 const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT'])
 
@@ -158,7 +158,7 @@ export class Worker {
   }
 
   /**
-   * Repeats the report until the daemon has answered. The lease is renewed meanwhile.
+   * Repeats the report until the daemon has responded. The lease is renewed meanwhile.
    * @param {Attempt} attempt
    * @param {Report} report
    */
@@ -166,7 +166,7 @@ export class Worker {
     const { job } = attempt
     for (const pause of pauses(2000)) {
       try {
-        await attempt.sendNews()
+        await attempt.sendUpdates()
         return await attempt.send(report.action, report.body)
       } catch (error) {
         const message = error instanceof Error ? error.message : String(error)
@@ -199,8 +199,8 @@ export class Worker {
   async #requeue(attempt) {
     const { job } = attempt
     this.#logger.warn(`job ${job.id} of type ${job.type} hasn't finished: it runs again later`)
-    const givenBack = attempt.send('snooze', { for_ms: GIVEN_BACK }, { repeat: true })
-    await givenBack.catch((error) => this.#logger.warn(`job ${job.id}: ${error}`))
+    const requeued = attempt.send('snooze', { for_ms: REQUEUE_DELAY }, { repeat: true })
+    await requeued.catch((error) => this.#logger.warn(`job ${job.id}: ${error}`))
     // Not before: what its handler returns now is no result.
     job.cancel('stopping')
     this.#leases.delete(attempt)

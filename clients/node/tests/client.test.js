@@ -64,11 +64,11 @@ test('many jobs are added together or not at all', async () => {
   assert.equal((await client.enqueue('work', {}, { key: 'none', in: '1h' })).added, true)
 })
 
-test('a job whose answer is lost is added once', async (t) => {
+test('a job whose response is lost is added once', async (t) => {
   const proxy = new Proxy(daemon.port)
   t.after(() => proxy.close())
   const url = await proxy.listen()
-  proxy.lose('/v1/jobs', 'request', 'answer')
+  proxy.lose('/v1/jobs', 'request', 'response')
   const added = await new Client({ url }).enqueue('work', {}, { in: '1h', tags: { test: 'lost' } })
   assert.ok(proxy.hasLostAll)
   const { jobs } = await client.request('GET', '/v1/jobs?tag=test%3Dlost')

@@ -1,4 +1,4 @@
-// A proxy in front of the daemon that loses requests and answers.
+// A proxy in front of the daemon that loses requests and responses.
 
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net'
 /** Passes everything on, except for what `lose` names. */
 export class Proxy {
   #server
-  /** @type {{ path: string, part: 'request' | 'answer' }[]} */
+  /** @type {{ path: string, part: 'request' | 'response' }[]} */
   #toLose = []
 
   /** @param {number} port */
@@ -43,7 +43,7 @@ export class Proxy {
   /**
    * Closes the connection instead of passing on this part of the next request to this path, and so on.
    * @param {string} path
-   * @param {('request' | 'answer')[]} parts
+   * @param {('request' | 'response')[]} parts
    */
   lose(path, ...parts) {
     this.#toLose = parts.map((part) => ({ path, part }))

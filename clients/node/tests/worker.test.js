@@ -155,12 +155,12 @@ test('a handler is told to stop', async (t) => {
   await client.cancel(cancelled.id)
   assert.deepEqual([(await ended(late.id)).status, (await ended(cancelled.id)).status], ['dead', 'cancelled'])
   await waitUntil('both were told', () => Object.keys(reasons).length === 2)
-  const givenBack = await client.enqueue('work')
+  const requeued = await client.enqueue('work')
   await waitUntil('the third has begun', () => begun === 3)
   worker.stop()
   await waitUntil('the third was told', () => Object.keys(reasons).length === 3)
-  assert.deepEqual(reasons, { [late.id]: 'timed_out', [cancelled.id]: 'cancelled', [givenBack.id]: 'stopping' })
-  await client.cancel(givenBack.id)
+  assert.deepEqual(reasons, { [late.id]: 'timed_out', [cancelled.id]: 'cancelled', [requeued.id]: 'stopping' })
+  await client.cancel(requeued.id)
 })
 
 test('a long job keeps its lease', async (t) => {
@@ -205,14 +205,14 @@ test('each of many jobs is done once although the daemon is killed', async (t) =
   assert.deepEqual(done.toSorted(), added.map(({ id }) => id).toSorted())
 })
 
-test('a result survives lost reports and answers', async (t) => {
+test('a result survives lost reports and responses', async (t) => {
   const proxy = new Proxy(daemon.port)
   t.after(() => proxy.close())
   const url = await proxy.listen()
   /** @type {number[]} */
   const attempts = []
   start(t, (job) => void attempts.push(job.attempt), { client: new Client({ url }) })
-  proxy.lose('/v1/work/complete', 'request', 'answer')
+  proxy.lose('/v1/work/complete', 'request', 'response')
   for (let jobs = 0; jobs < 2; jobs++) {
     assert.equal((await ended((await client.enqueue('work')).id)).status, 'completed')
   }

@@ -12,7 +12,6 @@ def invoice(job):
 worker.run()
 """
 
-from .answers import Fatal, Retry, Snooze
 from .client import Client
 from .errors import (
     ApiError,
@@ -33,6 +32,7 @@ from .errors import (
 )
 from .job import Enqueued, Job, Progress
 from .new_job import JobOptions, NewJob
+from .outcomes import Fatal, Retry, Snooze
 from .running import JobLogHandler, RunningJob
 from .worker import Worker
 

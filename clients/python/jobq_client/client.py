@@ -21,7 +21,7 @@ from .new_job import JobOptions, NewJob
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-# A request that waits for something is answered at the latest after this many seconds.
+# A request that waits for something returns at the latest after this many seconds.
 MAX_WAIT = 30.0
 
 
@@ -88,7 +88,7 @@ class Client:
                 raise JobFailed(job)
             if give_up is not None and time.monotonic() >= give_up:
                 raise WaitTimeout(f"job {id} is {job.status} after {timeout}")
-            # A daemon that is stopping answers at once.
+            # A daemon that is stopping responds immediately.
             time.sleep(0.05)
 
     def cancel(self, id: str) -> None:
@@ -112,7 +112,7 @@ class Client:
     ) -> Any:
         """Any request of the HTTP API, such as `request("GET", "/v1/jobs", params={"status": "dead"})`.
 
-        With `repeat`, it may be sent more than once if the answer doesn't arrive.
+        With `repeat`, it may be sent more than once if the response doesn't arrive.
         """
         target = f"{path}?{urlencode(params, doseq=True)}" if params else path
         timeout = self.timeout if timeout is None else timeout
@@ -143,13 +143,13 @@ class Client:
             response = connection.send(method, target, content, {**self._headers, **kind, **(headers or {})}, timeout)
         except (OSError, HTTPException) as error:
             reason = str(error) or type(error).__name__
-            raise ConnectionFailed(f"no answer from {self.url}: {reason}. Is the daemon running?") from error
+            raise ConnectionFailed(f"no response from {self.url}: {reason}. Is the daemon running?") from error
         if response.status >= 400:
             raise api_error(response.status, response.body, response.retry_after)
         try:
             return json.loads(response.body) if response.body else None
         except ValueError as error:
-            raise ConnectionFailed(f"{self.url} answers, but is no jobq daemon") from error
+            raise ConnectionFailed(f"{self.url} responds, but is not a jobq daemon") from error
 
     def close(self) -> None:
         """Closes idle connections. The client can still be used."""

@@ -31,7 +31,7 @@ class Connection:
         self._process = os.getpid()
 
     def send(self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float) -> Response:
-        """Sends a request and reads the answer. Raises `OSError` or `HTTPException` if there is none."""
+        """Sends a request and reads the response. Raises `OSError` or `HTTPException` if there is none."""
         self._http.timeout = timeout
         if self._http.sock is not None:
             self._http.sock.settimeout(timeout)
@@ -44,7 +44,7 @@ class Connection:
             raise
 
     def is_usable(self) -> bool:
-        """Whether it is open and this process has opened it: after a fork, both would read the other's answers."""
+        """Whether it is open and this process has opened it: after a fork, both would read the other's responses."""
         sock = self._http.sock
         if sock is None or self._process != os.getpid():
             return False
@@ -54,7 +54,7 @@ class Connection:
             return not selector.select(timeout=0)
 
     def finish(self) -> None:
-        """Tells the daemon that this side sends nothing more. An answer that is on its way still arrives."""
+        """Tells the daemon that this side sends nothing more. A response that is on its way still arrives."""
         with contextlib.suppress(OSError, AttributeError):
             self._http.sock.shutdown(socket.SHUT_WR)
 

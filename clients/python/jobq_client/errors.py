@@ -11,7 +11,7 @@ class JobqError(Exception):
 
 
 class ConnectionFailed(JobqError):
-    """The daemon didn't answer: it doesn't run, or the network is down."""
+    """The daemon didn't respond: it doesn't run, or the network is down."""
 
 
 class WaitTimeout(JobqError, TimeoutError):
@@ -98,7 +98,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
 
 
 def api_error(status: int, body: bytes, retry_after: str | None) -> ApiError:
-    """The error of an answer. A proxy may answer with something else than JSON."""
+    """The error of a response. A proxy may respond with something other than JSON."""
     try:
         problem = json.loads(body)
     except ValueError:

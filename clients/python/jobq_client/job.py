@@ -54,7 +54,7 @@ class Job:
     tags: Mapping[str, str]
     progress: Progress | None
     raw: Mapping[str, Any] = field(repr=False)
-    """The whole answer, also with `attempts_log`, `changes`, `parents` and `children`."""
+    """The whole response, also with `attempts_log`, `changes`, `parents` and `children`."""
 
     @property
     def has_ended(self) -> bool:

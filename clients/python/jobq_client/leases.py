@@ -52,7 +52,7 @@ class Leases:
                 if time.monotonic() >= job.deadline:
                     job.cancel("timed_out")
                 try:
-                    self.send_news(job)
+                    self.send_updates(job)
                 except (ConnectionFailed, Unavailable):
                     break
 
@@ -83,11 +83,11 @@ class Leases:
         for ended in response["ended"]:
             jobs[ended["lease"]].cancel(ended["reason"])
 
-    def send_news(self, job: RunningJob) -> None:
+    def send_updates(self, job: RunningJob) -> None:
         """Sends what the handler has logged since the last time. If the daemon can't be reached, it is kept."""
         with job.sending:
-            while any(news := job.take_news()):
-                lines, progress = news
+            while any(updates := job.take_updates()):
+                lines, progress = updates
                 try:
                     if lines:
                         self._send(job, "log", {"lines": lines})

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from .answers import Fatal, Retry, Snooze
+from .outcomes import Fatal, Retry, Snooze
 from .running import RunningJob, unicode
 
 Handler = Callable[[RunningJob], Any]
@@ -28,12 +28,12 @@ def attempt(handler: Handler, job: RunningJob) -> Report:
     try:
         result = handler(job)
         return Report("complete", {"result": result, "enqueue": job.follow_ups})
-    except Snooze as answer:
-        return Report("snooze", {"for_ms": round(answer.delay * 1000)})
-    except Retry as answer:
-        return failed(_described(answer.__cause__, str(answer)), after=answer.after)
-    except Fatal as answer:
-        return failed(_described(answer.__cause__, str(answer)), retry=False)
+    except Snooze as outcome:
+        return Report("snooze", {"for_ms": round(outcome.delay * 1000)})
+    except Retry as outcome:
+        return failed(_described(outcome.__cause__, str(outcome)), after=outcome.after)
+    except Fatal as outcome:
+        return failed(_described(outcome.__cause__, str(outcome)), retry=False)
     except BaseException as error:
         if not job.cancelled.is_set():
             log.exception("job %s of type %s has failed", job.id, job.type)

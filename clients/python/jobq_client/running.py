@@ -99,7 +99,7 @@ class RunningJob:
             self.cancel_reason = reason
             self.cancelled.set()
 
-    def take_news(self) -> tuple[list[dict[str, str]], Progress | None]:
+    def take_updates(self) -> tuple[list[dict[str, str]], Progress | None]:
         """The next lines and the progress that weren't sent yet. Called by the worker."""
         with self._lock:
             count, characters = 0, 0
@@ -113,7 +113,7 @@ class RunningJob:
             return lines, progress
 
     def put_back(self, lines: list[dict[str, str]], progress: Progress | None) -> None:
-        """News that couldn't be sent. Called by the worker."""
+        """Updates that couldn't be sent. Called by the worker."""
         with self._lock:
             self._lines = (lines + self._lines)[-MAX_LINES:]
             self._progress = self._progress or progress

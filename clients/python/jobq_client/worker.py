@@ -29,7 +29,7 @@ log = logging.getLogger("jobq")
 MAX_CLAIMED = 100
 
 # Milliseconds until a job runs again that a worker gave back.
-GIVEN_BACK = 100
+REQUEUE_DELAY = 100
 
 
 class Worker:
@@ -147,7 +147,7 @@ class Worker:
             log.warning("job %s of type %s hasn't finished: it runs again later", job.id, job.type)
             try:
                 if is_reachable:
-                    self._client.request("POST", "/v1/work/snooze", {"lease": job.lease, "for_ms": GIVEN_BACK})
+                    self._client.request("POST", "/v1/work/snooze", {"lease": job.lease, "for_ms": REQUEUE_DELAY})
             except ConnectionFailed:
                 is_reachable = False
             except ApiError as error:
@@ -210,12 +210,12 @@ class Worker:
         self._events.put("ended")
 
     def _report(self, job: RunningJob, report: Report) -> None:
-        """Repeats the report until the daemon has answered. The lease is renewed meanwhile."""
+        """Repeats the report until the daemon has responded. The lease is renewed meanwhile."""
         for pause in pauses(max_delay=2):
             if job.cancel_reason == "stopping":
                 return
             try:
-                self._leases.send_news(job)
+                self._leases.send_updates(job)
                 self._client.request(
                     "POST", f"/v1/work/{report.action}", {"lease": job.lease, **report.body}, repeat=False
                 )

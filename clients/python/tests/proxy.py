@@ -1,4 +1,4 @@
-"""A proxy in front of the daemon that loses requests and answers."""
+"""A proxy in front of the daemon that loses requests and responses."""
 
 import socket
 import threading
@@ -16,7 +16,7 @@ class Proxy:
         self.url = f"http://127.0.0.1:{self._server.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 
-    def lose(self, path: str, *parts: Literal["request", "answer"]) -> None:
+    def lose(self, path: str, *parts: Literal["request", "response"]) -> None:
         """Closes the connection instead of passing on this part of the next request to this path, and so on."""
         self._to_lose = [(f"{path} ".encode(), part) for part in parts]
 

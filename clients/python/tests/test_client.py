@@ -63,10 +63,10 @@ class ClientTest(DaemonTest):
         self.assertEqual([error["index"] for error in refused.exception.errors], [1])
         self.assertTrue(self.client.enqueue("work", key="none", in_="1h").added)
 
-    def test_a_job_whose_answer_is_lost_is_added_once(self) -> None:
+    def test_a_job_whose_response_is_lost_is_added_once(self) -> None:
         proxy = Proxy(self.daemon.port)
         self.addCleanup(proxy.close)
-        proxy.lose("/v1/jobs", "request", "answer")
+        proxy.lose("/v1/jobs", "request", "response")
         client = Client(proxy.url)
         self.addCleanup(client.close)
         added = client.enqueue("work", in_="1h", tags={"test": "lost"})

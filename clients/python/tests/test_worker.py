@@ -161,12 +161,12 @@ class WorkerTest(DaemonTest):
         self.client.cancel(cancelled)
         self.assertEqual([self.ended(late).status, self.ended(cancelled).status], ["dead", "cancelled"])
         wait_until("both were told", lambda: len(reasons) == 2)
-        given_back = self.client.enqueue("work").id
+        requeued = self.client.enqueue("work").id
         begun.acquire()
         worker.stop()
         wait_until("the third was told", lambda: len(reasons) == 3)
-        self.assertEqual(reasons, {late: "timed_out", cancelled: "cancelled", given_back: "stopping"})
-        self.client.cancel(given_back)
+        self.assertEqual(reasons, {late: "timed_out", cancelled: "cancelled", requeued: "stopping"})
+        self.client.cancel(requeued)
 
     def test_a_long_job_keeps_its_lease(self) -> None:
         begun, finish = threading.Event(), threading.Event()
@@ -206,14 +206,14 @@ class WorkerTest(DaemonTest):
         self.assertEqual([self.ended(id).result for id in ids], list(range(500)))
         self.assertEqual(done, Counter(ids))
 
-    def test_a_result_survives_lost_reports_and_answers(self) -> None:
+    def test_a_result_survives_lost_reports_and_responses(self) -> None:
         proxy = Proxy(self.daemon.port)
         self.addCleanup(proxy.close)
         attempts = []
         client = Client(proxy.url)
         self.addCleanup(client.close)
         self.start(lambda job: attempts.append(job.attempt), client)
-        proxy.lose("/v1/work/complete", "request", "answer")
+        proxy.lose("/v1/work/complete", "request", "response")
         id = self.client.enqueue("work").id
         self.assertEqual(self.ended(id).status, "completed")
         self.assertTrue(proxy.has_lost_all())
@@ -233,7 +233,7 @@ class WorkerTest(DaemonTest):
         self.assertEqual(self.client.get(waiting).status, "pending")
         self.client.cancel(waiting)
 
-    def test_jobs_that_outlast_the_grace_are_given_back(self) -> None:
+    def test_jobs_that_outlast_the_grace_are_requeued(self) -> None:
         program = Program(self.daemon, grace="0s")
         self.addCleanup(program.close)
         id = self.client.enqueue("work").id

@@ -214,15 +214,15 @@ func endOf(text, marks string) int {
 
 // excerpt is the start of a body in one line, to append to a message.
 func excerpt(body []byte) string {
-	const most = 200
-	start := body[:min(len(body), 4*most)]
+	const limit = 200
+	start := body[:min(len(body), 4*limit)]
 	line := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(string(start), "�")), " "))
 	switch {
 	case len(line) == 0:
 		return ""
-	case len(line) <= most && len(start) == len(body):
+	case len(line) <= limit && len(start) == len(body):
 		return "; body: " + string(line)
 	default:
-		return "; body starts with: " + string(line[:min(len(line), most)]) + "…"
+		return "; body starts with: " + string(line[:min(len(line), limit)]) + "…"
 	}
 }

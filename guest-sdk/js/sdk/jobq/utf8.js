@@ -39,7 +39,7 @@ function decodeLossy(bytes) {
 // Whether the byte continues a sequence that may still become a character: not too long a form, a surrogate or too large.
 function isContinuation(byte, code, left, more) {
   if ((byte & 0xc0) !== 0x80) return false
-  const least = ((code << 6) | (byte & 0x3f)) << (6 * left)
-  const most = least | ((1 << (6 * left)) - 1)
-  return most >= LEAST[more] && least <= 0x10ffff && !(least >= 0xd800 && most <= 0xdfff)
+  const min = ((code << 6) | (byte & 0x3f)) << (6 * left)
+  const max = min | ((1 << (6 * left)) - 1)
+  return max >= LEAST[more] && min <= 0x10ffff && !(min >= 0xd800 && max <= 0xdfff)
 }
