@@ -103,8 +103,8 @@ fn hand_over(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> Resu
     };
     let accepted = relay.send(&mail, ctx)?;
     let recipients = mail.recipients.len() - accepted.refused.len();
-    log::info!("{} has taken {} bytes for {recipients} recipients: {}", relay.name(), text.len(), accepted.answer);
-    Ok(Sent::Relayed { recipients, refused: accepted.refused, bytes: text.len(), answer: accepted.answer })
+    log::info!("{} has taken {} bytes for {recipients} recipients: {}", relay.name(), text.len(), accepted.reply);
+    Ok(Sent::Relayed { recipients, refused: accepted.refused, bytes: text.len(), answer: accepted.reply })
 }
 
 /// The messages do not repeat the value: it may be somebody's address.

@@ -51,8 +51,6 @@ impl Relay {
 
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
-
     use jobq_guest::Error;
     use jobq_guest::testing::Fake;
 
@@ -76,16 +74,16 @@ mod tests {
 
     #[test]
     fn a_refused_connection_is_worth_another_attempt() {
-        let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        let relay = parse(&free.to_string(), &[]).unwrap();
-        let answer = Fake::new().run(
+        // Port 1 is outside the ephemeral range, so no other test can be listening on it.
+        let relay = parse("127.0.0.1:1", &[]).unwrap();
+        let result = Fake::new().run(
             |_: jobq_guest::RawJson, ctx: &Context| {
                 let mail = Mail { from: "a@example.com", recipients: vec!["b@example.com"], text: "", can_wait: true };
-                relay.send(&mail, ctx).map(|accepted| accepted.answer)
+                relay.send(&mail, ctx).map(|accepted| accepted.reply)
             },
             "{}",
         );
-        let Err(Error::Retry(message)) = answer else { panic!("{answer:?}") };
-        assert!(message.starts_with(&format!("cannot connect to the mail server {free}: ")), "{message}");
+        let Err(Error::Retry(message)) = result else { panic!("{result:?}") };
+        assert!(message.starts_with("cannot connect to the mail server 127.0.0.1:1: "), "{message}");
     }
 }

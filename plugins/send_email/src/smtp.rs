@@ -1,6 +1,6 @@
 //! Hands a message to a mail server (RFC 5321), over any connection.
 //!
-//! What may pass is worth another attempt: answers that begin with 4, a broken connection, and whatever the settings can mend.
+//! What may pass is worth another attempt: replies that begin with 4, a broken connection, and whatever the settings can mend.
 //! What the server refuses for good is fatal: all recipients, or the message itself.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -9,10 +9,10 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use jobq_guest::{Error, Result, fatal, log, retry};
 
-/// Bytes of one answer, all its lines together.
-const MAX_ANSWER: u64 = 64 << 10;
+/// Bytes of one reply, all its lines together.
+const MAX_REPLY: u64 = 64 << 10;
 
-/// Characters of an answer that messages repeat.
+/// Characters of a reply that messages repeat.
 const SHOWN: usize = 300;
 
 /// A message with its envelope.
@@ -33,8 +33,8 @@ pub(crate) struct Login {
 /// What the server has taken.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Accepted {
-    /// Its answer, which often has a number to ask for.
-    pub(crate) answer: String,
+    /// Its reply, which often has a number to ask for.
+    pub(crate) reply: String,
     /// Recipients that it has refused.
     pub(crate) refused: Vec<String>,
 }
@@ -42,7 +42,7 @@ pub(crate) struct Accepted {
 /// Hands over `mail`.
 pub(crate) fn send(connection: impl Read + Write, login: Option<&Login>, mail: &Mail<'_>) -> Result<Accepted> {
     let mut session = Session { connection: BufReader::new(connection) };
-    session.answer()?.or_retry("a new connection")?;
+    session.reply()?.or_retry("a new connection")?;
     let own_domain = mail.from.rsplit_once('@').map_or("localhost", |(_, domain)| domain);
     let extensions = session.command(&format!("EHLO {own_domain}"))?.or_retry("EHLO")?;
     if let Some(login) = login {
@@ -50,10 +50,10 @@ pub(crate) fn send(connection: impl Read + Write, login: Option<&Login>, mail: &
     }
     session.command(&format!("MAIL FROM:<{}>", mail.from))?.or_retry("the sender")?;
     let refused = session.recipients(mail)?;
-    let answer = session.data(mail.text)?;
+    let reply = session.data(mail.text)?;
     // The message is theirs now, whatever follows.
     _ = session.command("QUIT");
-    Ok(Accepted { answer: answer.text, refused })
+    Ok(Accepted { reply: reply.text, refused })
 }
 
 struct Session<C: Read + Write> {
@@ -61,7 +61,7 @@ struct Session<C: Read + Write> {
 }
 
 impl<C: Read + Write> Session<C> {
-    fn log_in(&mut self, login: &Login, extensions: &Answer) -> Result<()> {
+    fn log_in(&mut self, login: &Login, extensions: &Reply) -> Result<()> {
         let offers_plain = |line: &str| {
             let mut words = line.split([' ', '=']);
             words.next().is_some_and(|word| word.eq_ignore_ascii_case("AUTH"))
@@ -81,16 +81,16 @@ impl<C: Read + Write> Session<C> {
     fn recipients(&mut self, mail: &Mail<'_>) -> Result<Vec<String>> {
         let (mut refused, mut reasons) = (Vec::new(), Vec::new());
         for recipient in &mail.recipients {
-            let answer = self.command(&format!("RCPT TO:<{recipient}>"))?;
-            if answer.is_temporary() && mail.can_wait {
+            let reply = self.command(&format!("RCPT TO:<{recipient}>"))?;
+            if reply.is_temporary() && mail.can_wait {
                 // Nobody has got the message yet, so the next attempt doubles none.
-                return Err(retry(answer.about(recipient)));
+                return Err(retry(reply.about(recipient)));
             }
-            if !answer.is_positive() {
-                let reason = answer.about(recipient);
+            if !reply.is_positive() {
+                let reason = reply.about(recipient);
                 log::warn!("{reason}");
                 refused.push((*recipient).to_owned());
-                reasons.push((reason, answer.is_temporary()));
+                reasons.push((reason, reply.is_temporary()));
             }
         }
         if refused.len() < mail.recipients.len() {
@@ -101,7 +101,7 @@ impl<C: Read + Write> Session<C> {
         Err(if may_pass { retry(reasons) } else { fatal(reasons) })
     }
 
-    fn data(&mut self, text: &str) -> Result<Answer> {
+    fn data(&mut self, text: &str) -> Result<Reply> {
         let ready = self.command("DATA")?;
         if ready.code != 354 {
             return Err(ready.refusal("the message"));
@@ -118,13 +118,13 @@ impl<C: Read + Write> Session<C> {
         }
         lines.push_str(".\r\n");
         self.write(&lines)?;
-        let answer = self.answer()?;
-        if answer.is_positive() { Ok(answer) } else { Err(answer.refusal("the message")) }
+        let reply = self.reply()?;
+        if reply.is_positive() { Ok(reply) } else { Err(reply.refusal("the message")) }
     }
 
-    fn command(&mut self, line: &str) -> Result<Answer> {
+    fn command(&mut self, line: &str) -> Result<Reply> {
         self.write(&format!("{line}\r\n"))?;
-        self.answer()
+        self.reply()
     }
 
     fn write(&mut self, text: &str) -> Result<()> {
@@ -132,15 +132,15 @@ impl<C: Read + Write> Session<C> {
         connection.write_all(text.as_bytes()).and_then(|()| connection.flush()).map_err(|error| broken(&error))
     }
 
-    /// Reads an answer: `250-` begins a line that others follow, `250 ` the last one.
-    fn answer(&mut self) -> Result<Answer> {
-        let mut lines = (&mut self.connection).take(MAX_ANSWER);
+    /// Reads a reply: `250-` begins a line that others follow, `250 ` the last one.
+    fn reply(&mut self) -> Result<Reply> {
+        let mut lines = (&mut self.connection).take(MAX_REPLY);
         let mut text = String::new();
         loop {
             let mut line = Vec::new();
             lines.read_until(b'\n', &mut line).map_err(|error| broken(&error))?;
             if lines.limit() == 0 {
-                return Err(retry("the mail server sends an endless answer"));
+                return Err(retry("the mail server sends an endless reply"));
             }
             if !line.ends_with(b"\n") {
                 return Err(retry("the mail server closed the connection"));
@@ -153,7 +153,7 @@ impl<C: Read + Write> Session<C> {
             };
             text.push_str(line.get(4..).unwrap_or_default().trim_end());
             if line.as_bytes()[3] != b'-' {
-                return Ok(Answer { code, text });
+                return Ok(Reply { code, text });
             }
             text.push('\n');
         }
@@ -164,12 +164,12 @@ fn broken(error: &io::Error) -> Error {
     retry(format!("the connection to the mail server broke: {error}"))
 }
 
-struct Answer {
+struct Reply {
     code: u16,
     text: String,
 }
 
-impl Answer {
+impl Reply {
     fn is_positive(&self) -> bool {
         (200..300).contains(&self.code)
     }
@@ -201,7 +201,7 @@ mod tests {
 
     use super::*;
 
-    /// A mail server for one connection. It answers each line, and the end of a message, with what `script` says, or as a
+    /// A mail server for one connection. It replies each line, and the end of a message, with what `script` says, or as a
     /// friendly server does. Ends with everything it was sent.
     fn server(script: &'static [(&str, &str)]) -> (TcpStream, JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -212,8 +212,8 @@ mod tests {
                 (BufReader::new(stream.try_clone().unwrap()), String::new(), false);
             let mut line = "greeting".to_owned();
             loop {
-                let scripted = script.iter().find(|(prefix, _)| line.starts_with(prefix)).map(|(_, answer)| *answer);
-                let answer = match line.trim_end() {
+                let scripted = script.iter().find(|(prefix, _)| line.starts_with(prefix)).map(|(_, reply)| *reply);
+                let reply = match line.trim_end() {
                     "greeting" => "220 mx.example ESMTP\r\n",
                     line if line.starts_with("EHLO") => "250-mx.example\r\n250-AUTH LOGIN PLAIN\r\n250 8BITMIME\r\n",
                     "DATA" => "354 go on\r\n",
@@ -221,11 +221,11 @@ mod tests {
                 };
                 if !in_message || line == ".\r\n" {
                     in_message = line == "DATA\r\n" && scripted.is_none();
-                    // A client that has given up reads no answer.
-                    _ = stream.write_all(scripted.unwrap_or(answer).as_bytes());
+                    // A client that has given up reads no reply.
+                    _ = stream.write_all(scripted.unwrap_or(reply).as_bytes());
                 }
                 line.clear();
-                // An empty answer closes the connection.
+                // An empty reply closes the connection.
                 if scripted == Some("") || lines.read_line(&mut line).unwrap_or(0) == 0 {
                     return sent;
                 }
@@ -253,7 +253,7 @@ mod tests {
         let (connection, serving) = server(&[(".\r\n", "250 2.0.0 queued as 4F2\r\n")]);
         let login = Login { user: "shop".into(), password: "hunter2".into() };
         let accepted = send(connection, Some(&login), &mail(&["a@example.org", "b@example.org"])).unwrap();
-        assert_eq!(accepted, Accepted { answer: "2.0.0 queued as 4F2".into(), refused: vec![] });
+        assert_eq!(accepted, Accepted { reply: "2.0.0 queued as 4F2".into(), refused: vec![] });
         assert_eq!(
             serving.join().unwrap(),
             "EHLO example.com\r\nAUTH PLAIN AHNob3AAaHVudGVyMg==\r\nMAIL FROM:<shop@example.com>\r\n\
@@ -335,8 +335,8 @@ mod tests {
             }
         }
 
-        let answer = send(Endless, None, &mail(&["a@example.org"]));
-        assert_eq!(answer, Err(Error::Retry("the mail server sends an endless answer".into())));
+        let reply = send(Endless, None, &mail(&["a@example.org"]));
+        assert_eq!(reply, Err(Error::Retry("the mail server sends an endless reply".into())));
     }
 
     #[test]
