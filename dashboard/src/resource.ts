@@ -8,7 +8,7 @@ import { reached } from './live';
 import { STALE_MS, repeat } from './repeat';
 
 export interface Resource<T> {
-  /** The latest answer, which stays while a newer one loads. */
+  /** The latest response, which stays while a newer one loads. */
   data: Signal<T | undefined>;
   error: Signal<ApiError | undefined>;
 }
@@ -39,11 +39,11 @@ export function sharedResource<T>(): Resource<T> {
 export function follow<T>({ data, error }: Resource<T>, path: string, pace_ms: number, staleAfter: Staleness<T> = usual): () => void {
   return repeat(async (signal) => {
     try {
-      const answer = await get<T>(path, signal);
+      const response = await get<T>(path, signal);
       reached(true);
-      data.value = answer;
+      data.value = response;
       error.value = undefined;
-      return staleAfter(answer);
+      return staleAfter(response);
     } catch (cause) {
       if (signal.aborted) return STALE_MS;
       if (!(cause instanceof ApiError)) throw cause;

@@ -42,7 +42,7 @@ export function Jobs() {
       {shown && shown.rows.length > 0 && (
         <>
           <BulkBar filters={filters} selected={selected} />
-          <News merged={shown} onShow={list.restart} />
+          <UpdatesBanner merged={shown} onShow={list.restart} />
           <JobTable jobs={shown.rows} left={shown.left} selected={selected} />
           {list.next.value !== null && (
             <button type="button" class="more" onClick={list.more}>
@@ -138,7 +138,7 @@ function Tabs() {
 }
 
 /** Always there, so that it moves nothing when it gets its text. */
-function News({ merged, onShow }: { merged: Merged; onShow: () => void }) {
+function UpdatesBanner({ merged, onShow }: { merged: Merged; onShow: () => void }) {
   const parts = [merged.arrived > 0 && `${count(merged.arrived)} new`, merged.left.size > 0 && `${count(merged.left.size)} no longer match`];
   const text = parts.filter(Boolean).join(', ');
   return (
