@@ -39,12 +39,22 @@ run_steps() {
   done
 
   mkdir -p "$JOBQ_CI_CACHE/logs"
+  invalidate_other_checkouts
   scratch=$(mktemp -d)
   trap 'rm -rf "$scratch"' EXIT
   for name; do
     run_step "$name"
   done
   echo "CI passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+}
+
+# Cargo compares modification times, so it would accept a newer build from another checkout as up to date.
+# Touching the sources rebuilds our crates and keeps the dependencies.
+invalidate_other_checkouts() {
+  local marker=$JOBQ_CI_CACHE/checkout
+  [[ ! -e $marker || $(<"$marker") != "$PWD" ]] || return 0
+  find . \( -name target -o -name node_modules -o -name '.?*' \) -prune -o -name '*.rs' -exec touch {} +
+  echo "$PWD" >"$marker"
 }
 
 run_step() {
