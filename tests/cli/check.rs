@@ -1,5 +1,6 @@
 //! `jobq check`: it tries what `jobq run` needs, and agrees with the daemon and `enqueue` about which types are served.
 
+use jobq_harness::skip;
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 use crate::project::{CommandOutput, JOBQ, TestProject};
@@ -136,6 +137,10 @@ fn check_notes_a_cache_that_cannot_be_written() {
 
 #[test]
 fn check_notes_a_cache_that_is_mounted_noexec() {
+    // In any other user's namespace, `/` has an unknown owner, so the cache is refused for that reason first.
+    if !rustix::process::geteuid().is_root() {
+        skip("only root can mount a cache directory that jobq trusts");
+    }
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let mut check = project.with_tmpfs("noexec,mode=700", JOBQ);

@@ -1,6 +1,6 @@
 //! The test runner and the fixtures that the crates of jobq share.
 //!
-//! The runner adds two things to libtest: a test can [`skip`] itself when the machine lacks something, and a module can run
+//! The runner adds two things to libtest: a test can [`skip()`] itself when the machine lacks something, and a module can run
 //! once per [`Backend`] without being compiled more than once. A test target opts in with `harness = false` and:
 //!
 //! ```ignore
@@ -20,6 +20,7 @@ mod paths;
 mod port;
 pub mod postgres;
 mod runner;
+mod skip;
 
 #[doc(hidden)]
 pub use inventory;
@@ -28,4 +29,5 @@ pub use jobq_harness_macros::test;
 pub use self::eventually::{TIMEOUT, eventually};
 pub use self::paths::{guest, plugins, repository};
 pub use self::port::ReservedPort;
-pub use self::runner::{Backend, Test, run, skip};
+pub use self::runner::{Backend, Test, run};
+pub use self::skip::skip;

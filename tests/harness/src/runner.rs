@@ -6,6 +6,9 @@ use std::{env, panic, thread};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 
+use crate::postgres;
+use crate::skip::Skipped;
+
 /// If this variable is set, a skipped test fails. CI sets it.
 const NO_SKIP: &str = "JOBQ_TEST_NO_SKIP";
 
@@ -52,13 +55,6 @@ macro_rules! register {
     };
 }
 
-struct Skipped(String);
-
-/// Ends the running test and reports it as ignored, or as failed if `JOBQ_TEST_NO_SKIP` is set.
-pub fn skip(reason: &str) -> ! {
-    panic::resume_unwind(Box::new(Skipped(reason.to_owned())))
-}
-
 /// Runs the tests that the command line selects.
 ///
 /// A test in one of `modules` runs once per listed backend, with a suffix such as `::postgres`. The others run on SQLite.
@@ -99,6 +95,10 @@ fn trials<'a>(tests: impl IntoIterator<Item = &'a Test>, modules: &[(&str, &[Bac
 fn run_one(name: String, function: fn(), backend: Backend, may_skip: bool) -> Result<Completion, Failed> {
     let thread = thread::Builder::new().name(name).spawn(move || {
         BACKEND.set(Some(backend));
+        if backend == Backend::Postgres {
+            // If there is no server, skip now: a property test would catch the unwinding and report a failure.
+            postgres::url();
+        }
         function();
     })?;
     match thread.join().map_err(|panic| panic.downcast::<Skipped>()) {
@@ -112,6 +112,7 @@ fn run_one(name: String, function: fn(), backend: Backend, may_skip: bool) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::skip;
 
     const TESTS: [Test; 2] =
         [Test { path: "it::store::a", function: || () }, Test { path: "it::storefront::b", function: || () }];
