@@ -1,7 +1,8 @@
 //! Workers outside the daemon: how their jobs begin, go on and end.
 
 use std::collections::BTreeSet;
-use std::io::Write;
+use std::io::{self, Write};
+use std::net::Shutdown;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -312,9 +313,14 @@ fn a_worker_that_hangs_up_takes_no_job_with_it() {
         "POST /v1/work/claim?wait=60s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
         body.len()
     );
-    for _ in 0..20 {
-        let mut stream = served.connect();
+    let mut streams: Vec<_> = (0..20).map(|_| served.connect()).collect();
+    for stream in &mut streams {
         stream.write_all(head.as_bytes()).unwrap();
+    }
+    // Wait for the daemon to close its side. Until it has seen the disconnect, it may still send a job.
+    for mut stream in streams {
+        stream.shutdown(Shutdown::Write).unwrap();
+        assert_eq!(io::read_to_string(&mut stream).unwrap(), "");
     }
     let id = served.add(&json!({}));
     let job = served.claim("60s", 1).remove(0);
