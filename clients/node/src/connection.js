@@ -1,7 +1,7 @@
 import http from 'node:http'
 import https from 'node:https'
 
-/** Milliseconds until a daemon that was told that this side has finished must have responded. */
+/** How long to wait for a response after half-closing the connection, in milliseconds. */
 const FINAL_RESPONSE_TIMEOUT = 2000
 
 /**

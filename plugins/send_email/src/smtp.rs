@@ -201,7 +201,7 @@ mod tests {
 
     use super::*;
 
-    /// A mail server for one connection. It replies each line, and the end of a message, with what `script` says, or as a
+    /// A mail server for one connection. It replies to each line, and the end of a message, with what `script` says, or as a
     /// friendly server does. Ends with everything it was sent.
     fn server(script: &'static [(&str, &str)]) -> (TcpStream, JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();

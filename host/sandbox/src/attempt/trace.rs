@@ -165,8 +165,8 @@ mod tests {
         assert_eq!(with_timeout(std::future::ready(7), &handle).await, 7);
         assert_eq!(with_timeout(std::future::pending::<u32>(), &handle).await, 0);
         handle.stop();
-        let no_worker_warning = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
-        assert_eq!(with_timeout::<u32>(no_worker_warning, &handle).await, 0);
+        let never_polled = std::future::poll_fn(|_| panic!("the lookup was started after the stop"));
+        assert_eq!(with_timeout::<u32>(never_polled, &handle).await, 0);
     }
 
     #[test]

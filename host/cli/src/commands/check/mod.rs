@@ -289,12 +289,12 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
     let rule = settings.worker.job_types.of(name);
     let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
-    let (no_worker_warning, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
+    let (implicit, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
     for what in wanted {
         let note = format!("type `{name}` imports {}, which is not granted under `[jobs.{name}]`", what.text);
         findings.notes.push(written.note(&["jobs", name], &note));
     }
-    for what in no_worker_warning {
+    for what in implicit {
         findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", what.text));
     }
     let minimum = version.plugin().minimum_memory();

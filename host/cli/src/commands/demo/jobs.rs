@@ -66,7 +66,7 @@ pub(super) fn all() -> anyhow::Result<Vec<DemoJob>> {
             .ends(Status::Cancelled, 0),
         demo_job("loops forever, is stopped", "flaky_loop", r#"{"then": "loop"}"#)?.ends(Status::Dead, 1),
     ];
-    let render_text = [
+    let recipients = [
         ("ana", 5),
         ("björn", 0),
         ("chiara", -5),
@@ -77,7 +77,7 @@ pub(super) fn all() -> anyhow::Result<Vec<DemoJob>> {
         ("hugo", 1),
         ("iris", 0),
     ];
-    for (name, priority) in render_text {
+    for (name, priority) in recipients {
         let payload = serde_json::json!({
             "to": format!("{}@example.com", if name.is_ascii() { name } else { "bjorn" }),
             "subject": format!("Welcome, {name}"),

@@ -117,14 +117,14 @@ pub(super) struct Description {
     /// For what clients send: a key with a default may be left out.
     requests: SchemaGenerator,
     /// For what they get: every key is there.
-    responds_with: SchemaGenerator,
+    responses: SchemaGenerator,
 }
 
 impl Default for Description {
     fn default() -> Self {
         let settings = || SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = SCHEMAS.into());
-        let (requests, responds_with) = (settings().for_deserialize(), settings().for_serialize());
-        Self { paths: Map::new(), requests: requests.into_generator(), responds_with: responds_with.into_generator() }
+        let (requests, responses) = (settings().for_deserialize(), settings().for_serialize());
+        Self { paths: Map::new(), requests: requests.into_generator(), responses: responses.into_generator() }
     }
 }
 
@@ -135,14 +135,14 @@ impl Description {
         if operation.has_filter {
             parameters.extend(self.filter_parameters());
         }
-        let problem = self.responds_with.subschema_for::<Problem>();
+        let problem = self.responses.subschema_for::<Problem>();
         let mut success = json!({ "description": operation.summary });
         let mut failure = json!({
             "description": "Why not",
             "content": { "application/problem+json": { "schema": problem } },
         });
         if let Some(response) = operation.response {
-            success["content"] = json!({ "application/json": { "schema": response(&mut self.responds_with) } });
+            success["content"] = json!({ "application/json": { "schema": response(&mut self.responses) } });
         } else if let Some(text) = operation.text {
             success["content"] = json!({ text: { "schema": { "type": "string" } } });
             failure["content"][text] = json!({ "schema": { "type": "string" } });
@@ -177,7 +177,7 @@ impl Description {
     /// The whole document.
     pub(super) fn document(mut self) -> Value {
         let mut schemas = self.requests.take_definitions(true);
-        schemas.extend(self.responds_with.take_definitions(true));
+        schemas.extend(self.responses.take_definitions(true));
         json!({
             "openapi": "3.1.0",
             "info": {

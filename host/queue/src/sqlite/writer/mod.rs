@@ -419,8 +419,8 @@ mod tests {
         assert_eq!(rows, Some(stored));
         assert!(matches!(writer.check(), Err(StoreError::Full(_))), "a transaction without a change proves nothing");
 
-        let clear_line = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
-        assert_eq!(writer.write(BatchOrder::First, (), clear_line).await.unwrap(), 1);
+        let delete = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
+        assert_eq!(writer.write(BatchOrder::First, (), delete).await.unwrap(), 1);
         add(&writer, vec![big_job()]).await.unwrap();
         assert!(writer.check().is_ok() && writer.failed_writes() == 1);
         writer.close().await;
