@@ -16,6 +16,7 @@ use jobq_harness::Backend::{Postgres, Sqlite};
 fn main() -> std::process::ExitCode {
     jobq_harness::run(&[
         ("daemon::hosts", &[Postgres]),
+        ("cli::key_scope", &[Sqlite, Postgres]),
         ("daemon::drain", &[Sqlite, Postgres]),
         ("daemon::hooks", &[Sqlite, Postgres]),
         ("daemon::pause", &[Sqlite, Postgres]),

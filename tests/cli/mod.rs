@@ -15,6 +15,7 @@ mod follow;
 mod full_disk;
 mod init;
 mod json;
+mod key_scope;
 mod many;
 mod pages;
 mod plugin;

@@ -10,7 +10,7 @@ import { milliseconds } from './duration.js'
  * @property {number} [priority] higher runs first: -32768 to 32767
  * @property {number} [maxAttempts]
  * @property {Duration} [timeout] time limit of each attempt
- * @property {string} [key] unique key: while an unfinished job holds it, nothing is added
+ * @property {string} [key] unique key: while an unfinished job of this type holds it, nothing is added
  * @property {boolean} [replace] take the place of the job that waits with this key
  * @property {Duration} [maxWait] with `replace`: start at the latest this long after the job was first enqueued
  * @property {Duration} [uniqueFor] hold the key this long, even if the job completes before

@@ -25,7 +25,7 @@ class JobOptions(TypedDict, total=False):
     timeout: Duration
     """Time limit of each attempt."""
     key: str
-    """Unique key: while an unfinished job holds it, nothing is added."""
+    """Unique key: while an unfinished job of this type holds it, nothing is added."""
     replace: bool
     """Take the place of the job that waits with this key."""
     max_wait: Duration

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use jobq_duration::ParseDurationError;
 use jobq_queue::{
-    Dependency, Group, GroupError, Id, NewJob, OnHeldKey, ParseIdError, TagError, Tags, TraceParent, TraceParentError,
+    Dependency, Group, GroupError, HookState, Id, NewJob, OnHeldKey, ParseIdError, TagError, Tags, TraceParent,
+    TraceParentError,
 };
 use serde::Deserialize;
 use thiserror::Error;
@@ -58,6 +59,9 @@ pub enum JobOptionError {
     /// Not a tag, or too many.
     #[error(transparent)]
     Tag(#[from] TagError),
+    /// Hooks don't report the death of a job with this tag.
+    #[error("the tag `{}` is reserved for the jobs of hooks: choose another name", HookState::TAG)]
+    ReservedTag,
     /// It would be cancelled at once.
     #[error("`{0}` leaves no time to start the job: expected at least 1s")]
     StartWithin(String),
@@ -102,6 +106,9 @@ impl JobOptions {
     /// When one is malformed, out of range, or makes no sense without another.
     pub fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
         let max_timeout = job_types.of(job.job_type.as_str()).max_timeout;
+        if self.tags.contains_key(HookState::TAG) {
+            return Err(JobOptionError::ReservedTag);
+        }
         let mut tags = Tags::default();
         self.tags.iter().try_for_each(|(name, value)| tags.set(name, value))?;
         Ok(NewJob {

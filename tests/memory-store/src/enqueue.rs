@@ -36,9 +36,9 @@ impl Table {
     }
 
     /// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
-    pub fn holder(&self, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
-        let Some(row) = self.indexes.of_key(key).and_then(|job| self.rows.get(&job)) else {
-            return self.completed_holder(key, now);
+    pub fn holder(&self, job_type: &str, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
+        let Some(row) = self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)) else {
+            return self.completed_holder(job_type, key, now);
         };
         let is_excepted = |lease: &Lease| {
             let is_leased = row.job.reference == lease.job && row.job.status == Status::Running && row.holds(lease);
@@ -47,15 +47,30 @@ impl Table {
         (!except.is_some_and(is_excepted)).then_some(&row.job.id)
     }
 
+    /// The unfinished job that keeps the finished `job` from running again.
+    pub(crate) fn blocker(&self, job: JobRef) -> Option<&Job> {
+        let row = self.rows.get(&job)?;
+        let by_key = row.job.key.as_deref().and_then(|key| self.unfinished_holder(&row.job.job_type, key));
+        by_key.or_else(|| self.unfinished_of_schedule(row.exclusive_schedule.as_deref()?))
+    }
+
+    fn unfinished_of_schedule(&self, name: &str) -> Option<&Job> {
+        let rows = self.rows.values().filter(|row| row.exclusive_schedule.as_deref() == Some(name));
+        rows.map(|row| &row.job).find(|job| !job.status.is_terminal())
+    }
+
     /// The unfinished job that holds `key`.
-    pub(crate) fn unfinished_holder(&self, key: &str) -> Option<&Job> {
-        self.indexes.of_key(key).and_then(|job| self.rows.get(&job)).map(|row| &row.job)
+    fn unfinished_holder(&self, job_type: &str, key: &str) -> Option<&Job> {
+        self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)).map(|row| &row.job)
     }
 
     /// The completed job that still holds `key`.
-    fn completed_holder(&self, key: &str, now: Timestamp) -> Option<&Id> {
+    fn completed_holder(&self, job_type: &str, key: &str, now: Timestamp) -> Option<&Id> {
         let holds = |job: &&Job| {
-            job.status == Status::Completed && job.key.as_deref() == Some(key) && job.unique_until > Some(now)
+            job.status == Status::Completed
+                && job.job_type == job_type
+                && job.key.as_deref() == Some(key)
+                && job.unique_until > Some(now)
         };
         self.jobs().find(holds).map(|job| &job.id)
     }
@@ -83,11 +98,14 @@ impl Table {
     }
 
     fn add(&mut self, new: NewJob, now: Timestamp) -> Result<Enqueued, StoreError> {
-        let key = new.key.as_ref().map(Key::as_str);
-        if let Some(completed) = key.and_then(|key| self.completed_holder(key, now)) {
+        if let Some(holder) = new.exclusive_schedule.as_deref().and_then(|name| self.unfinished_of_schedule(name)) {
+            return Ok(Enqueued::Held(holder.id.clone()));
+        }
+        let (job_type, key) = (new.job_type.as_str(), new.key.as_ref().map(Key::as_str));
+        if let Some(completed) = key.and_then(|key| self.completed_holder(job_type, key, now)) {
             return Ok(Enqueued::Held(completed.clone()));
         }
-        if let Some(holder) = key.and_then(|key| self.unfinished_holder(key)) {
+        if let Some(holder) = key.and_then(|key| self.unfinished_holder(job_type, key)) {
             let (job, id, waits) = (holder.reference, holder.id.clone(), holder.status.after(Event::Claim).is_some());
             return match new.on_held_key {
                 OnHeldKey::Keep => Ok(Enqueued::Held(id)),
@@ -112,7 +130,12 @@ impl Table {
             return Err(StoreError::Refused(format!("there is already a job with the id `{}`", new.id)));
         }
         self.inserted += 1;
-        let row = Row { job: new_row(new, reference, now), history: History::default(), steps: Vec::new() };
+        let row = Row {
+            exclusive_schedule: new.exclusive_schedule.clone(),
+            job: new_row(new, reference, now),
+            history: History::default(),
+            steps: Vec::new(),
+        };
         let id = row.job.id.clone();
         self.indexes.add(&row.job);
         self.rows.insert(reference, row);

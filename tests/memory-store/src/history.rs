@@ -9,6 +9,7 @@ use jobq_queue::{AttemptRecord, Job, LogLine, ManualChange, Outcome, Receipt, St
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(crate) job: Job,
+    pub(crate) exclusive_schedule: Option<String>,
     pub(crate) history: History,
     /// In the order in which they were first begun.
     pub(crate) steps: Vec<Step>,

@@ -49,8 +49,8 @@ fn group_position(job: &Job) -> Option<GroupPosition> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Indexes {
     ids: BTreeMap<Id, JobRef>,
-    /// The unfinished job that holds each key.
-    keys: BTreeMap<String, JobRef>,
+    /// The unfinished job that holds each key, by type and key.
+    keys: BTreeMap<(String, String), JobRef>,
     /// By type.
     pub(crate) waiting: BTreeMap<String, BTreeSet<ClaimPosition>>,
     /// Those of them that have a group, by type.
@@ -73,8 +73,8 @@ impl Indexes {
     }
 
     /// The unfinished job that holds this key.
-    pub(crate) fn of_key(&self, key: &str) -> Option<JobRef> {
-        self.keys.get(key).copied()
+    pub(crate) fn of_key(&self, job_type: &str, key: &str) -> Option<JobRef> {
+        self.keys.get(&(job_type.to_owned(), key.to_owned())).copied()
     }
 
     /// Adds the id of a job; `false` if another job has it.
@@ -107,7 +107,7 @@ impl Indexes {
             }
         }
         if let Some(key) = job.key.as_ref().filter(|_| !job.status.is_terminal()) {
-            self.keys.insert(key.clone(), job.reference);
+            self.keys.insert((job.job_type.clone(), key.clone()), job.reference);
         }
     }
 
@@ -127,7 +127,7 @@ impl Indexes {
             }
         }
         if let Some(key) = job.key.as_ref().filter(|_| !job.status.is_terminal()) {
-            self.keys.remove(key);
+            self.keys.remove(&(job.job_type.clone(), key.clone()));
         }
     }
 }

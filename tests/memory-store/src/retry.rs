@@ -37,8 +37,9 @@ impl Table {
         let Some(row) = self.rows.get(&job) else { return Retried::NotFound };
         let status = row.job.status;
         let Some(after) = status.after(Event::Retry) else { return Retried::Forbidden(status) };
-        let key = row.job.key.as_deref().filter(|_| status.is_terminal());
-        if let Some(holder) = key.and_then(|key| self.unfinished_holder(key)) {
+        if status.is_terminal()
+            && let Some(holder) = self.blocker(job)
+        {
             return Retried::KeyTaken(holder.id.clone());
         }
         let kept = match row.kept_steps(steps) {

@@ -128,8 +128,8 @@ impl Producer for MemoryStore {
         self.write(|state, now| state.enqueue(jobs, now))?
     }
 
-    async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
-        self.with_state(|state, now| state.table.holder(key, except.as_ref(), now).cloned())
+    async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
+        self.with_state(|state, now| state.table.holder(job_type.as_str(), key, except.as_ref(), now).cloned())
     }
 }
 

@@ -107,14 +107,12 @@ impl Table {
         let mut refund = Refund::default();
         for (job, spent) in self.versions.spent.remove(&key).unwrap_or_default() {
             let Some(row) = self.rows.get(&job) else { continue };
-            let (status, unique_key) = (row.job.status, row.job.key.clone());
+            let status = row.job.status;
             let restore = spent.restore(status, row.job.lease);
             let is_dead = status == Status::Dead;
             match restore {
                 Restore::Later => _ = self.versions.spent.entry(key.clone()).or_default().insert(job, spent),
-                Restore::Position
-                    if is_dead && unique_key.is_some_and(|key| self.unfinished_holder(&key).is_some()) =>
-                {
+                Restore::Position if is_dead && self.blocker(job).is_some() => {
                     refund.key_taken += 1;
                 }
                 Restore::Position | Restore::Count => {

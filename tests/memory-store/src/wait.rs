@@ -45,7 +45,7 @@ impl Table {
         let due_at = self.dependencies.parents_of(child).map(|(_, entry)| entry.due_at).min();
         let Some(job) = self.rows.get(&child).map(|row| &row.job).filter(|job| job.waits_for_parents()) else { return };
         let was_cancelled = job.status == Status::Cancelled && job.error.is_some();
-        let is_key_taken = job.key.as_deref().is_some_and(|key| self.unfinished_holder(key).is_some());
+        let is_key_taken = self.blocker(child).is_some();
         if is_broken && !job.status.is_terminal() {
             self.change(child, |row| {
                 row.job.status = Status::Cancelled;

@@ -59,7 +59,7 @@ struct jobq_new_job {
     const int32_t *priority;
     uint64_t delay_ms;
     uint32_t max_attempts;
-    const char *unique_key;  // at most one unfinished job may have this key
+    const char *unique_key;  // at most one unfinished job of the type may have this key
     // Further options, a JSON object with the names and values of a line of `jobq enqueue --bulk`: {"timeout": "10m"}.
     const char *options;
 };

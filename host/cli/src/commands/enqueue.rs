@@ -71,7 +71,7 @@ struct Options {
     /// Time limit of one attempt [default: the type's]
     #[arg(long, value_name = "DURATION")]
     timeout: Option<String>,
-    /// Unique key: while an unfinished job holds it, nothing is added, and the id of that job is printed
+    /// Unique key: while an unfinished job of this type holds it, nothing is added, and the id of that job is printed
     #[arg(long)]
     key: Option<String>,
     /// Replace a waiting job that holds the key, or wait for a running one to finish

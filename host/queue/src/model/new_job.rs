@@ -68,8 +68,11 @@ pub struct NewJob {
     pub max_attempts: Option<u32>,
     /// Time limit of one attempt; `None`: the limit of its type.
     pub timeout: Option<Duration>,
-    /// At most one unfinished job of the queue holds a key.
+    /// At most one unfinished job of each type holds a key. Jobs of different types never conflict.
     pub key: Option<Key>,
+    /// The name of the schedule that enqueues it, if that schedule's jobs must not overlap. The job isn't added while another
+    /// one of the schedule is unfinished. Never set this from untrusted input. Default: none.
+    pub exclusive_schedule: Option<String>,
     /// The group whose limits it shares, and which takes turns with others. Default: none.
     pub group: Option<Group>,
     /// What happens if another job holds the key. Default: nothing is added.
@@ -99,6 +102,7 @@ impl NewJob {
             max_attempts: None,
             timeout: None,
             key: None,
+            exclusive_schedule: None,
             group: None,
             on_held_key: OnHeldKey::Keep,
             unique_for: None,
@@ -107,6 +111,11 @@ impl NewJob {
             after: Vec::new(),
             trace_parent: None,
         }
+    }
+
+    /// Whether both jobs have the same type and the same unique key.
+    pub fn shares_key_with(&self, other: &Self) -> bool {
+        self.key.is_some() && self.key == other.key && self.job_type == other.job_type
     }
 
     /// By when its first attempt must start, if it is stored at `now` and due at `due`.

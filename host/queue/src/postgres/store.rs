@@ -74,9 +74,9 @@ impl Producer for PostgresStore {
         self.writer.write_joined(BatchOrder::Enqueue, jobs, enqueue::enqueue_calls).await
     }
 
-    async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
-        let key = key.to_owned();
-        self.readers.read(async move |db| find::holder(db, &key, except.as_ref()).await).await
+    async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
+        let (job_type, key) = (job_type.clone(), key.to_owned());
+        self.readers.read(async move |db| find::holder(db, &job_type, &key, except.as_ref()).await).await
     }
 }
 

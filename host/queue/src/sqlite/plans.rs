@@ -13,7 +13,8 @@ use super::fleet::{daemons, incidents, schedules, versions};
 use super::lifecycle::expire::Overdue;
 use super::lifecycle::rescue::Expiry;
 use super::lifecycle::{
-    attempts, cancel, changes, edit, end_attempt, enqueue, expire, heartbeat, lease_state, logs, rescue, retry, steps,
+    attempts, cancel, changes, edit, end_attempt, enqueue, expire, heartbeat, holders, lease_state, logs, rescue,
+    retry, steps,
 };
 use super::options::QueueOptions;
 use super::query::{bulk_select, find};
@@ -172,7 +173,7 @@ fn run_every_operation(db: &Session<'_>, workers: &Workers) {
         lease_state::states(db, std::slice::from_ref(&claimed.lease)).unwrap();
         find::find(db, &claimed.id).unwrap();
         find::resolve(db, &Id::stored("0193a5c2")).unwrap();
-        find::holder(db, "k", Some(claimed.lease.clone())).unwrap();
+        find::holder(db, &job_type(), "k", Some(claimed.lease.clone())).unwrap();
         attempts::attempts(db, &claimed.id).unwrap();
         logs::logs(db, &claimed.id, 0).unwrap();
         logs::trim(db, claimed.lease.job).unwrap();
@@ -291,6 +292,7 @@ fn claimed(db: &Session<'_>) -> Claimed {
     let held = NewJob { id: Id::generate(), ..keyed.clone() };
     let on_held_key = OnHeldKey::Replace { max_wait: None };
     let replaces = NewJob { id: Id::generate(), on_held_key, ..keyed.clone() };
+    holders::of_schedule(db, "nightly").unwrap();
     enqueue::enqueue(db, &[keyed, held, replaces]).unwrap();
     claim::precheck(db, &request()).unwrap();
     claim::claim(db, &request()).unwrap().jobs.remove(0)

@@ -141,9 +141,9 @@ impl Producer for SqliteStore {
         self.writer.write(BatchOrder::Enqueue, jobs, |db, jobs| enqueue::enqueue(db, jobs)).await
     }
 
-    async fn holder(&self, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
-        let key = key.to_owned();
-        self.readers.read(move |db| find::holder(db, &key, except)).await
+    async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
+        let (job_type, key) = (job_type.clone(), key.to_owned());
+        self.readers.read(move |db| find::holder(db, &job_type, &key, except)).await
     }
 }
 

@@ -12,6 +12,7 @@ pub(crate) mod parked_claim;
 pub(crate) mod producer;
 pub(crate) mod results;
 pub(crate) mod scheduler;
+pub(crate) mod upgrade_notice;
 
 use async_trait::async_trait;
 

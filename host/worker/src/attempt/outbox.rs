@@ -45,13 +45,14 @@ impl Outbox {
         Ok(())
     }
 
-    /// The id of the unfinished job with this key: another follow-up of this attempt, or one in the queue.
+    /// The id of the unfinished job with the type and key of `job`: another follow-up of this attempt, or one in the queue.
     /// The running job doesn't count, because its key is free once its follow-ups are added.
-    async fn holder(&self, key: &Key) -> Option<Id> {
-        if let Some((id, _)) = self.jobs.lock().iter().find(|(_, job)| job.key.as_ref() == Some(key)) {
+    async fn holder(&self, job: &NewJob) -> Option<Id> {
+        let key = job.key.as_ref()?;
+        if let Some((id, _)) = self.jobs.lock().iter().find(|(_, other)| other.shares_key_with(job)) {
             return Some(id.clone());
         }
-        let holder = self.store.holder(key.as_str(), Some(self.lease.clone())).await;
+        let holder = self.store.holder(&job.job_type, key.as_str(), Some(self.lease.clone())).await;
         holder.inspect_err(|error| tracing::warn!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
     }
 
@@ -104,7 +105,7 @@ impl FollowUps for Outbox {
         let mut job = self.job_types.follow_up(job)?;
         job.trace_parent = job.trace_parent.or_else(|| self.trace_parent.clone());
         self.check_parents(&job).await?;
-        let holder = if let Some(key) = &job.key { self.holder(key).await } else { None };
+        let holder = self.holder(&job).await;
         let outcome = match (holder, job.on_held_key) {
             (Some(holder), OnHeldKey::Keep) => return Ok(holder.to_string()),
             (Some(holder), OnHeldKey::Replace { .. }) if !self.is_running(&holder).await => holder,

@@ -4,9 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{
-    Due, JobType, Key, KeyError, NewJob, Payload, PayloadError, Priority, ScheduleSpec, Timestamp, TypeError,
-};
+use jobq_queue::{Due, JobType, NewJob, Payload, PayloadError, Priority, ScheduleSpec, Timestamp, TypeError};
 use sha2::{Digest, Sha256};
 use thiserror::Error;
 
@@ -70,8 +68,7 @@ pub struct Plan {
     payload: Payload,
     recurrence: Recurrence,
     pub(crate) missed: Missed,
-    /// Held by its unfinished job, if slots must not overlap.
-    key: Option<Key>,
+    overlap: Overlap,
     jitter: Duration,
 }
 
@@ -84,9 +81,6 @@ pub enum PlanError {
     /// Its payload is not JSON.
     #[error(transparent)]
     Payload(#[from] PayloadError),
-    /// Its name is too long for a key.
-    #[error("name: {0}")]
-    Name(#[from] KeyError),
     /// It has no times, or two kinds of them.
     #[error("expected either cron or every_ms")]
     Times,
@@ -141,17 +135,13 @@ impl Plan {
             (None, Some(every_ms)) => Recurrence::Every(millis("every_ms", every_ms, &Self::EVERY)?),
             _ => return Err(PlanError::Times),
         };
-        let key = match word("overlap", &spec.overlap, Overlap::WORDS)? {
-            Overlap::Allow => None,
-            Overlap::Skip => Some(Key::parse(&format!("schedule:{}", spec.name))?),
-        };
         Ok(Self {
             name: spec.name.clone(),
             job_type: JobType::parse(&spec.job_type)?,
             payload: Payload::parse(spec.payload.clone(), usize::MAX)?,
             recurrence,
             missed: word("missed", &spec.missed, Missed::WORDS)?,
-            key,
+            overlap: word("overlap", &spec.overlap, Overlap::WORDS)?,
             jitter: millis("jitter_ms", spec.jitter_ms, &Self::JITTER)?,
         })
     }
@@ -176,7 +166,8 @@ impl Plan {
 
     /// A new job of this schedule.
     pub fn job(&self, due: Due, priority: Priority) -> NewJob {
-        NewJob { due, priority, key: self.key.clone(), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
+        let exclusive_schedule = (self.overlap == Overlap::Skip).then(|| self.name.clone());
+        NewJob { due, priority, exclusive_schedule, ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
     }
 
     /// When the job of a slot is due: later than the slot by up to the jitter, by the same time on every machine.

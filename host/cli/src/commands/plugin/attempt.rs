@@ -393,7 +393,7 @@ impl FollowUps for Collected {
     async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
         let job = self.rules.follow_up(job)?;
         let mut jobs = self.jobs.lock();
-        if let Some(holder) = jobs.iter_mut().find(|other| job.key.is_some() && other.key == job.key) {
+        if let Some(holder) = jobs.iter_mut().find(|other| other.shares_key_with(&job)) {
             let id = holder.id.clone();
             if job.on_held_key != OnHeldKey::Keep {
                 *holder = NewJob { id: id.clone(), ..job };

@@ -244,7 +244,7 @@ pub(crate) async fn retry(
             Err(failure.hint("only failed, dead and cancelled jobs can be").into())
         }
         Retried::KeyTaken(holder) => {
-            let message = format!("the key of job {id} is held by unfinished job {holder}");
+            let message = format!("the key or schedule of job {id} is held by unfinished job {holder}");
             let hint = format!("wait for {holder} to end, or cancel it");
             Err(Failure::new(Code::Conflict, message).hint(hint).into())
         }

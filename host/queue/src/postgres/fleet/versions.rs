@@ -11,6 +11,7 @@ use crate::postgres::db::row;
 use crate::postgres::db::row::AnyText;
 use crate::postgres::db::session::Session;
 use crate::postgres::lifecycle::dependencies;
+use crate::postgres::lifecycle::holders::blocker_of_job;
 use crate::{
     BadAttempt, Digest, JobRef, JobType, Outcome, Receipt, Refund, Status, Timestamp, Trial, TrialAttempt,
     VersionRecord, VersionState,
@@ -76,14 +77,16 @@ const DELETE_SPENT_OF_JOBS: &str = r#"DELETE FROM "jobs__spent" WHERE type = $1 
 
 /// The jobs that a version has spent attempts of, and whether another one holds their key. Those that are being changed are left for
 /// a later call.
-const SPENT: &str = r#"
+const SPENT: &str = concat!(
+    r#"
 SELECT job.seq, spent.lease, spent.attempts, spent.scheduled_at, job.status, job.lease, job.attempts, job.unique_key,
-  EXISTS (SELECT 1 FROM "jobs" AS holder
-          WHERE holder.unique_key = job.unique_key AND holder.unique_key IS NOT NULL
-            AND holder.status IN ('pending', 'running', 'failed') AND holder.seq <> job.seq)
+  job.exclusive_schedule, EXISTS "#,
+    blocker_of_job!(),
+    r#"
 FROM "jobs__spent" AS spent JOIN "jobs" AS job ON job.seq = spent.seq
 WHERE spent.type = $1 AND spent.digest = $2
-ORDER BY job.seq FOR UPDATE OF job SKIP LOCKED"#;
+ORDER BY job.seq FOR UPDATE OF job SKIP LOCKED"#
+);
 
 /// Deleted jobs need no refund.
 const PRUNE_DELETED: &str = r#"
@@ -188,14 +191,17 @@ pub(crate) async fn refund_attempts(db: &Session, job_type: &JobType, digest: &D
     }
     let (mut restored, mut lowered) = (Changed::default(), Changed::default());
     let mut done = Vec::new();
-    let mut taken_keys = HashSet::new();
+    // What the jobs revived so far hold. All of them have the same type.
+    let (mut keys, mut schedules) = (HashSet::new(), HashSet::new());
     for PendingRefund { spent, job } in db.all(SPENT, &[&job_type, &digest], PendingRefund::read).await? {
         let attempts = job.attempts.saturating_sub(spent.attempts);
         match spent.restore(job.status, job.token) {
             Restore::Later => continue,
             Restore::Position
                 if job.status == Status::Dead
-                    && (job.is_key_taken || job.key.as_ref().is_some_and(|key| !taken_keys.insert(key.clone()))) =>
+                    && (job.is_key_taken
+                        || job.key.as_ref().is_some_and(|key| !keys.insert(key.clone()))
+                        || job.schedule.as_ref().is_some_and(|name| !schedules.insert(name.clone()))) =>
             {
                 refund.key_taken += 1;
             }
@@ -251,6 +257,7 @@ struct Job {
     token: i64,
     attempts: u32,
     key: Option<String>,
+    schedule: Option<String>,
     is_key_taken: bool,
 }
 
@@ -267,7 +274,8 @@ impl PendingRefund {
             token: found.try_get(5)?,
             attempts: row::u32(found, 6)?,
             key: found.try_get(7)?,
-            is_key_taken: found.try_get(8)?,
+            schedule: found.try_get(8)?,
+            is_key_taken: found.try_get(9)?,
         };
         Ok(Self { spent, job })
     }

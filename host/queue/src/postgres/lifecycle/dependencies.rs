@@ -4,6 +4,7 @@
 //! a parent's status, and the next claim updates the children in batches ([`resolve`]). The result depends only on
 //! stored state, so nothing is lost in a crash.
 
+use super::holders::blocker_of_job;
 use crate::policy::dependency::{CYCLE, broken_error};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
@@ -65,14 +66,15 @@ RETURNING job.seq"#
 );
 
 /// Only jobs that [`CANCEL`] has cancelled have an error. Nothing happens if another job has taken the key.
-const REVIVE: &str = of_children!(
-    r#"UPDATE "jobs" AS job SET status = 'pending', completed_at = NULL, error = NULL
+const REVIVE: &str = concat!(
+    of_children!(
+        r#"UPDATE "jobs" AS job SET status = 'pending', completed_at = NULL, error = NULL
 FROM child WHERE job.seq = child.seq AND NOT is_broken
   AND status = 'cancelled' AND scheduled_at = '5138-11-16 09:46:39.999+00' AND error IS NOT NULL
-  AND NOT EXISTS (
-    SELECT 1 FROM "jobs" AS other
-    WHERE other.unique_key = job.unique_key AND other.unique_key IS NOT NULL AND other.status IN ('pending', 'running', 'failed'))
-RETURNING job.seq"#
+  AND NOT EXISTS "#
+    ),
+    blocker_of_job!(),
+    " RETURNING job.seq"
 );
 
 const RELEASE: &str = of_children!(

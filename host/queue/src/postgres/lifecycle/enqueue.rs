@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::{dependencies, replace};
+use super::{dependencies, holders, replace};
 use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
@@ -11,9 +11,9 @@ use crate::{Dependency, Enqueued, Group, Id, JobRef, Key, NewJob, OnHeldKey, Tra
 /// Inserts nothing if an unfinished job holds the key.
 const INSERT: &str = r#"
 INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, created_at, unique_key, group_key,
-  tags, start_by, unique_until, traceparent)
-VALUES ($1, $2, $3::text::json, $4, $5, $6, $7, $8, $9, $10, $11::text::jsonb, $12, $13, $14)
-ON CONFLICT (unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING
+  tags, start_by, unique_until, traceparent, exclusive_schedule)
+VALUES ($1, $2, $3::text::json, $4, $5, $6, $7, $8, $9, $10, $11::text::jsonb, $12, $13, $14, $15)
+ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING
 RETURNING seq"#;
 
 /// The same for jobs without a key, in their order.
@@ -24,13 +24,6 @@ SELECT id, type, payload::json, priority, max_attempts, timeout_ms, scheduled_at
 FROM unnest($2::text[], $3::text[], $4::text[], $5::bigint[], $6::bigint[], $7::bigint[], $8::timestamptz[], $9::text[],
   $10::text[], $11::timestamptz[], $12::text[])
   AS new (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, group_key, tags, start_by, traceparent)"#;
-
-const HOLDER: &str = r#"
-SELECT id FROM "jobs" WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
-
-const COMPLETED_HOLDER: &str = r#"
-SELECT id FROM "jobs"
-WHERE unique_key = $1 AND unique_until > $2 AND unique_until IS NOT NULL AND status = 'completed' LIMIT 1"#;
 
 const UNDO_INSERT: &str = r#"DELETE FROM "jobs" WHERE seq = $1"#;
 
@@ -62,7 +55,7 @@ async fn add_all<'a>(db: &Session, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJo
     let mut held: HashMap<&Id, Id> = HashMap::new();
     let mut results = Vec::with_capacity(jobs.len());
     for job in jobs {
-        if job.key.is_none() && job.after.is_empty() {
+        if job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty() {
             plain.push(job);
             results.push(Enqueued::Added(job.id.clone()));
             continue;
@@ -133,6 +126,11 @@ async fn wait_for_parents(db: &Session, job: JobRef, after: &[Dependency], held:
 }
 
 async fn add(db: &Session, job: &NewJob) -> Result<Added> {
+    if let Some(schedule) = &job.exclusive_schedule
+        && let Some(holder) = holders::of_schedule(db, schedule).await?
+    {
+        return Ok(Added::Nothing(Enqueued::Held(holder)));
+    }
     let Some(key) = &job.key else {
         return match insert(db, job).await? {
             Some(added) => Ok(Added::Job(added)),
@@ -140,17 +138,19 @@ async fn add(db: &Session, job: &NewJob) -> Result<Added> {
         };
     };
     for _ in 0..MAX_ROUNDS {
-        if let Some(completed) = completed_holder(db, key.as_str()).await? {
+        if let Some(completed) = holders::completed(db, &job.job_type, key.as_str()).await? {
             return Ok(Added::Nothing(Enqueued::Held(completed)));
         }
         if let Some(added) = insert(db, job).await? {
             // Its holder may have completed since the first lookup, and still hold the key.
-            let Some(completed) = completed_holder(db, key.as_str()).await? else { return Ok(Added::Job(added)) };
+            let Some(completed) = holders::completed(db, &job.job_type, key.as_str()).await? else {
+                return Ok(Added::Job(added));
+            };
             db.execute(UNDO_INSERT, &[&added.seq()]).await?;
             return Ok(Added::Nothing(Enqueued::Held(completed)));
         }
         // Without a holder, it has ended since the insert.
-        let Some(holder) = replace::find(db, key, job.on_held_key).await? else { continue };
+        let Some(holder) = replace::find(db, &job.job_type, key, job.on_held_key).await? else { continue };
         match job.on_held_key {
             OnHeldKey::Keep => return Ok(Added::Nothing(Enqueued::Held(holder.id))),
             OnHeldKey::Replace { max_wait } if holder.waits() => {
@@ -189,18 +189,9 @@ async fn insert(db: &Session, job: &NewJob) -> Result<Option<JobRef>> {
             &job.start_by(due, now),
             &job.unique_until(now),
             &job.trace_parent.as_ref().map(TraceParent::as_str),
+            &job.exclusive_schedule,
         ],
         |found| row::reference(found, 0),
     )
     .await
-}
-
-/// The completed job that still holds `key`.
-pub(crate) async fn completed_holder(db: &Session, key: &str) -> Result<Option<Id>> {
-    db.first(COMPLETED_HOLDER, &[&key, &db.now()], |found| row::id(found, 0)).await
-}
-
-/// The unfinished job that holds `key`.
-pub(crate) async fn holder(db: &Session, key: &str) -> Result<Option<Id>> {
-    db.first(HOLDER, &[&key], |found| row::id(found, 0)).await
 }

@@ -9,6 +9,7 @@ pub(crate) mod end_attempt;
 pub(crate) mod enqueue;
 pub(crate) mod expire;
 pub(crate) mod heartbeat;
+pub(crate) mod holders;
 pub(crate) mod lease_state;
 pub(crate) mod logs;
 pub(crate) mod replace;

@@ -6,22 +6,22 @@ use super::{dependencies, steps};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
-use crate::{Event, Group, Id, JobRef, Key, NewJob, OnHeldKey, Status, Timestamp, TraceParent};
+use crate::{Event, Group, Id, JobRef, JobType, Key, NewJob, OnHeldKey, Status, Timestamp, TraceParent};
 
 const FIND: &str = r#"
 SELECT seq, id, status, created_at FROM "jobs"
-WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
+WHERE type = $1 AND unique_key = $2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
 
 /// The lock keeps the state as it is until the end of the transaction.
 const FIND_AND_LOCK: &str = r#"
 SELECT seq, id, status, created_at FROM "jobs"
-WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') FOR NO KEY UPDATE"#;
+WHERE type = $1 AND unique_key = $2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') FOR NO KEY UPDATE"#;
 
-/// Only the id, the time of creation and what past attempts have left are kept.
+/// Only the id, the type, the time of creation and what past attempts have left are kept.
 const REPLACE: &str = r#"
 UPDATE "jobs"
-SET type = $2, payload = $3::text::json, priority = $4, max_attempts = $5, timeout_ms = $6, tags = $7::text::jsonb, start_by = $8,
-    unique_until = $9, group_key = $11, traceparent = $12, scheduled_at = coalesce($10, scheduled_at),
+SET payload = $2::text::json, priority = $3, max_attempts = $4, timeout_ms = $5, tags = $6::text::jsonb, start_by = $7,
+    unique_until = $8, group_key = $10, traceparent = $11, scheduled_at = coalesce($9, scheduled_at),
     status = 'pending', attempts = 0, error = NULL, progress_percent = NULL, progress_message = NULL
 WHERE seq = $1"#;
 
@@ -42,10 +42,15 @@ impl Holder {
     }
 }
 
-/// The unfinished job that holds `key`. It keeps its state if it is to be replaced.
-pub(crate) async fn find(db: &Session, key: &Key, on_held_key: OnHeldKey) -> Result<Option<Holder>> {
+/// The unfinished job of this type that holds `key`. It keeps its state if it is to be replaced.
+pub(crate) async fn find(
+    db: &Session,
+    job_type: &JobType,
+    key: &Key,
+    on_held_key: OnHeldKey,
+) -> Result<Option<Holder>> {
     let sql = if on_held_key == OnHeldKey::Keep { FIND } else { FIND_AND_LOCK };
-    db.first(sql, &[&key.as_str()], |found| {
+    db.first(sql, &[&job_type.as_str(), &key.as_str()], |found| {
         Ok(Holder {
             job: row::reference(found, 0)?,
             id: row::id(found, 1)?,
@@ -66,7 +71,6 @@ pub(crate) async fn replace(db: &Session, job: &NewJob, holder: &Holder, max_wai
         REPLACE,
         &[
             &holder.job.seq(),
-            &job.job_type.as_str(),
             &job.payload.as_str(),
             &i64::from(job.priority),
             &job.max_attempts.map(i64::from),

@@ -2,7 +2,7 @@
 
 use tokio_postgres::Row;
 
-use super::{changes, dependencies, enqueue, steps};
+use super::{changes, dependencies, holders, steps};
 use crate::model::manual_change::retry_detail;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
@@ -11,10 +11,12 @@ use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, St
 
 /// The lock keeps the state as it is until the end of the transaction.
 const FIND: &str = r#"
-SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE id = $1 FOR NO KEY UPDATE"#;
+SELECT seq, status, type, attempts, max_attempts, coalesce(unique_key, exclusive_schedule) IS NOT NULL
+FROM "jobs" WHERE id = $1 FOR NO KEY UPDATE"#;
 
 const FIND_BY_SEQ: &str = r#"
-SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE seq = $1 FOR NO KEY UPDATE"#;
+SELECT seq, status, type, attempts, max_attempts, coalesce(unique_key, exclusive_schedule) IS NOT NULL
+FROM "jobs" WHERE seq = $1 FOR NO KEY UPDATE"#;
 
 const RETRY: &str = r#"
 UPDATE "jobs" SET status = 'pending', scheduled_at = $2, max_attempts = $3, completed_at = NULL, start_by = NULL
@@ -58,7 +60,8 @@ struct Found {
     job_type: String,
     attempts: u32,
     own_limit: Option<u32>,
-    key: Option<String>,
+    /// Whether another job could block it.
+    is_exclusive: bool,
 }
 
 impl Found {
@@ -69,7 +72,7 @@ impl Found {
             job_type: row::text(found, 2)?,
             attempts: row::u32(found, 3)?,
             own_limit: row::optional_u32(found, 4)?,
-            key: row::optional_text(found, 5)?,
+            is_exclusive: found.try_get(5)?,
         })
     }
 
@@ -78,8 +81,9 @@ impl Found {
             return Ok(Retried::Forbidden(self.status));
         }
         // Whoever takes the key after this check makes the update fail.
-        if let Some(key) = self.key.filter(|_| self.status.is_terminal())
-            && let Some(holder) = enqueue::holder(db, &key).await?
+        if self.is_exclusive
+            && self.status.is_terminal()
+            && let Some(holder) = holders::blocker(db, self.job).await?
         {
             return Ok(Retried::KeyTaken(holder));
         }

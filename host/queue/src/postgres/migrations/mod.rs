@@ -4,18 +4,22 @@ use super::db::connection::{Connection, Names};
 use super::open_error::OpenError;
 use super::options::PostgresOptions;
 use crate::OpenMode;
+use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 4] = [
+const MIGRATIONS: [&str; 5] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
     include_str!("0004_function_privileges.sql"),
+    include_str!("0005_keys_per_type.sql"),
 ];
+
+const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
 
 /// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
 /// take away or change what an older jobq uses, first release one that does without it, then raise this.
-const COMPATIBLE_WITH: i64 = 1;
+const COMPATIBLE_WITH: i64 = 5;
 
 /// The schema version of every queue in the schema.
 const REGISTRY: &str = r#"
@@ -46,6 +50,14 @@ IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' 
 END IF; END $migration$;
 "#;
 
+/// Shows a notice to whoever upgrades an existing queue with the script.
+const WARN_ONCE: &str = r#"
+DO $notice$ BEGIN
+IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version < {version}) THEN
+RAISE WARNING '%', $text${text}$text$;
+END IF; END $notice$;
+"#;
+
 const CREATE_SCHEMA: &str = r#"CREATE SCHEMA IF NOT EXISTS "{schema}""#;
 
 const HAS_SCHEMA: &str = "SELECT 1 FROM pg_namespace WHERE nspname = '{schema}'";
@@ -64,7 +76,8 @@ pub fn schema(options: &PostgresOptions) -> String {
             MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
         })
         .collect();
-    names.put_into(&format!("BEGIN;\n{CREATE_SCHEMA};{REGISTRY};{migrations}{register};\nCOMMIT;\n"))
+    let notice = WARN_ONCE.replace("{version}", &NOTICE.version.to_string()).replace("{text}", NOTICE.text);
+    names.put_into(&format!("BEGIN;\n{CREATE_SCHEMA};{REGISTRY};{migrations}{notice}{register};\nCOMMIT;\n"))
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
@@ -72,12 +85,14 @@ pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenE
     db.begin("BEGIN").await?;
     let migrated = run_missing(db, mode).await;
     db.batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
-    migrated
+    NOTICE.log_if_upgraded_from(MIGRATIONS.len() - migrated?);
+    Ok(())
 }
 
-async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
+/// Returns how many migrations it ran.
+async fn run_missing(db: &Connection, mode: OpenMode) -> Result<usize, OpenError> {
     if missing(db, mode).await?.is_empty() {
-        return Ok(());
+        return Ok(0);
     }
     if mode == OpenMode::ReadOnly {
         return Err(OpenError::Older { table: db.names().table.clone() });
@@ -88,7 +103,7 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
         Err(OpenError::NotAllowed(_)) if missing.len() < MIGRATIONS.len() => {
             Err(OpenError::Older { table: db.names().table.clone() })
         }
-        applied => applied,
+        applied => applied.map(|()| missing.len()),
     }
 }
 

@@ -5,7 +5,7 @@ use super::job_row::job_columns;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
-use crate::{Id, Job, Lease, Resolved};
+use crate::{Id, Job, JobType, Lease, Resolved};
 
 const BY_ID: &str = concat!("SELECT ", job_columns!(), r#" FROM "jobs" WHERE id = $1"#);
 
@@ -17,10 +17,10 @@ const HOLDER: &str = r#"
 SELECT id, is_excepted FROM (
   SELECT id, 1 AS rank, coalesce(seq = $3 AND lease = $4 AND worker = $5 AND status = 'running'
                                  AND (unique_until IS NULL OR unique_until <= $2), false) AS is_excepted
-  FROM "jobs" WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
+  FROM "jobs" WHERE type = $6 AND unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
   UNION ALL
   SELECT id, 2, false FROM "jobs"
-  WHERE unique_key = $1 AND unique_until > $2 AND unique_until IS NOT NULL AND status = 'completed'
+  WHERE type = $6 AND unique_key = $1 AND unique_until > $2 AND unique_until IS NOT NULL AND status = 'completed'
 ) AS holder ORDER BY rank LIMIT 1"#;
 
 pub(crate) async fn find(db: &Session, id: &Id) -> Result<Option<Job>> {
@@ -40,11 +40,11 @@ pub(crate) async fn resolve(db: &Session, id: &Id) -> Result<Resolved> {
     Ok(Resolved::of_candidates(candidates))
 }
 
-/// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
-pub(crate) async fn holder(db: &Session, key: &str, except: Option<&Lease>) -> Result<Option<Id>> {
+/// The job of this type that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
+pub(crate) async fn holder(db: &Session, job_type: &JobType, key: &str, except: Option<&Lease>) -> Result<Option<Id>> {
     let fence = except.map(row::fence);
     let (seq, token, worker) = (fence.map(|fence| fence.0), fence.map(|fence| fence.1), fence.map(|fence| fence.2));
     let read = |found: &tokio_postgres::Row| Ok((row::id(found, 0)?, found.try_get::<_, bool>(1)?));
-    let holder = db.first(HOLDER, &[&key, &db.now(), &seq, &token, &worker], read).await?;
+    let holder = db.first(HOLDER, &[&key, &db.now(), &seq, &token, &worker, &job_type.as_str()], read).await?;
     Ok(holder.and_then(|(id, is_excepted)| (!is_excepted).then_some(id)))
 }

@@ -11,7 +11,7 @@ use crate::{Digest, HookAdvance, HookState, Incident, IncidentKind, JobRef, Pend
 const JOB_DIED: &str = r#"
 INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
 SELECT 'died', ?2, type, id, substr(error, 1, ?3) FROM "jobs"
-WHERE seq = ?1 AND EXISTS (SELECT 1 FROM "jobs__hooks") AND ifnull(instr(tags, '"jobq.hook"'), 0) = 0"#;
+WHERE seq = ?1 AND EXISTS (SELECT 1 FROM "jobs__hooks") AND ifnull(instr(tags, '"jobq.hook":'), 0) = 0"#;
 
 const VERSION_QUARANTINED: &str = r#"
 INSERT INTO "jobs__incidents" (kind, at, type, subject, error)

@@ -6,7 +6,7 @@ use super::incidents;
 use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
-use crate::sqlite::lifecycle::{dependencies, enqueue};
+use crate::sqlite::lifecycle::{dependencies, holders};
 use crate::{
     BadAttempt, Digest, JobRef, JobType, Outcome, Receipt, Refund, Status, Trial, TrialAttempt, VersionRecord,
     VersionState,
@@ -67,7 +67,7 @@ const DELETE_SPENT: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND dige
 
 const DELETE_SPENT_OF_JOB: &str = r#"DELETE FROM "jobs__spent" WHERE type = ?1 AND digest = ?2 AND seq = ?3"#;
 
-const JOB: &str = r#"SELECT status, lease, attempts, unique_key FROM "jobs" WHERE seq = ?1"#;
+const JOB: &str = r#"SELECT status, lease, attempts FROM "jobs" WHERE seq = ?1"#;
 
 const SET_ATTEMPTS: &str = r#"UPDATE "jobs" SET attempts = ?2 WHERE seq = ?1"#;
 
@@ -178,7 +178,7 @@ pub(crate) fn refund_attempts(db: &Session<'_>, (job_type, digest): &(JobType, D
         if let Some(job) = db.first(JOB, [seq], Job::read)? {
             match spent.restore(job.status, job.token) {
                 Restore::Later => continue,
-                Restore::Position if job.status == Status::Dead && holds(db, job.key.as_deref())? => {
+                Restore::Position if job.status == Status::Dead && holders::blocker(db, spent.job)?.is_some() => {
                     refund.key_taken += 1;
                 }
                 Restore::Position => {
@@ -205,31 +205,17 @@ struct Job {
     status: Status,
     token: i64,
     attempts: u32,
-    key: Option<String>,
 }
 
 impl Job {
     fn read(row: &Row<'_>) -> Result<Self> {
-        Ok(Self {
-            status: row::status(row, 0)?,
-            token: row.get(1)?,
-            attempts: row::u32(row, 2)?,
-            key: row::optional_text(row, 3)?,
-        })
+        Ok(Self { status: row::status(row, 0)?, token: row.get(1)?, attempts: row::u32(row, 2)? })
     }
 }
 
 fn read_spent(row: &Row<'_>) -> Result<SpentAttempts> {
     let (job, token) = (row::reference(row, 0)?, row.get(1)?);
     Ok(SpentAttempts { job, token, attempts: row::u32(row, 2)?, scheduled_at: row::instant(row, 3)? })
-}
-
-/// Whether an unfinished job holds this key.
-fn holds(db: &Session<'_>, key: Option<&str>) -> Result<bool> {
-    Ok(match key {
-        Some(key) => enqueue::holder(db, key)?.is_some(),
-        None => false,
-    })
 }
 
 fn read(row: &Row<'_>) -> Result<VersionRecord> {

@@ -4,25 +4,16 @@ use std::collections::HashMap;
 
 use rusqlite::{Error, Result, ffi, params};
 
-use super::{dependencies, replace};
-use crate::sqlite::db::row;
+use super::{dependencies, holders, replace};
 use crate::sqlite::db::session::Session;
 use crate::{Dependency, Enqueued, Group, Id, JobRef, Key, NewJob, OnHeldKey, Timestamp, TraceParent};
 
 /// Inserts nothing if an unfinished job holds the key.
 const INSERT: &str = r#"
 INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, created_at, unique_key, deferred, group_key,
-  tags, start_by, unique_until, traceparent)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?7 > ?8, ?10, ?11, ?12, ?13, ?14)
-ON CONFLICT (unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"#;
-
-const HOLDER: &str = r#"
-SELECT id FROM "jobs" INDEXED BY "jobs__key"
-WHERE unique_key = ?1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
-
-const COMPLETED_HOLDER: &str = r#"
-SELECT id FROM "jobs" INDEXED BY "jobs__unique_until"
-WHERE unique_key = ?1 AND unique_until > ?2 AND unique_until IS NOT NULL AND status = 'completed' LIMIT 1"#;
+  tags, start_by, unique_until, traceparent, exclusive_schedule)
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?7 > ?8, ?10, ?11, ?12, ?13, ?14, ?15)
+ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"#;
 
 pub(crate) fn enqueue(db: &Session<'_>, jobs: &[NewJob]) -> Result<Vec<Enqueued>> {
     // Jobs that were not added, with the holder of their key.
@@ -53,17 +44,22 @@ fn wait_for_parents(db: &Session<'_>, after: &[Dependency], held: &HashMap<&Id, 
 }
 
 fn add(db: &Session<'_>, job: &NewJob) -> Result<Enqueued> {
+    if let Some(schedule) = &job.exclusive_schedule
+        && let Some(holder) = holders::of_schedule(db, schedule)?
+    {
+        return Ok(Enqueued::Held(holder));
+    }
     let Some(key) = &job.key else {
         insert(db, job)?;
         return Ok(Enqueued::Added(job.id.clone()));
     };
-    if let Some(completed) = completed_holder(db, key.as_str())? {
+    if let Some(completed) = holders::completed(db, &job.job_type, key.as_str())? {
         return Ok(Enqueued::Held(completed));
     }
     if insert(db, job)? > 0 {
         return Ok(Enqueued::Added(job.id.clone()));
     }
-    let holder = replace::find(db, key)?;
+    let holder = replace::find(db, &job.job_type, key)?;
     match job.on_held_key {
         OnHeldKey::Keep => Ok(Enqueued::Held(holder.id)),
         OnHeldKey::Replace { max_wait } if holder.waits() => {
@@ -101,16 +97,7 @@ fn insert(db: &Session<'_>, job: &NewJob) -> Result<usize> {
             job.start_by(due, now).map(Timestamp::as_millis),
             job.unique_until(now).map(Timestamp::as_millis),
             job.trace_parent.as_ref().map(TraceParent::as_str),
+            job.exclusive_schedule,
         ],
     )
-}
-
-/// The completed job that still holds `key`.
-pub(crate) fn completed_holder(db: &Session<'_>, key: &str) -> Result<Option<Id>> {
-    db.first(COMPLETED_HOLDER, params![key, db.now().as_millis()], |row| row::id(row, 0))
-}
-
-/// The unfinished job that holds `key`.
-pub(crate) fn holder(db: &Session<'_>, key: &str) -> Result<Option<Id>> {
-    db.first(HOLDER, [key], |row| row::id(row, 0))
 }

@@ -7,17 +7,17 @@ use rusqlite::{Error, Result, params};
 use super::{dependencies, steps};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
-use crate::{Event, Group, Id, JobRef, Key, NewJob, Status, Timestamp, TraceParent};
+use crate::{Event, Group, Id, JobRef, JobType, Key, NewJob, Status, Timestamp, TraceParent};
 
 const FIND: &str = r#"
 SELECT seq, id, status, created_at FROM "jobs" INDEXED BY "jobs__key"
-WHERE unique_key = ?1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
+WHERE type = ?1 AND unique_key = ?2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
 
-/// Only the id, the time of creation and what past attempts have left are kept.
+/// Only the id, the type, the time of creation and what past attempts have left are kept.
 const REPLACE: &str = r#"
 UPDATE "jobs"
-SET type = ?2, payload = ?3, priority = ?4, max_attempts = ?5, timeout_ms = ?6, tags = ?7, start_by = ?8, unique_until = ?9,
-    group_key = ?12, traceparent = ?13, scheduled_at = coalesce(?10, scheduled_at), deferred = coalesce(?10 > ?11, deferred),
+SET payload = ?2, priority = ?3, max_attempts = ?4, timeout_ms = ?5, tags = ?6, start_by = ?7, unique_until = ?8,
+    group_key = ?11, traceparent = ?12, scheduled_at = coalesce(?9, scheduled_at), deferred = coalesce(?9 > ?10, deferred),
     status = 'pending', attempts = 0, error = NULL, progress_percent = NULL, progress_message = NULL
 WHERE seq = ?1"#;
 
@@ -38,9 +38,9 @@ impl Holder {
     }
 }
 
-/// The unfinished job that holds `key`. There must be one.
-pub(crate) fn find(db: &Session<'_>, key: &Key) -> Result<Holder> {
-    let holder = db.first(FIND, [key.as_str()], |row| {
+/// The unfinished job of this type that holds `key`. There must be one.
+pub(crate) fn find(db: &Session<'_>, job_type: &JobType, key: &Key) -> Result<Holder> {
+    let holder = db.first(FIND, [job_type.as_str(), key.as_str()], |row| {
         Ok(Holder {
             job: row::reference(row, 0)?,
             id: row::id(row, 1)?,
@@ -61,7 +61,6 @@ pub(crate) fn replace(db: &Session<'_>, job: &NewJob, holder: &Holder, max_wait:
         REPLACE,
         params![
             holder.job.seq(),
-            job.job_type.as_str(),
             job.payload.as_str(),
             job.priority,
             job.max_attempts,

@@ -2,15 +2,15 @@
 
 use rusqlite::{Result, Row, params};
 
-use super::{changes, dependencies, enqueue, steps};
+use super::{changes, dependencies, holders, steps};
 use crate::model::manual_change::retry_detail;
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
 
-const FIND: &str = r#"SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE id = ?1"#;
+const FIND: &str = r#"SELECT seq, status, type, attempts, max_attempts FROM "jobs" WHERE id = ?1"#;
 
-const FIND_BY_SEQ: &str = r#"SELECT seq, status, type, attempts, max_attempts, unique_key FROM "jobs" WHERE seq = ?1"#;
+const FIND_BY_SEQ: &str = r#"SELECT seq, status, type, attempts, max_attempts FROM "jobs" WHERE seq = ?1"#;
 
 const RETRY: &str = r#"
 UPDATE "jobs" SET status = 'pending', scheduled_at = ?2, deferred = 0, max_attempts = ?3, completed_at = NULL,
@@ -50,7 +50,6 @@ struct Found {
     job_type: String,
     attempts: u32,
     own_limit: Option<u32>,
-    key: Option<String>,
 }
 
 impl Found {
@@ -61,7 +60,6 @@ impl Found {
             job_type: row::text(row, 2)?,
             attempts: row::u32(row, 3)?,
             own_limit: row::optional_u32(row, 4)?,
-            key: row::optional_text(row, 5)?,
         })
     }
 
@@ -69,8 +67,8 @@ impl Found {
         if self.status.after(Event::Retry).is_none() {
             return Ok(Retried::Forbidden(self.status));
         }
-        if let Some(key) = self.key.filter(|_| self.status.is_terminal())
-            && let Some(holder) = enqueue::holder(db, &key)?
+        if self.status.is_terminal()
+            && let Some(holder) = holders::blocker(db, JobRef::from_seq(self.seq))?
         {
             return Ok(Retried::KeyTaken(holder));
         }

@@ -6,9 +6,10 @@ use super::db::lock_wait::LockWait;
 use super::open_error::OpenError;
 use crate::OpenMode;
 use crate::model::value::table_name::TableName;
+use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 16] = [
+const MIGRATIONS: [&str; 17] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_deferred.sql"),
     include_str!("0003_constraints.sql"),
@@ -25,7 +26,10 @@ const MIGRATIONS: [&str; 16] = [
     include_str!("0014_hooks.sql"),
     include_str!("0015_traces.sql"),
     include_str!("0016_plugin_files.sql"),
+    include_str!("0017_keys_per_type.sql"),
 ];
+
+const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(17);
 
 /// The schema version of every queue in the file. Not `user_version`: that may belong to the application.
 const REGISTRY: &str = "
@@ -82,7 +86,9 @@ pub(super) fn migrate(
         transaction.execute_batch(&table.put_into(migration))?;
     }
     transaction.execute(REGISTER, (table.as_str(), latest()))?;
-    Ok(transaction.commit()?)
+    transaction.commit()?;
+    NOTICE.log_if_upgraded_from(MIGRATIONS.len() - missing.len());
+    Ok(())
 }
 
 /// The migrations that this queue still needs.

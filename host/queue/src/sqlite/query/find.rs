@@ -5,8 +5,8 @@ use rusqlite::{Result, params};
 use crate::sqlite::db::row;
 use crate::sqlite::db::row::job_columns;
 use crate::sqlite::db::session::Session;
-use crate::sqlite::lifecycle::enqueue;
-use crate::{Id, Job, Lease, Resolved};
+use crate::sqlite::lifecycle::holders;
+use crate::{Id, Job, JobType, Lease, Resolved};
 
 const BY_ID: &str = concat!("SELECT ", job_columns!(), r#" FROM "jobs" WHERE id = ?1"#);
 
@@ -35,9 +35,9 @@ pub(crate) fn resolve(db: &Session<'_>, id: &Id) -> Result<Resolved> {
     Ok(Resolved::of_candidates(candidates))
 }
 
-/// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
-pub(crate) fn holder(db: &Session<'_>, key: &str, except: Option<Lease>) -> Result<Option<Id>> {
-    let Some(id) = enqueue::holder(db, key)? else { return enqueue::completed_holder(db, key) };
+/// The job of this type that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
+pub(crate) fn holder(db: &Session<'_>, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>> {
+    let Some(id) = holders::unfinished(db, job_type, key)? else { return holders::completed(db, job_type, key) };
     let Some(lease) = except else { return Ok(Some(id)) };
     let (seq, token, worker) = row::fence(&lease);
     let excepted = db.first(HOLDS, (seq, token, worker, id.as_str(), db.now().as_millis()), |_| Ok(()))?;

@@ -107,7 +107,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.manual_changes(id).await.unwrap();
     store.relatives(id).await.unwrap();
     store.resolve(id).await.unwrap();
-    store.holder("k", None).await.unwrap();
+    store.holder(&job_type("work"), "k", None).await.unwrap();
     store.obstacle(id).await.unwrap();
     store.has_running().await.unwrap();
     store.overview().await.unwrap();

@@ -65,11 +65,11 @@ async fn follow_ups_are_added_with_the_completion() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
     let follow_ups = vec![job("follow"), NewJob { job_type: job_type("follow"), ..keyed("held") }, job("follow")];
-    queue.add(keyed("held")).await;
+    let holder = queue.add(NewJob { job_type: job_type("follow"), ..keyed("held") }).await;
     queue.store.complete(receipt(&claimed), String::new(), follow_ups.clone()).await.unwrap();
     let added: Vec<_> =
         queue.all().await.into_iter().filter(|job| job.job_type == "follow").map(|job| job.id).collect();
-    assert_eq!(added, [follow_ups[2].id.clone(), follow_ups[0].id.clone()]);
+    assert_eq!(added, [follow_ups[2].id.clone(), follow_ups[0].id.clone(), holder]);
 }
 
 #[test]
@@ -79,7 +79,7 @@ async fn a_follow_up_may_take_the_key_of_its_job() {
     let claimed = queue.claim(1).await.remove(0);
     let next = keyed("k");
     queue.store.complete(receipt(&claimed), String::new(), vec![next.clone()]).await.unwrap();
-    assert_eq!(queue.store.holder("k", None).await.unwrap(), Some(next.id));
+    assert_eq!(queue.store.holder(&job_type("work"), "k", None).await.unwrap(), Some(next.id));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{DropSteps, Due, Enqueued, Id, NewJob, Next, OnHeldKey, Payload, Status, Timestamp};
 
-use super::{DAY, HOUR, Queue, failure, job, keyed, policies, receipt};
+use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt};
 
 const REPLACE: OnHeldKey = OnHeldKey::Replace { max_wait: None };
 
@@ -96,7 +96,7 @@ async fn a_key_can_be_held_after_its_job_has_completed() {
     let queue = Queue::fresh();
     let held = |hold| NewJob { unique_for: Some(hold), ..keyed("k") };
     let first = queue.add(held(HOUR)).await;
-    let holder = async |except| queue.store.holder("k", except).await.unwrap();
+    let holder = async |except| queue.store.holder(&job_type("work"), "k", except).await.unwrap();
     let claimed = queue.claim(1).await.remove(0);
     assert_eq!(holder(Some(claimed.lease.clone())).await, Some(first.clone()), "it will not be free");
     queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{AttemptWrite, Due, Enqueued, Id, Key, NewJob, Next, Payload, Status, StoreError, Timestamp};
 
-use super::{DAY, Queue, enqueue_concurrently, failure, is_since, job, keyed, receipt};
+use super::{DAY, Queue, enqueue_concurrently, failure, is_since, job, job_type, keyed, receipt};
 
 #[test]
 async fn a_job_is_stored_as_it_was_given() {
@@ -151,7 +151,7 @@ async fn a_key_is_free_once_its_job_has_ended() {
         assert_eq!(recorded, AttemptWrite::Done);
         let next = queue.store.enqueue(vec![keyed("k")]).await.unwrap().remove(0);
         assert_eq!(matches!(next, Enqueued::Added(_)), status.is_terminal(), "{status}");
-        let holder = queue.store.holder("k", None).await.unwrap().unwrap();
+        let holder = queue.store.holder(&job_type("work"), "k", None).await.unwrap().unwrap();
         assert_eq!(&holder, next.id());
     }
 }

@@ -20,6 +20,7 @@ mod fail;
 mod filter;
 mod groups;
 mod hooks;
+mod key_scope;
 mod lease_states;
 pub(crate) mod limits;
 mod model;

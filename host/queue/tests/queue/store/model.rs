@@ -122,7 +122,7 @@ impl History {
     }
 
     async fn enqueue(&mut self, new: NewJob) {
-        let holder = new.key.as_ref().and_then(|key| self.holder(key));
+        let holder = self.holder(&new);
         let result = self.queue.store.enqueue(vec![new.clone()]).await.unwrap().remove(0);
         match holder {
             Some(id) => assert_eq!(result, Enqueued::Held(id)),
@@ -203,7 +203,7 @@ impl History {
 
     async fn retry(&mut self, whose: Index) {
         let Some((id, known)) = self.pick(whose) else { return };
-        let holder = known.given.key.as_ref().and_then(|key| self.holder(key)).filter(|holder| *holder != id);
+        let holder = self.holder(&known.given).filter(|holder| *holder != id);
         let result = self.queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
         match (known.status.after(Event::Retry), holder) {
             (None, _) => assert_eq!(result, Retried::Forbidden(known.status), "I5"),
@@ -260,8 +260,8 @@ impl History {
         due.into_iter().take(limit).map(|job| job.id).collect()
     }
 
-    fn holder(&self, key: &Key) -> Option<Id> {
-        let holds = |known: &Known| known.given.key.as_ref() == Some(key) && !known.status.is_terminal();
+    fn holder(&self, job: &NewJob) -> Option<Id> {
+        let holds = |known: &Known| known.given.shares_key_with(job) && !known.status.is_terminal();
         self.jobs.iter().find(|(_, known)| holds(known)).map(|(id, _)| id.clone())
     }
 

@@ -7,7 +7,7 @@ use jobq_queue::{
     Timestamp, TypeOverview,
 };
 
-use super::{HOUR, Queue, claim, due_in, failure, is_since, job, keyed, receipt, tester};
+use super::{HOUR, Queue, claim, due_in, failure, is_since, job, job_type, keyed, receipt, tester};
 
 #[test]
 async fn a_missing_job_is_not_found() {
@@ -17,7 +17,7 @@ async fn a_missing_job_is_not_found() {
     assert_eq!(queue.store.attempts(&id).await.unwrap(), []);
     assert_eq!(queue.store.history(&id).await.unwrap(), None);
     assert_eq!(queue.store.logs(&id, 0).await.unwrap(), []);
-    assert_eq!(queue.store.holder("nothing", None).await.unwrap(), None);
+    assert_eq!(queue.store.holder(&job_type("work"), "nothing", None).await.unwrap(), None);
 }
 
 #[test]
@@ -250,9 +250,9 @@ async fn holder_can_exclude_a_lease() {
     let claimed = queue.claim(1).await.remove(0);
     queue.add(job("other")).await;
     let other = queue.store.claim(claim("other", 1)).await.unwrap().jobs.remove(0);
-    assert_eq!(queue.store.holder("k", None).await.unwrap(), Some(id.clone()));
-    assert_eq!(queue.store.holder("k", Some(claimed.lease)).await.unwrap(), None);
-    assert_eq!(queue.store.holder("k", Some(other.lease)).await.unwrap(), Some(id));
+    assert_eq!(queue.store.holder(&job_type("work"), "k", None).await.unwrap(), Some(id.clone()));
+    assert_eq!(queue.store.holder(&job_type("work"), "k", Some(claimed.lease)).await.unwrap(), None);
+    assert_eq!(queue.store.holder(&job_type("work"), "k", Some(other.lease)).await.unwrap(), Some(id));
 }
 
 /// With two snapshots, an attempt that has ended would sometimes appear beside a job that is still running.

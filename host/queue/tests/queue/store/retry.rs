@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jobq_queue::{DropSteps, Id, NewJob, Next, Retried, RetryPolicies, RetryPolicy, Status, Timestamp};
 
-use super::{Queue, failure, is_since, job, keyed, policies, receipt};
+use super::{Queue, failure, is_since, job, job_type, keyed, policies, receipt};
 
 #[test]
 async fn failed_dead_and_cancelled_jobs_can_be_retried() {
@@ -70,5 +70,5 @@ async fn a_retry_takes_its_key_again_or_reports_the_holder() {
     assert_eq!(queue.job(&first).await, before);
     queue.store.cancel(&second).await.unwrap();
     assert_eq!(queue.store.retry(&first, policies(), DropSteps::None).await.unwrap(), Retried::From(Status::Cancelled));
-    assert_eq!(queue.store.holder("k", None).await.unwrap(), Some(first));
+    assert_eq!(queue.store.holder(&job_type("work"), "k", None).await.unwrap(), Some(first));
 }

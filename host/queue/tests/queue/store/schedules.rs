@@ -1,8 +1,7 @@
 //! Schedules: written by the settings, moved on by daemons.
 
 use jobq_queue::{
-    Enqueued, Key, NewJob, ParkedClaim, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked,
-    Timestamp,
+    Enqueued, NewJob, ParkedClaim, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked, Timestamp,
 };
 
 use super::{HOUR, Queue, claim, job};
@@ -151,11 +150,11 @@ async fn an_error_is_new_once_and_ends_with_the_next_tick() {
 }
 
 #[test]
-async fn a_slot_whose_key_is_held_passes_without_a_job() {
+async fn a_slot_that_would_overlap_passes_without_a_job() {
     let queue = two().await;
-    let keyed = || NewJob { key: Some(Key::parse("schedule:a").unwrap()), ..job("work") };
-    let holder = queue.add(keyed()).await;
-    let ticked = queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![keyed()])).await.unwrap();
+    let exclusive = || NewJob { exclusive_schedule: Some("a".into()), ..job("work") };
+    let holder = queue.add(exclusive()).await;
+    let ticked = queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![exclusive()])).await.unwrap();
     assert_eq!(ticked, Ticked::Done(vec![Enqueued::Held(holder)]));
     assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(2)));
 }

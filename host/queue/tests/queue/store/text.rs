@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{AttemptFailure, Key, NewJob, Next, Outcome, Payload};
 
-use super::{Queue, job, receipt};
+use super::{Queue, job, job_type, receipt};
 
 fn hard_texts() -> Vec<String> {
     let mut texts: Vec<String> = [
@@ -36,7 +36,7 @@ async fn results_errors_keys_and_logs_keep_their_bytes() {
         let key = queue.job(&first.id).await.key;
         assert_eq!(key.as_ref(), Key::parse(&text).is_ok().then_some(&text));
         if let Some(key) = &key {
-            assert_eq!(queue.store.holder(key, None).await.unwrap().as_ref(), Some(&first.id));
+            assert_eq!(queue.store.holder(&job_type("work"), key, None).await.unwrap().as_ref(), Some(&first.id));
         }
         let second = queue.claim(1).await.remove(0);
         queue.store.save_progress(vec![super::progress::progress(&second, 9, &text)]).await.unwrap();

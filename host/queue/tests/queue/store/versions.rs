@@ -245,6 +245,19 @@ async fn a_dead_job_whose_key_is_taken_stays_dead() {
 }
 
 #[test]
+async fn a_refund_ignores_keys_of_other_types_and_lets_no_schedule_overlap() {
+    let queue = Queue::fresh();
+    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    let nightly = || NewJob { exclusive_schedule: Some("nightly".into()), ..job("work") };
+    for job in [keyed("k"), nightly(), nightly()] {
+        let claimed = queue.added(job).await;
+        queue.crash(&claimed, Outcome::Trapped, Next::Dead).await;
+    }
+    queue.add(NewJob { job_type: job_type("pay"), ..keyed("k") }).await;
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, key_taken: 1 });
+}
+
+#[test]
 async fn a_job_that_was_retried_manually_meanwhile_keeps_its_time() {
     let queue = Queue::fresh();
     let jobs = queue.quarantined(Next::Dead).await;

@@ -1,0 +1,107 @@
+//! A unique key gives no power over other job types or over schedules.
+
+use std::process::Command;
+
+use jobq_harness::repository;
+use serde_json::json;
+
+use crate::project::{Server, TestProject};
+
+const SETTINGS: &str = r#"
+[jobs.follow]
+enqueue = ["echo", "mail"]
+
+[schedules.nightly]
+type = "echo"
+every = "366d"
+overlap = "skip"
+"#;
+
+fn project() -> TestProject {
+    let project = TestProject::new(SETTINGS);
+    project.plugin("follow", "follow").plugin("echo", "echo").plugin("mail", "echo");
+    project
+}
+
+fn run_nightly(project: &TestProject) -> String {
+    let output = project.jobq(&["schedule", "run", "nightly"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    output.stdout.trim_end().to_owned()
+}
+
+fn execute(project: &TestProject, sql: &str) {
+    let Some(Server { url, schema }) = &project.server else { return project.sql().execute_batch(sql).unwrap() };
+    let sql = format!("CREATE SCHEMA IF NOT EXISTS {schema}; SET search_path TO {schema}; {sql}");
+    let output = Command::new("psql").args([url, "-qc", &sql]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+/// Creates the tables as they were while keys were global.
+fn create_old_queue(project: &TestProject) {
+    let (backend, version) = if project.server.is_some() { ("postgres", 4) } else { ("sqlite", 16) };
+    let directory = repository().join(format!("host/queue/src/{backend}/migrations"));
+    let mut files: Vec<_> = directory.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    let mut sql: String = files[..version].iter().map(|file| std::fs::read_to_string(file).unwrap()).collect();
+    if let Some(Server { schema, .. }) = &project.server {
+        sql = sql.replace("\"jobs", &format!("{schema}.\"jobs")).replace("{jobs}", "jobs");
+    }
+    sql += "CREATE TABLE jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);";
+    execute(project, &format!("{sql} INSERT INTO jobq_queues VALUES ('jobs', {version})"));
+}
+
+#[test]
+fn follow_ups_use_the_keys_of_their_own_types() {
+    let project = project();
+    let pay = project.enqueue("pay", "1", &["--key", "order-1", "--force"]);
+    let before = project.show(&pay);
+    let payload = json!({ "jobs": [
+        { "type": "echo", "payload": "2", "unique_key": "order-1", "options": r#"{"replace": true}"# },
+        { "type": "mail", "payload": "3", "unique_key": "order-1" },
+    ] });
+    let daemon = project.daemon();
+    project.await_status(&project.enqueue("follow", &payload.to_string(), &[]), "completed");
+    daemon.stop();
+    assert_eq!(project.show(&pay), before);
+    assert_eq!(project.count("SELECT count(DISTINCT type) FROM jobs WHERE unique_key = 'order-1'"), 3);
+}
+
+#[test]
+fn no_key_stops_or_replaces_the_job_of_a_schedule() {
+    let project = project();
+    let take_key = || project.enqueue("echo", "1", &["--key", "schedule:nightly", "--replace", "--in", "1h"]);
+    let intruder = take_key();
+    project.daemon().stop();
+    let scheduled = run_nightly(&project);
+    assert_ne!(scheduled, intruder);
+    assert_eq!((take_key(), run_nightly(&project)), (intruder, scheduled));
+}
+
+#[test]
+fn a_job_cannot_pose_as_the_message_of_a_hook() {
+    let output = project().jobq(&["enqueue", "echo", "1", "--tag", "jobq.hook=oncall"]);
+    assert!(output.code == 2 && output.stderr.contains("reserved"), "{output:?}");
+}
+
+#[test]
+fn the_upgrade_keeps_the_jobs_and_logs_a_conflict_target_that_works() {
+    let project = project();
+    create_old_queue(&project);
+    execute(
+        &project,
+        "INSERT INTO jobs__schedules (name, type, every_ms, overlap, jitter_ms)
+         VALUES ('nightly', 'echo', 60000, 'skip', 60000), ('weekly', 'echo', 60000, 'skip', 60000);
+         INSERT INTO jobs (id, type, unique_key)
+         VALUES ('pay', 'pay', 'k'), ('scheduled', 'echo', 'schedule:nightly'), ('intruder', 'mail', 'schedule:weekly')",
+    );
+    let notice = project.jobq(&["list"]).stderr;
+    let target = notice.split('`').find(|part| part.starts_with("ON CONFLICT (type, unique_key)")).expect(&notice);
+    execute(
+        &project,
+        &format!("INSERT INTO jobs (type, unique_key) VALUES ('pay', 'k'), ('echo', 'k') {target} DO NOTHING"),
+    );
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE unique_key = 'k'"), 2);
+    assert_eq!(run_nightly(&project), "scheduled");
+    assert_eq!(project.show("intruder")["unique_key"], "schedule:weekly");
+    assert!(!project.jobq(&["list"]).stderr.contains("ON CONFLICT"));
+}
