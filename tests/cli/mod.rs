@@ -18,6 +18,7 @@ mod json;
 mod key_scope;
 mod many;
 mod pages;
+mod passwords;
 mod plugin;
 mod plugin_steps;
 mod read;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
 use jobq_daemon::api::jobs::change;
-use jobq_daemon::config::suggest;
+use jobq_daemon::config::{credentials, suggest};
 
 use crate::args::parse;
 use crate::commands::{
@@ -148,6 +148,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(mut error) => {
             filter_suggestions(&mut error);
+            redact_arguments(&mut error);
             _ = error.print();
             let code = if error.use_stderr() { Code::Usage } else { Code::Ok };
             return code.into();
@@ -162,6 +163,15 @@ pub fn main() -> ExitCode {
     let code = dispatch(cli.command, &context, early).unwrap_or_else(|error| exit::report(&error));
     log::finish();
     code.into()
+}
+
+/// Hides passwords in the arguments that clap repeats.
+fn redact_arguments(error: &mut clap::Error) {
+    for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+        if let Some(ContextValue::String(typed)) = error.get(kind) {
+            error.insert(kind, ContextValue::String(credentials::redact(typed)));
+        }
+    }
 }
 
 /// Removes clap's suggestions that aren't similar to what was typed, and its tip to pass an unknown flag as a value.

@@ -10,6 +10,7 @@ use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Location, Settings};
 use jobq_queue::{JobType, OpenError, OpenMode, Store};
 
+use crate::args::parse;
 use crate::exit::{Code, Failure};
 use crate::print::output::Format;
 
@@ -21,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Global {
     // `Location` reads the variable. With clap's `env`, a set variable adds the flag to every usage line.
     /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
-    #[arg(long, global = true, value_name = "FILE", help_heading = "Global options")]
+    #[arg(long, global = true, value_name = "FILE", value_parser = parse::file(), help_heading = "Global options")]
     pub(crate) config: Option<PathBuf>,
     /// Output format: table, json (one document) or ndjson (one object per line)
     #[arg(

@@ -26,6 +26,8 @@ use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider, Span};
 use tokio::runtime::Handle;
 
+use crate::config::credentials::redact;
+
 /// Either names the collector. Without them nothing is exported.
 const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 
@@ -42,8 +44,10 @@ pub enum OtlpError {
     #[error("spans cannot be exported by gRPC\nhint: set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf")]
     Grpc,
     /// A variable has an invalid value.
-    #[error("the OTEL_* variables cannot be used")]
-    Variables(#[from] opentelemetry_otlp::ExporterBuildError),
+    #[error(
+        "the OTEL_* variables cannot be used: {0}\nhint: the endpoint is a URL such as http://collector:4318; credentials go in OTEL_EXPORTER_OTLP_HEADERS"
+    )]
+    Variables(String),
     /// The system's root certificates cannot be loaded.
     #[error(transparent)]
     Roots(#[from] std::io::Error),
@@ -63,7 +67,7 @@ impl SpanExporter {
             return Err(OtlpError::Grpc);
         }
         let exporter = opentelemetry_otlp::SpanExporter::builder().with_http().with_http_client(OnRuntime::new()?);
-        let exporter = exporter.build()?;
+        let exporter = exporter.build().map_err(|error| OtlpError::Variables(redact(&error.to_string())))?;
         let is_named = has(&"OTEL_SERVICE_NAME")
             || env::var("OTEL_RESOURCE_ATTRIBUTES").is_ok_and(|attributes| attributes.contains("service.name="));
         let resource = Resource::builder();
@@ -123,10 +127,14 @@ impl OnRuntime {
 
 #[async_trait]
 impl HttpClient for OnRuntime {
-    async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        let (client, url) = (self.client.clone(), request.uri().to_string());
+    async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        // The client never sends the user and password of a URL, but it would log them.
+        if let Some((login, _)) = request.uri().authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
+            *request.uri_mut() = request.uri().to_string().replacen(&format!("{login}@"), "", 1).parse()?;
+        }
+        let (client, url) = (self.client.clone(), redact(&request.uri().to_string()));
         let sent = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
-        self.note(&url, &sent);
+        self.note(url.split('?').next().unwrap_or_default(), &sent);
         sent
     }
 }

@@ -1,9 +1,11 @@
 //! Parsers for command-line values. Those shared with the HTTP API are in [`jobq_daemon::api::format::parse`].
 
+use std::path::PathBuf;
 use std::str::FromStr;
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 pub(crate) use jobq_daemon::api::format::parse::{MAX_DELAY, duration, moment, tag, tags};
+use jobq_daemon::config::credentials::{is_connection_string, redact};
 use jobq_queue::{Priority, Status};
 
 use crate::exit::Failure;
@@ -13,6 +15,17 @@ pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value =
     let words = states.iter().map(|status| status.as_str());
     PossibleValuesParser::new(words).try_map(|word| {
         Status::parse(&word.to_lowercase()).ok_or_else(|| Failure::usage(format!("`{word}` is not a state")))
+    })
+}
+
+/// A path, where a database URL is a likely mistake. Its password would end up in messages or in the name of a file.
+pub(crate) fn file() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|path| {
+        let text = path.to_string_lossy();
+        if is_connection_string(&text) && redact(&text) != text {
+            return Err(Failure::usage("expected the path of a file, not a connection string"));
+        }
+        Ok(path)
     })
 }
 

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::postgres::{self, PostgresOptions, PostgresStore, PostgresUrl};
 use jobq_queue::{Durability, OpenMode, Store, TableName};
-use tokio_postgres::NoTls;
 
 use super::delivery::{Audit, Delivery};
 use super::workload::Workload;
@@ -20,7 +19,7 @@ FROM jobs AS job WHERE type = $1";
 
 /// Where the queue is.
 pub(super) struct ServerQueue {
-    url: String,
+    url: PostgresUrl,
     schema: TableName,
 }
 
@@ -31,21 +30,19 @@ impl ServerQueue {
         let number = QUEUES.fetch_add(1, Ordering::Relaxed);
         let schema = TableName::parse(&format!("jobq_bench_{}_{number}", std::process::id()))?;
         let options = PostgresOptions { schema: schema.clone(), durability, ..PostgresOptions::new(url)? };
+        let url = options.url.clone();
         let store = tokio::task::spawn_blocking(|| PostgresStore::open(options, OpenMode::Create)).await??;
-        Ok((Self { url: url.to_owned(), schema }, Arc::new(store)))
+        Ok((Self { url, schema }, Arc::new(store)))
     }
 
     /// Checks that all of the `jobs` enqueued for `workload` were done exactly once, and deletes the queue.
     pub(super) async fn check_and_drop(&self, workload: &Workload, jobs: usize) -> anyhow::Result<Delivery> {
-        let (client, connection) = tokio_postgres::connect(&self.url, NoTls).await?;
-        let connection = tokio::spawn(connection);
+        let client = postgres::connect(&self.url).await?;
         let schema = &self.schema;
         client.batch_execute(&format!("SET search_path TO {schema}")).await?;
         let found = client.query_one(AUDIT, &[&workload.job_type.as_str()]).await?;
         let audit = Audit { all: found.get(0), completed: found.get(1), once: found.get(2), death: found.get(3) };
         client.batch_execute(&format!("SET client_min_messages = warning; DROP SCHEMA {schema} CASCADE")).await?;
-        drop(client);
-        connection.await??;
         Ok(audit.judge(i64::try_from(jobs)?, i64::try_from(jobs)?))
     }
 }

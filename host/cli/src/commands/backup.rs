@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use bytesize::ByteSize;
 
+use crate::args::parse;
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output;
@@ -20,7 +21,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// The file to write, which must not exist
-    #[arg(value_name = "FILE")]
+    #[arg(value_name = "FILE", value_parser = parse::file())]
     file: PathBuf,
 }
 

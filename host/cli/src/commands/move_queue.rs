@@ -7,6 +7,7 @@ use jobq_daemon::config::Database;
 use jobq_queue::postgres::{ImportError, PostgresUrl};
 use jobq_queue::{Backend, OpenMode, postgres};
 
+use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
@@ -25,7 +26,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// The SQLite file [default: `queue.database`]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = parse::file())]
     from: Option<PathBuf>,
     /// The server and the database [default: `queue.database`]
     #[arg(long, value_name = "URL", value_parser = PostgresUrl::parse)]

@@ -11,6 +11,7 @@
 
 mod backend;
 mod check;
+pub mod credentials;
 mod keys;
 mod kind;
 mod problem;

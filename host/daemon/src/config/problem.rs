@@ -5,7 +5,8 @@ use std::fmt;
 use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, LabeledSpan, SourceCode};
 use thiserror::Error;
 
-use super::source::span::Span;
+use super::credentials::redact;
+use super::source::span::{Origin, Span};
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, Error)]
@@ -25,7 +26,7 @@ impl Problem {
 
     /// Points at `span`; `label` says what would be right there.
     pub(super) fn at(self, span: &Span, label: impl Into<String>) -> Self {
-        Self { span: Some(span.clone()), label: Some(label.into()), ..self }
+        Self { span: Some(span.redacted()), label: Some(label.into()), ..self }
     }
 
     /// Says what to do, unless the problem already does.
@@ -72,9 +73,9 @@ impl Diagnostic for Problem {
     }
 }
 
-/// The first 60 characters of a text, without control characters, to quote in a message.
+/// The first 60 characters of a text, without passwords and control characters, to quote in a message.
 pub(super) fn shown(text: &str) -> String {
-    text.chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
+    redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }
 
 /// How problems are drawn.
@@ -97,7 +98,8 @@ pub struct ConfigError {
 pub(super) fn sort(problems: &mut [Problem]) {
     problems.sort_by_key(|problem| {
         let span = problem.span.as_ref();
-        span.map(|span| (span.origin() as u8, span.source.text.inner().clone(), span.range.start))
+        let variable = |span: &Span| (span.origin() == Origin::Variable).then(|| span.source.text.inner().clone());
+        span.map(|span| (variable(span), span.range.start))
     });
 }
 

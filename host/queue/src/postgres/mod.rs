@@ -7,6 +7,7 @@
 //! Other daemons write concurrently, so an operation that depends on a row must either lock it (`FOR UPDATE`) or check
 //! its condition in the `UPDATE` itself.
 
+mod client;
 mod db;
 mod dispatch;
 mod fleet;
@@ -20,10 +21,13 @@ mod retention;
 mod runtime;
 mod stats;
 mod store;
+mod url;
 
+pub use self::client::connect;
 pub use self::db::privileges::missing_privileges;
 pub use self::import::{ImportError, import};
 pub use self::migrations::schema;
 pub use self::open_error::OpenError;
-pub use self::options::{PostgresOptions, PostgresUrl, PostgresUrlError};
+pub use self::options::PostgresOptions;
 pub use self::store::PostgresStore;
+pub use self::url::{PostgresUrl, PostgresUrlError};

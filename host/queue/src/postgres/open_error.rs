@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use super::db::error::Error;
-use super::options::PostgresUrl;
+use super::url::PostgresUrl;
 use crate::TableName;
 
 /// Why a queue cannot be opened.

@@ -1,6 +1,7 @@
 //! The directory of the demo: settings with short limits, the shipped plugins, and input data.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use jobq_daemon::config;
@@ -47,7 +48,9 @@ pub(super) struct DemoProject {
 impl DemoProject {
     /// Creates it in the system's temporary directory. The queue is in a file there, or in a new schema of `database`.
     pub(super) fn create(database: Option<&str>) -> anyhow::Result<Self> {
-        let dir = tempfile::Builder::new().prefix("jobq-demo-").tempdir()?.keep();
+        // The settings may hold the password of the database.
+        let dir =
+            tempfile::Builder::new().prefix("jobq-demo-").permissions(Permissions::from_mode(0o700)).tempdir()?.keep();
         for name in ["plugins", "data", "outbox", "reports"] {
             fs::create_dir(dir.join(name))?;
         }

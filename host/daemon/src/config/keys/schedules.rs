@@ -7,6 +7,7 @@ use jobq_queue::{JobType, Payload, ScheduleSpec};
 use jobq_worker::{CronExpression, Missed, Overlap, Plan};
 use serde_json::{Value as Json, json};
 
+use crate::config::credentials::redact;
 use crate::config::kind::{Kind, duration, word};
 use crate::config::problem::{Findings, Problem, shown};
 use crate::config::section::{DeclaredKey, Section};
@@ -112,7 +113,7 @@ fn cron<'k>() -> Kind<'k, String> {
             Ok(_) => Ok(text.to_owned()),
             Err(error) => {
                 let problem = setting.problem("is not a cron expression that fires", format!("expected {expected}"));
-                Err(problem.with_help(shown_error(&error)))
+                Err(problem.with_help(redact(&shown_error(&error))))
             }
         }
     })
@@ -162,7 +163,9 @@ fn payload<'k>(max: usize) -> Kind<'k, String> {
                 .to_string(),
         };
         let problem = |error: jobq_queue::PayloadError| {
-            setting.problem("cannot be a payload", format!("expected {expected}")).with_help(shown_error(&error))
+            setting
+                .problem("cannot be a payload", format!("expected {expected}"))
+                .with_help(redact(&shown_error(&error)))
         };
         Payload::parse(text, max).map(Payload::into_text).map_err(problem)
     })

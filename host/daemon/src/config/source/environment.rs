@@ -1,12 +1,14 @@
 //! `JOBQ_SECTION__KEY` variables: each sets one key. Other `JOBQ_*` variables are ignored.
 
+use std::fmt;
+
 use super::span::Span;
 use super::tree::{Shape, Table, from_variable};
 use crate::config::problem::{Findings, Problem};
 use crate::config::suggest;
 
 /// The variables of a process that begin with `JOBQ_`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Environment(Vec<(String, String)>);
 
 impl Environment {
@@ -36,6 +38,13 @@ impl Environment {
                 Err(problem) => findings.problems.push(problem),
             }
         }
+    }
+}
+
+/// Lists only the names, because a value may hold a password.
+impl fmt::Debug for Environment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.0.iter().map(|(name, _)| name)).finish()
     }
 }
 

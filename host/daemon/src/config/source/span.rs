@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use miette::{MietteError, NamedSource, SourceCode, SourceSpan, SpanContents};
 
+use crate::config::credentials::{MASK, password_start};
+
 /// What kind of text a setting comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
@@ -39,12 +41,15 @@ impl SourceCode for Source {
         if (lines_before, lines_after) == (0, 0) {
             return self.text.read_span(span, 0, 0);
         }
-        let text = self.text.inner();
-        let (start, end) = (span.offset(), span.offset() + span.len());
-        let line_start = text[..start].rfind('\n').map_or(0, |newline| newline + 1);
-        let line_end = text[end..].find('\n').map_or(text.len(), |newline| end + newline);
-        self.text.read_span(&(line_start..line_end).into(), 0, 0)
+        let lines = lines_around(self.text.inner(), span.offset()..span.offset() + span.len());
+        self.text.read_span(&lines.into(), 0, 0)
     }
+}
+
+/// Widens `range` to whole lines.
+fn lines_around(text: &str, Range { start, end }: Range<usize>) -> Range<usize> {
+    let line_start = text[..start].rfind('\n').map_or(0, |newline| newline + 1);
+    line_start..text[end..].find('\n').map_or(text.len(), |newline| end + newline)
 }
 
 /// A part of a [`Source`].
@@ -83,6 +88,17 @@ impl Span {
         }
         let before = text[..start].trim_end_matches(['\n', '\r']);
         before.char_indices().next_back().map_or(start..end, |(last, _)| last..before.len())
+    }
+
+    /// The same place in a copy of the source that ends where a password could start in these lines.
+    pub(crate) fn redacted(&self) -> Self {
+        let text = self.source.text.inner();
+        let lines = lines_around(text, self.underlined());
+        let Some(cut) = password_start(&text[lines.clone()]).map(|start| lines.start + start) else {
+            return self.clone();
+        };
+        let source = Source::new(self.origin(), self.source.text.name(), format!("{}{MASK}", &text[..cut]));
+        Self::new(&source, self.range.start.min(cut)..self.range.end)
     }
 
     /// The kind of text that it is part of.

@@ -7,7 +7,7 @@ use crate::config::problem::Problem;
 use crate::config::settings::Settings;
 
 /// What is written in the settings file. Empty if there is no file, or if it has become invalid since.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Written {
     root: Table,
 }

@@ -80,7 +80,7 @@ pub(crate) struct Connection {
 impl Connection {
     /// Connects. Listens to other daemons if there is a `listener` and no pooler. Must be called in a `LocalSet`.
     pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
-        let server = options.url.server().map_err(|error| Error::Refused(error.to_string()))?;
+        let server = options.url.server();
         let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
         let (client, mut connection) = server.config.connect(connector).await?;
         let session_key = listener.as_ref().filter(|_| !server.is_pooled).map(|listener| listener.session_key);

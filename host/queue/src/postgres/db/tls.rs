@@ -23,16 +23,17 @@ pub(crate) struct Tls {
 }
 
 impl Tls {
-    /// From the `sslmode` and the `sslrootcert` of a URL. `None` if there is no such mode.
+    /// From the `sslmode` and the `sslrootcert` of a URL. Roots are always checked. `None` if there is no such mode.
     pub(crate) fn of(mode: Option<&str>, roots: Option<PathBuf>) -> Option<Self> {
         let (mode, is_verified) = match mode {
             Some("disable") => (SslMode::Disable, false),
-            Some("allow" | "prefer") | None => (SslMode::Prefer, false),
+            None if roots.is_some() => (SslMode::Require, true),
+            Some("allow" | "prefer") | None => (SslMode::Prefer, roots.is_some()),
             Some("require") => (SslMode::Require, roots.is_some()),
             Some("verify-ca" | "verify-full") => (SslMode::Require, true),
             Some(_) => return None,
         };
-        Some(Self { mode, is_verified, roots })
+        Some(Self { mode, is_verified, roots: roots.filter(|file| file != Path::new("system")) })
     }
 
     pub(crate) fn connector(&self) -> io::Result<MakeRustlsConnect> {

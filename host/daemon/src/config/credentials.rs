@@ -1,0 +1,45 @@
+//! Keeps passwords out of messages that quote the user's input.
+//!
+//! Rejected input can't be parsed reliably, so everything from the first place where a password could start is hidden.
+
+/// Replaces the hidden text.
+pub(super) const MASK: &str = "***";
+
+/// Returns `text` up to where a password could start, followed by `***` if anything was cut.
+pub fn redact(text: &str) -> String {
+    password_start(text).map_or_else(|| text.to_owned(), |start| format!("{}{MASK}", &text[..start]))
+}
+
+/// Whether `text` is a URL or a `keyword=value` string instead of a path. A leading `./` marks an unusual name as a path.
+pub fn is_connection_string(text: &str) -> bool {
+    let is_explicit_path = text.starts_with(['/', '.']) && !text.starts_with("//");
+    let first = text.split('/').next().unwrap_or_default();
+    text.contains("://") || !is_explicit_path && (first.contains([':', '=']) || password_start(text).is_some())
+}
+
+/// The first byte offset at which a password could start.
+pub(super) fn password_start(text: &str) -> Option<usize> {
+    let text = text.to_ascii_lowercase();
+    [after_user(&text), after_keyword(&text), after_database_scheme(&text)].into_iter().flatten().min()
+}
+
+/// `user:password@`
+fn after_user(text: &str) -> Option<usize> {
+    let login = &text[..text.rfind('@')?];
+    let scheme = login.find("://");
+    login.match_indices(':').find(|(colon, _)| Some(*colon) != scheme).map(|(colon, _)| colon + 1)
+}
+
+/// `password=…`, unless a table follows, as in the declaration of a secret.
+fn after_keyword(text: &str) -> Option<usize> {
+    let has_keyword =
+        |before: &str| ["password", "passwd", "pass", "pwd"].iter().any(|word| before.trim_end().ends_with(word));
+    let starts = text.match_indices('=').filter(|(sign, _)| has_keyword(&text[..*sign]));
+    starts.map(|(sign, _)| sign + 1).find(|start| !text[*start..].trim_start().starts_with('{'))
+}
+
+/// Any PostgreSQL URL, which may be truncated or percent-encoded.
+fn after_database_scheme(text: &str) -> Option<usize> {
+    let scheme = text.find("postgres")?;
+    Some(scheme + text[scheme..].find("://")? + "://".len())
+}

@@ -1,0 +1,18 @@
+//! A plain connection to the queue's server, for SQL outside the store.
+
+use tokio_postgres::Client;
+
+use super::db::error::Error;
+use super::open_error::OpenError;
+use super::url::PostgresUrl;
+
+/// Connects with the same credentials and TLS checks as the queue. Must be called in a tokio runtime.
+///
+/// # Errors
+/// When the server can't be reached, isn't trusted, or refuses the role.
+pub async fn connect(url: &PostgresUrl) -> Result<Client, OpenError> {
+    let server = url.server();
+    let (client, connection) = server.config.connect(server.tls.connector()?).await.map_err(Error::from)?;
+    tokio::spawn(connection);
+    Ok(client)
+}
