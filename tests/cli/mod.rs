@@ -10,6 +10,7 @@ mod dependencies;
 mod docs;
 mod enqueue;
 mod errors;
+mod file_modes;
 mod fixture;
 mod follow;
 mod full_disk;

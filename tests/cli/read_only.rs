@@ -33,6 +33,9 @@ fn readable() -> (TestProject, fixture::FixtureJobs) {
     for (name, mode) in [("", 0o755), ("plugins", 0o755), ("jobq.toml", 0o644), ("jobq.db", 0o644)] {
         set_mode(&project, name, mode);
     }
+    for name in ["jobq.db-wal", "jobq.db-shm"].into_iter().filter(|name| project.path(name).exists()) {
+        set_mode(&project, name, 0o644);
+    }
     (project, jobs)
 }
 

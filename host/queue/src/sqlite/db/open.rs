@@ -1,11 +1,14 @@
 //! Opens the file: checks the path, sets the pragmas and reads each of them back.
 //!
-//! Only SQLite ever opens the file. Closing any other descriptor on it would drop SQLite's locks.
+//! Only SQLite ever opens an existing file. Closing any other descriptor on it would drop SQLite's locks.
 
+use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
 
+use parking_lot::Mutex;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Result};
 use rustix::fs::{Access, access};
@@ -26,14 +29,14 @@ pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connectio
         return Err(OpenError::OldSqlite { found: rusqlite::version() });
     }
     let database = &options.database;
-    check_path(database, mode)?;
+    prepare_file(database, mode)?;
     if mode == OpenMode::ReadOnly {
         return reader(options).map_err(|error| match error {
             OpenError::Sqlite(error) => explain_reading(error, database),
             other => other,
         });
     }
-    let opened = connect(options, mode).and_then(|connection| {
+    let opened = connect(options).and_then(|connection| {
         migrations::migrate(&connection, &options.table, mode, &LockWait::to_open(options.busy_timeout))?;
         Ok(connection)
     });
@@ -71,6 +74,23 @@ pub(crate) fn read_only(database: &Path) -> Result<Connection> {
     Ok(connection)
 }
 
+/// Checks the path and creates a missing database with mode 0600. SQLite copies the mode to the `-wal` and `-shm` files.
+fn prepare_file(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
+    // Closing the new file would drop the locks of a connection that another thread opened in the meantime.
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _creating = CREATING.lock();
+    check_path(database, mode)?;
+    if mode != OpenMode::Create || database.exists() {
+        return Ok(());
+    }
+    // Unlike `create_new`, this follows a dangling link and tolerates another process that creates the file first.
+    let created = File::options().write(true).create(true).truncate(false).mode(0o600).open(database);
+    created.map(drop).map_err(|error| match error.kind() {
+        io::ErrorKind::StorageFull => OpenError::Full { database: database.to_owned() },
+        _ => not_writable(database),
+    })
+}
+
 /// Bytes of the longest path that SQLite opens.
 const MAX_PATH: usize = 512;
 
@@ -101,9 +121,8 @@ fn closed_directory(database: &Path) -> PathBuf {
     closed.or(directories.first()).map_or_else(PathBuf::new, |directory| (*directory).to_owned())
 }
 
-fn connect(options: &QueueOptions, mode: OpenMode) -> Result<Connection, OpenError> {
-    let mut flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    flags.set(OpenFlags::SQLITE_OPEN_CREATE, mode == OpenMode::Create);
+fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let mut connection = Connection::open_with_flags(&options.database, flags)?;
     if connection.is_readonly(rusqlite::MAIN_DB)? {
         return Err(not_writable(&options.database));
