@@ -196,3 +196,48 @@ fn ctrl_c_ends_a_wait_but_not_the_job() {
     assert!(text.contains("`jobq show") && text.contains("shows its state"), "{text:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 1);
 }
+
+/// Sets the title, hides text, clears the screen with a C1 control, and overwrites the line.
+const HOSTILE: &str = "a\u{1b}]0;title\u{7}\u{1b}[8m\u{9b}2J\u{8}\rz";
+
+#[test]
+fn no_command_or_log_passes_escape_sequences_to_a_terminal() {
+    let project = TestProject::new("");
+    project.plugin("answers", "answers");
+    let payload = |action: &str| serde_json::json!({ "do": action, "message": HOSTILE }).to_string();
+    let (ok, fatal) = (payload("ok"), payload("fatal"));
+    let completed =
+        project.enqueue("answers", &ok, &["--key", HOSTILE, "--group", HOSTILE, "--tag", &format!("t={HOSTILE}")]);
+    project
+        .sql()
+        .execute("INSERT INTO jobs (id, type, payload) VALUES (?1, 'answers', ?2)", [HOSTILE, &fatal])
+        .unwrap();
+    for args in [
+        &["run", "--drain"][..],
+        &["retry", HOSTILE],
+        &["run", "--drain", "--log-format", "json"],
+        &["wait", &completed],
+        &["wait", &completed, HOSTILE],
+        &["plugin", "run", "plugins/answers.wasm", &ok],
+        &["plugin", "run", "plugins/answers.wasm", &fatal],
+        &["show", &completed],
+        &["show", HOSTILE],
+        &["show", HOSTILE, "-o", "json"],
+        &["list"],
+        &["list", "-o", "ndjson"],
+        &["dead"],
+        &["pause", "answers", "--reason", HOSTILE],
+        &["status"],
+        &["status", "--types"],
+    ] {
+        let (_, text) = on_terminal(project.command(args).env_remove("NO_COLOR"), 400).end();
+        assert!(text.contains("title"), "{args:?} doesn't show the text: {text:?}");
+        // The last two would be jobq's own colours, escaped by mistake.
+        for part in ["\u{1b}]", "\u{7}", "\u{1b}[8m", "\u{9b}", "\u{8}", "\rz", r"\u001b[0m", r"\u001b[3"] {
+            assert!(!text.contains(part), "{args:?} prints {part:?}: {text:?}");
+        }
+    }
+    for args in [&["wait", &completed][..], &["plugin", "run", "plugins/answers.wasm", &ok]] {
+        assert_eq!(project.jobq(args).stdout, format!("{HOSTILE}\n"), "a pipe gets the result unchanged");
+    }
+}

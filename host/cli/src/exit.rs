@@ -7,7 +7,7 @@ use jobq_daemon::config::{ConfigError, RenderStyle};
 use jobq_queue::{OpenError, StoreError};
 
 use crate::print::render::paragraph;
-use crate::print::{log, output, terminal};
+use crate::print::{log, terminal};
 
 /// The exit codes, for `--help`.
 pub(crate) const HELP: &str = "\
@@ -36,16 +36,16 @@ pub(crate) fn report_error(message: &str, hint: Option<&str>) {
     }
     let colour = terminal::has_colour(&std::io::stderr());
     let label = |word: &str, code: u8| if colour { format!("\u{1b}[{code}m{word}\u{1b}[0m") } else { word.to_owned() };
-    output::print_stderr(format!("{} {}", label("error:", 31), paragraph(message)));
+    log::write_coloured_error(&format!("{} {}", label("error:", 31), paragraph(message)));
     if let Some(hint) = hint {
-        output::print_stderr(format!("{} {}", label("hint:", 36), paragraph(hint)));
+        log::write_coloured_error(&format!("{} {}", label("hint:", 36), paragraph(hint)));
     }
 }
 
 /// Prints every problem of the settings on stderr.
 pub(crate) fn report_settings(error: &ConfigError) {
     let style = if terminal::has_colour(&std::io::stderr()) { RenderStyle::Colour } else { RenderStyle::Plain };
-    log::write_error(error.render(style).trim_end_matches('\n'));
+    log::write_coloured_error(error.render(style).trim_end_matches('\n'));
 }
 
 /// The exit code of an error.

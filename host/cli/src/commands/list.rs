@@ -183,7 +183,7 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     }
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
-    output::print(&table(&jobs, ids, &running, settings))?;
+    output::print_coloured(&table(&jobs, ids, &running, settings))?;
     if more && filter.compares_each() {
         print_stderr("there may be more; `--limit` lists them");
     } else if more {

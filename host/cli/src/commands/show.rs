@@ -42,7 +42,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         |version: &&VersionRecord| version.job_type == job.job_type && Some(version.digest.to_string()) == latest;
     let version = versions.iter().find(is_latest).filter(|version| version.state == VersionState::Quarantined);
     let quarantine = version.map(quarantine);
-    output::one(context.format(), &details, || render_text(&job, &settings, &details, quarantine.as_deref()))?;
+    output::one_coloured(context.format(), &details, || render_text(&job, &settings, &details, quarantine.as_deref()))?;
     Ok(Code::Ok)
 }
 

@@ -12,7 +12,7 @@ use jobq_queue::{Daemon, Overview, PauseScope, Status, Storage, Timestamp, TypeO
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output::{Column, cell};
-use crate::print::{output, terminal};
+use crate::print::{output, render, terminal};
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -42,7 +42,7 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
         Ok((store.overview().await?, daemons::running(&*store).await?, store.types().await?, store.storage().await?))
     })?;
     let report = StatusObject::new(&overview, &running, &states, &settings);
-    output::one(context.format(), &report, || {
+    output::one_coloured(context.format(), &report, || {
         let low_disk_space_warning =
             settings.queue.database.file().and_then(|file| low_disk_space_warning(&storage, file));
         let notes = low_disk_space_warning.map(|note| format!("\nnote: {note}")).unwrap_or_default();
@@ -66,10 +66,10 @@ fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, rep
     }
     blocks.push(String::new());
     blocks.push(daemon_table(running));
-    blocks.extend(paused(states).into_iter().map(|text| format!("note: {text}")));
-    blocks.extend(daemons::mixed_versions(running, Timestamp::now()).into_iter().map(|text| format!("note: {text}")));
+    blocks.extend(paused(states).into_iter().map(render::note));
+    blocks.extend(daemons::mixed_versions(running, Timestamp::now()).into_iter().map(render::note));
     let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());
-    blocks.extend(unserved.map(|reason| format!("note: {reason}")));
+    blocks.extend(unserved.map(render::note));
     blocks.join("\n")
 }
 

@@ -20,7 +20,7 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
         types: TypeObject::all(&found, &settings),
         daemons: found.daemons.iter().map(DaemonObject::from).collect(),
     };
-    output::one(context.format(), &report, || render_text(&found, &report))?;
+    output::one_coloured(context.format(), &report, || render_text(&found, &report))?;
     Ok(Code::Ok)
 }
 
@@ -58,7 +58,7 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
         blocks.push(String::new());
     }
     blocks.push(status::daemon_table(&found.daemons));
-    blocks.extend(status::paused(&found.states).into_iter().map(|text| format!("note: {text}")));
-    blocks.extend(report.types.iter().filter_map(|found| Some(format!("note: {}", found.unserved.as_ref()?))));
+    blocks.extend(status::paused(&found.states).into_iter().map(render::note));
+    blocks.extend(report.types.iter().filter_map(|found| found.unserved.as_ref()).map(render::note));
     blocks.join("\n")
 }

@@ -12,6 +12,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use clap::ValueEnum;
+use jobq_daemon::api::format::cell::escape;
 use jobq_queue::Timestamp;
 use jobq_sandbox::LOG_BOUNDS;
 use parking_lot::{Condvar, Mutex, MutexGuard};
@@ -22,6 +23,7 @@ use tracing_subscriber::fmt::{self, MakeWriter};
 use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use super::escaped::Escaped;
 use super::terminal;
 
 /// Bytes that may wait to be written.
@@ -92,14 +94,19 @@ pub(crate) fn start_for_daemon(format: LogFormat) {
     init("jobq=info,warn", format, move || buffer);
 }
 
-/// Writes a text to stderr. A closed stderr is no error.
+/// Writes a text to stderr, with control characters escaped. A closed stderr is no error.
 pub(crate) fn write_message(text: impl Display) {
-    write(&line(Level::INFO, &text.to_string()));
+    write(&escape(&line(Level::INFO, &text.to_string())));
 }
 
 /// The same for an error.
 pub(crate) fn write_error(text: impl Display) {
-    write(&line(Level::ERROR, &text.to_string()));
+    write(&escape(&line(Level::ERROR, &text.to_string())));
+}
+
+/// Writes an error with colours. The caller must have escaped its untrusted parts.
+pub(crate) fn write_coloured_error(text: &str) {
+    write(&line(Level::ERROR, text));
 }
 
 /// Whether stderr gets JSON.
@@ -176,10 +183,13 @@ where
     let log = fmt::layer().with_writer(writer).log_internal_errors(false);
     let registry = tracing_subscriber::registry();
     match format {
-        LogFormat::Text => registry.with(log.with_ansi(terminal::has_colour(&io::stderr())).with_filter(filter)).init(),
+        LogFormat::Text => {
+            let text = log.with_ansi(terminal::has_colour(&io::stderr())).map_fmt_fields(Escaped);
+            registry.with(text.with_filter(filter)).init();
+        }
         LogFormat::Json => {
             let json = log.json().flatten_event(true).with_current_span(false).with_span_list(false);
-            registry.with(json.with_filter(filter)).init();
+            registry.with(json.map_event_format(Escaped).with_filter(filter)).init();
         }
     }
 }

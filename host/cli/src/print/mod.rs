@@ -1,5 +1,6 @@
 //! Writes tables, JSON and log lines.
 
+mod escaped;
 pub(crate) mod log;
 pub(crate) mod output;
 pub(crate) mod render;

@@ -1,12 +1,16 @@
 //! `-o`: tables for people, JSON for programs.
+//!
+//! Text is escaped on its way to a terminal, and unchanged in a pipe or file. Only the `_coloured` functions leave that to the caller.
 
+use std::borrow::Cow;
 use std::fmt::Display;
-use std::io::{self, BufWriter, Stdout, Write};
+use std::io::{self, BufWriter, IsTerminal, Stdout, Write};
+use std::sync::LazyLock;
 
 use clap::ValueEnum;
 use comfy_table::presets::NOTHING;
 use comfy_table::{Cell, ColumnConstraint, ContentArrangement, Row, Table, Width};
-pub(crate) use jobq_daemon::api::format::cell::cell;
+pub(crate) use jobq_daemon::api::format::cell::{cell, escape};
 use serde::Serialize;
 
 use super::{log, terminal};
@@ -31,6 +35,15 @@ pub fn one<T: Serialize>(format: Format, thing: &T, render_text: impl FnOnce() -
         Format::Ndjson => serde_json::to_string(thing)?,
     };
     print(&text)
+}
+
+/// [`one`] for text with colours. See [`print_coloured`].
+pub(crate) fn one_coloured<T: Serialize>(
+    format: Format,
+    thing: &T,
+    render_text: impl FnOnce() -> String,
+) -> anyhow::Result<()> {
+    if format == Format::Table { print_coloured(&render_text()) } else { one(format, thing, render_text) }
 }
 
 /// Prints many things: as `render_text` would read them, as a JSON array, or an object a line.
@@ -69,7 +82,7 @@ impl Objects {
             Format::Table | Format::Ndjson => serde_json::to_string(thing)? + "\n",
         };
         self.is_empty = false;
-        written(self.stdout.write_all(text.as_bytes()))
+        written(self.stdout.write_all(for_stdout(&text).as_bytes()))
     }
 
     /// Ends the array.
@@ -85,6 +98,16 @@ impl Objects {
 
 /// Writes a line to stdout.
 pub(crate) fn print(text: &str) -> anyhow::Result<()> {
+    print_coloured(&for_stdout(text))
+}
+
+fn for_stdout(text: &str) -> Cow<'_, str> {
+    static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| io::stdout().is_terminal());
+    if *IS_TERMINAL { escape(text).into() } else { text.into() }
+}
+
+/// Writes a line to stdout unchanged. Its untrusted parts must have passed through [`table`], [`cell()`] or [`escape`].
+pub(crate) fn print_coloured(text: &str) -> anyhow::Result<()> {
     let mut stdout = io::stdout().lock();
     written(stdout.write_all(text.as_bytes()).and_then(|()| stdout.write_all(b"\n")))
 }
@@ -143,7 +166,7 @@ pub fn table<const N: usize, C: Into<Cell>>(columns: [Column; N], rows: impl Int
     table.load_style(NOTHING).force_no_tty().set_truncation_indicator("…");
     table.set_header(columns.map(Column::name));
     for cells in rows {
-        let mut row = Row::from(cells.map(Into::into).to_vec());
+        let mut row = Row::from(cells.map(|content| printable(content.into())).to_vec());
         row.max_height(1);
         table.add_row(row);
     }
@@ -155,6 +178,13 @@ pub fn table<const N: usize, C: Into<Cell>>(columns: [Column; N], rows: impl Int
         table.enforce_styling().style_text_only();
     }
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
+}
+
+/// Removes control characters from a table cell.
+fn printable(original: Cell) -> Cell {
+    let content = original.content();
+    let cleaned = cell(&content, usize::MAX);
+    if cleaned == content { original } else { Cell::new(cleaned) }
 }
 
 /// Sets the widths of the columns. What must be shown gets its least first, then spare columns come in while there is room,

@@ -106,6 +106,11 @@ pub(crate) fn log_text(line: &LogLine) -> String {
     start.clone() + &indented(&line.message, start.chars().count())
 }
 
+/// A note below a table.
+pub(crate) fn note(text: impl AsRef<str>) -> String {
+    format!("note: {}", paragraph(text.as_ref()))
+}
+
 /// Text for a terminal: its lines are kept, everything else that moves the cursor is not.
 pub(crate) fn paragraph(text: &str) -> String {
     indented(text, 0)

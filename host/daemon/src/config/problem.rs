@@ -21,17 +21,17 @@ pub struct Problem {
 impl Problem {
     /// A problem that `message` describes.
     pub(super) fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into(), span: None, label: None, help: None }
+        Self { message: printable(&message.into()), span: None, label: None, help: None }
     }
 
     /// Points at `span`; `label` says what would be right there.
     pub(super) fn at(self, span: &Span, label: impl Into<String>) -> Self {
-        Self { span: Some(span.redacted()), label: Some(label.into()), ..self }
+        Self { span: Some(span.redacted()), label: Some(printable(&label.into())), ..self }
     }
 
     /// Says what to do, unless the problem already does.
     pub(super) fn with_help(mut self, help: impl Into<String>) -> Self {
-        self.help.get_or_insert_with(|| help.into());
+        self.help.get_or_insert_with(|| printable(&help.into()));
         self
     }
 
@@ -76,6 +76,11 @@ impl Diagnostic for Problem {
 /// The first 60 characters of a text, without passwords and control characters, to quote in a message.
 pub(super) fn shown(text: &str) -> String {
     redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
+}
+
+/// Problems are drawn in colour, so they can't be escaped afterwards, and they may quote names from a plugin.
+fn printable(text: &str) -> String {
+    text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
 }
 
 /// How problems are drawn.

@@ -133,7 +133,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let are_none = problems.is_empty();
     let report = Report { problems, notes, ungranted, types, external, schedules };
     match context.format() {
-        Format::Table => output::print(&render_text(&findings, args.settings_only))?,
+        Format::Table => {
+            print_problems(&findings.problems)?;
+            output::print(&render_text(&findings, args.settings_only))?;
+        }
         format => output::one(format, &report, String::new)?,
     }
     Ok(match (are_settings_valid, are_none) {
@@ -376,12 +379,13 @@ fn check_directories(settings: &Settings, written: &Written, findings: &mut Find
     }
 }
 
-fn render_text(findings: &Findings, is_settings_only: bool) -> String {
+fn print_problems(problems: &[Problem]) -> anyhow::Result<()> {
     let style = if terminal::has_colour(&std::io::stdout()) { RenderStyle::Colour } else { RenderStyle::Plain };
+    if problems.is_empty() { Ok(()) } else { output::print_coloured(&config::render(problems, style)) }
+}
+
+fn render_text(findings: &Findings, is_settings_only: bool) -> String {
     let mut parts = Vec::new();
-    if !findings.problems.is_empty() {
-        parts.push(config::render(&findings.problems, style) + "\n");
-    }
     parts.extend(findings.notes.iter().map(|note| format!("note: {note}\n")));
     if !findings.ungranted.is_empty() {
         parts.push(format!(

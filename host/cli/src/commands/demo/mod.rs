@@ -96,7 +96,10 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     }
     let counts = store.counts().await?;
     let objects: Vec<_> = finished.iter().map(table::object).collect();
-    output::many(format, &objects, || format!("{}\n\n{}", table::of(&finished), summary(&counts)))?;
+    match format {
+        Format::Table => output::print_coloured(&format!("{}\n\n{}", table::of(&finished), summary(&counts)))?,
+        Format::Json | Format::Ndjson => output::many(format, &objects, String::new)?,
+    }
     store.close().await;
     Ok(finished)
 }

@@ -16,7 +16,7 @@ use jobq_queue::{
 use crate::commands::list;
 use crate::commands::status::{counted, paused};
 use crate::print::output::{Column, cell};
-use crate::print::{output, terminal};
+use crate::print::{output, render, terminal};
 
 /// The result of one poll.
 pub(super) struct Facts {
@@ -57,7 +57,7 @@ impl Facts {
     pub(super) fn lines(&self, settings: &Settings, height: u16) -> Vec<String> {
         let height = usize::from(height.max(1));
         let mut lines = self.head(settings);
-        lines.extend(paused(&self.states).into_iter().map(|text| format!("note: {text}")));
+        lines.extend(paused(&self.states).into_iter().map(render::note));
         lines.push(String::new());
         // The types get what the running jobs leave, but at least half.
         let room = height.saturating_sub(lines.len() + 2);

@@ -1,4 +1,4 @@
-//! Text from elsewhere, made safe to print on one line of a terminal.
+//! Text from elsewhere, made safe to print on a terminal.
 
 /// Text that fits a cell: one line of at most `limit` characters, without anything that moves a terminal's cursor.
 pub fn cell(text: &str, limit: usize) -> String {
@@ -12,6 +12,19 @@ pub fn cell(text: &str, limit: usize) -> String {
         line.push('…');
     }
     line
+}
+
+/// Writes control characters and direction marks as `\u001b`, except for line ends and tabs. JSON strings keep their meaning.
+pub fn escape(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.replace("\r\n", "\n").chars() {
+        if (c.is_control() || is_direction(c)) && !matches!(c, '\n' | '\t') {
+            escaped += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            escaped.push(c);
+        }
+    }
+    escaped
 }
 
 /// Marks that change the direction of text; in a table they would turn the neighbours around.
