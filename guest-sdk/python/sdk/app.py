@@ -211,7 +211,11 @@ def start_logging() -> None:
         setattr(logging, what, False)
     to_host = HostLog()
     to_host.setFormatter(LogFormatter())
-    logging.basicConfig(level=logging.DEBUG, handlers=[to_host])
+    # Libraries log URLs and headers at DEBUG, tokens included. httpx does so at INFO.
+    logging.basicConfig(level=logging.INFO, handlers=[to_host])
+    for name, default in (("handler", logging.DEBUG), ("httpx", logging.WARNING)):
+        logger = logging.getLogger(name)
+        logger.setLevel(logger.level or default)
 
 
 def warm_up() -> None:

@@ -2,6 +2,7 @@
 {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print", "type", "url"}.
 """
 
+import logging
 import os
 import random
 import secrets
@@ -26,6 +27,7 @@ def import_late() -> None:
 
 
 def handle(payload: Payload, ctx: Context) -> dict:
+    assert not logging.getLogger("urllib3").isEnabledFor(logging.DEBUG), "libraries would log their URLs"
     match payload.do:
         case "panic":
             raise ValueError("hostile to the end")
