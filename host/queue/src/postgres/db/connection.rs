@@ -25,7 +25,10 @@ pub(crate) type Params<'a> = &'a [&'a (dyn ToSql + Sync)];
 ///
 /// Statements run thousands of times on tables whose size changes: they are planned once, and always look rows up by an index.
 /// The compiler for long queries would cost more than it saves.
-const SETTINGS: [&str; 10] = [
+///
+/// With the default `search_path`, a role that can create functions in `public` could overload a built-in one and run code as jobq.
+const SETTINGS: [&str; 11] = [
+    "search_path = pg_catalog, pg_temp",
     "jit = off",
     "plan_cache_mode = force_generic_plan",
     "enable_seqscan = off",

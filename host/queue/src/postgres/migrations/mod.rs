@@ -58,6 +58,9 @@ RAISE WARNING '%', $text${text}$text$;
 END IF; END $notice$;
 "#;
 
+/// The owner runs the script, so it must not pick up functions of other roles.
+const BEGIN_SCRIPT: &str = "BEGIN;\nSET LOCAL search_path = pg_catalog, pg_temp;";
+
 const CREATE_SCHEMA: &str = r#"CREATE SCHEMA IF NOT EXISTS "{schema}""#;
 
 const HAS_SCHEMA: &str = "SELECT 1 FROM pg_namespace WHERE nspname = '{schema}'";
@@ -77,7 +80,7 @@ pub fn schema(options: &PostgresOptions) -> String {
         })
         .collect();
     let notice = WARN_ONCE.replace("{version}", &NOTICE.version.to_string()).replace("{text}", NOTICE.text);
-    names.put_into(&format!("BEGIN;\n{CREATE_SCHEMA};{REGISTRY};{migrations}{notice}{register};\nCOMMIT;\n"))
+    names.put_into(&format!("{BEGIN_SCRIPT}\n{CREATE_SCHEMA};{REGISTRY};{migrations}{notice}{register};\nCOMMIT;\n"))
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.

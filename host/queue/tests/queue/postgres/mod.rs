@@ -6,6 +6,7 @@ mod import;
 mod plans;
 mod privileges;
 mod proxy;
+mod roles;
 mod sharing;
 mod tls;
 mod upgrade;
