@@ -74,7 +74,8 @@ impl Failures {
 #[derive(Default)]
 pub(crate) struct JobEvents {
     pub(crate) failures: Failures,
-    limit: Mutex<LogLimit<(Kind, JobType)>>,
+    /// Events without a type share one limit across all types.
+    limit: Mutex<LogLimit<(Kind, Option<JobType>)>>,
     /// The limit has suppressed an event.
     suppressed: Notify,
     running: Mutex<BTreeMap<(JobRef, i64), Running>>,
@@ -91,6 +92,7 @@ enum Kind {
     Retry,
     Snoozed,
     Expired,
+    Rescued,
 }
 
 /// An attempt whose guest runs, or whose outcome is being recorded.
@@ -159,6 +161,9 @@ impl JobEvents {
 
     /// A job was taken back from a daemon that died or stopped renewing its lease.
     pub(crate) fn rescued(&self, rescued: &Rescued) {
+        if !self.admit_any(Kind::Rescued, None) {
+            return;
+        }
         let Rescued { id, job_type, worker, status } = rescued;
         let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
         let (worker, status) = (one_line(worker.as_deref().unwrap_or("unknown")), status.as_str());
@@ -181,8 +186,9 @@ impl JobEvents {
 
     /// A job was cancelled because its first attempt had not started in time.
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
-        if JobType::parse(job_type).is_ok_and(|job_type| self.admit(Kind::Expired, &job_type)) {
-            let id = one_line(id.as_str());
+        // Not limited per type, because jobs also expire if a client has made their types up.
+        if self.admit_any(Kind::Expired, None) {
+            let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
             tracing::warn!(job = %id, "type" = %job_type, "job cancelled: it has not started in time");
         }
     }
@@ -213,7 +219,7 @@ impl JobEvents {
     pub(crate) fn log_suppressed(&self) {
         let suppressed = self.limit.lock().take_suppressed();
         for ((kind, job_type), jobs) in suppressed {
-            let job_type = job_type.as_str();
+            let job_type = job_type.as_ref().map_or("", JobType::as_str);
             match kind {
                 Kind::Dead => {
                     tracing::warn!(jobs, "type" = %job_type, "{jobs} more jobs of `{job_type}` died in the last second");
@@ -226,10 +232,11 @@ impl JobEvents {
                 }
                 Kind::Expired => {
                     tracing::warn!(
-                        jobs, "type" = %job_type,
-                        "{jobs} more jobs of `{job_type}` were cancelled in the last second: they have not started in time"
+                        jobs,
+                        "{jobs} more jobs were cancelled in the last second: they have not started in time"
                     );
                 }
+                Kind::Rescued => tracing::warn!(jobs, "{jobs} more jobs were rescued in the last second"),
                 Kind::Snoozed => {
                     tracing::debug!(
                         jobs, "type" = %job_type,
@@ -241,7 +248,11 @@ impl JobEvents {
     }
 
     fn admit(&self, kind: Kind, job_type: &JobType) -> bool {
-        let admission = self.limit.lock().admit((kind, job_type.clone()), Instant::now());
+        self.admit_any(kind, Some(job_type.clone()))
+    }
+
+    fn admit_any(&self, kind: Kind, job_type: Option<JobType>) -> bool {
+        let admission = self.limit.lock().admit((kind, job_type), Instant::now());
         if admission == Admission::Suppress {
             self.suppressed.notify_one();
         }
