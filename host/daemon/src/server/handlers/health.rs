@@ -1,10 +1,12 @@
 //! `/livez` and `/readyz`, for whatever watches the daemon.
+//!
+//! They need no token, so every response is a constant: no path, host or plugin name can get into it.
 
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use jobq_queue::{Daemon, Timestamp};
+use jobq_queue::{Daemon, StoreError, Timestamp};
 
 use crate::server::app::App;
 
@@ -22,9 +24,9 @@ pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (Statu
 }
 
 /// The daemon writes a report about itself when it has started and at least every 30 s, which proves that it can write.
-async fn obstacle(app: &App) -> Option<String> {
+async fn obstacle(app: &App) -> Option<&'static str> {
     if app.stopping.is_cancelled() {
-        return Some("the daemon is stopping".to_owned());
+        return Some("the daemon is stopping");
     }
     let reports = async {
         app.store.health().await?;
@@ -32,18 +34,27 @@ async fn obstacle(app: &App) -> Option<String> {
     };
     let reports = match reports.await {
         Ok(reports) => reports,
-        Err(error) => return Some(error.to_string()),
+        Err(error) => return Some(describe(&error)),
     };
     let Some(own) = reports.into_iter().find(|daemon| daemon.worker == app.worker) else {
-        return Some("the daemon is starting".to_owned());
+        return Some("the daemon is starting");
     };
     if own.quiet_since.is_some() {
-        return Some("it is quiet, and claims no jobs until it is resumed or restarted".to_owned());
+        return Some("it is quiet, and claims no jobs until it is resumed or restarted");
     }
     if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {
-        return Some("the database has not been written for a while".to_owned());
+        return Some("the database has not been written for a while");
     }
     let is_compiling = |state: &str, digest: &Option<String>| state == "compiling" && digest.is_none();
-    let first = own.plugins.iter().find(|plugin| is_compiling(&plugin.state, &plugin.digest))?;
-    Some(format!("the plugin `{}` is being compiled", first.file))
+    own.plugins.iter().any(|plugin| is_compiling(&plugin.state, &plugin.digest)).then_some("a plugin is being compiled")
+}
+
+const fn describe(error: &StoreError) -> &'static str {
+    match error {
+        StoreError::Busy => "the database is locked by another process",
+        StoreError::Full(_) => "no space is left on the disk of the database",
+        StoreError::ReadOnly(_) => "the database cannot be written",
+        StoreError::Unreachable(_) => "the database can't be reached",
+        _ => "the database has failed; see the daemon's log",
+    }
 }
