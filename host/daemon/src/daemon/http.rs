@@ -1,5 +1,6 @@
 //! The HTTP interface of `jobq run`. A daemon without it runs jobs all the same, and tries to start it until it can.
 
+use std::io;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use jobq_queue::{OpenMode, Store};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::Pool;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 
 use crate::config::Settings;
 use crate::server::{Certificate, Server, Setup};
@@ -18,6 +19,9 @@ const PAUSE: Duration = Duration::from_secs(2);
 
 /// How long its connections to the database may take to open.
 const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Connections that may wait to be accepted. With the default of 128, a burst makes the kernel drop those of probes.
+const BACKLOG: u32 = 4096;
 
 /// The HTTP interface, or why there is none yet.
 pub(crate) struct Http {
@@ -99,7 +103,7 @@ async fn serve(
 ) -> Result<Server, String> {
     let certificate = settings.server.tls.as_ref().map(Certificate::load).transpose();
     let certificate = certificate.map_err(|error| format!("{error}; {}", error.hint()))?;
-    let listener = TcpListener::bind(address).await.map_err(|error| {
+    let listener = listen(address).map_err(|error| {
         let reason = match error.kind() {
             ErrorKind::AddrInUse => {
                 "another program listens there, and gets what clients send to this address".to_owned()
@@ -122,4 +126,11 @@ async fn serve(
         plugins,
     };
     Server::start(listener, certificate, setup).map_err(|error| error.to_string())
+}
+
+fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
 }
