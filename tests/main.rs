@@ -22,6 +22,8 @@ fn main() -> std::process::ExitCode {
         ("daemon::pause", &[Sqlite, Postgres]),
         ("server::events", &[Sqlite, Postgres]),
         ("server::reads", &[Sqlite, Postgres]),
+        ("server::scope", &[Sqlite, Postgres]),
+        ("server::tokens", &[Sqlite, Postgres]),
         ("server::writes", &[Sqlite, Postgres]),
     ])
 }

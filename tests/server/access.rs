@@ -5,24 +5,12 @@ use std::net::TcpStream;
 use std::sync::Arc;
 
 use rcgen::generate_simple_self_signed;
-use sha2::{Digest, Sha256};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
-use super::client::{Response, Served, health};
+use super::client::{Served, health, token};
 use crate::project::TestProject;
-
-/// The settings of a token whose text is its name.
-fn token(name: &str, roles: &str) -> String {
-    let sha256 = hex::encode(Sha256::digest(name));
-    format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
-}
-
-fn send(served: &Served, token: &str, method: &str, path: &str, body: &str) -> Response {
-    let authorization = format!("Bearer {token}");
-    served.send(method, path, &[("Content-Type", "application/json"), ("Authorization", &authorization)], body)
-}
 
 #[test]
 fn each_role_allows_its_own_requests() {
@@ -32,27 +20,27 @@ fn each_role_allows_its_own_requests() {
     let refused = served.send("GET", "/v1/status", &[], "");
     refused.problem(401, "unauthorized");
     assert_eq!(refused.header("www-authenticate"), Some("Bearer"));
-    send(&served, "guess", "GET", "/v1/status", "").problem(401, "unauthorized");
+    served.send_as("guess", "GET", "/v1/status", "").problem(401, "unauthorized");
     for free in ["/livez", "/readyz", "/openapi.json", "/"] {
         assert_eq!(served.send("GET", free, &[], "").status, 200, "{free}");
     }
 
     let job = r#"{"type": "echo", "in": "1h"}"#;
-    let enqueued = send(&served, "shop", "POST", "/v1/jobs", job);
+    let enqueued = served.send_as("shop", "POST", "/v1/jobs", job);
     assert_eq!(enqueued.status, 201, "{enqueued:?}");
     let job = format!("/v1/jobs/{}", enqueued.json()["id"].as_str().unwrap());
     for path in [job.as_str(), "/v1/status", "/metrics", "/v1/events"] {
-        send(&served, "shop", "GET", path, "").problem(403, "forbidden");
+        served.send_as("shop", "GET", path, "").problem(403, "forbidden");
     }
-    assert_eq!(send(&served, "grafana", "GET", "/metrics", "").status, 200);
+    assert_eq!(served.send_as("grafana", "GET", "/metrics", "").status, 200);
     for (path, body) in
         [("/v1/jobs", r#"{"type": "echo"}"#), (&format!("{job}/cancel"), ""), ("/v1/types/echo/pause", "{}")]
     {
-        send(&served, "grafana", "POST", path, body).problem(403, "forbidden");
+        served.send_as("grafana", "POST", path, body).problem(403, "forbidden");
     }
 
-    assert_eq!(send(&served, "ops", "POST", &format!("{job}/cancel"), "").status, 200);
-    let author = send(&served, "ops", "GET", &job, "").json()["changes"][0]["who"].clone();
+    assert_eq!(served.send_as("ops", "POST", &format!("{job}/cancel"), "").status, 200);
+    let author = served.send_as("ops", "GET", &job, "").json()["changes"][0]["who"].clone();
     assert_eq!(author, "ops@127.0.0.1");
 }
 

@@ -4,13 +4,28 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use jobq_harness::eventually;
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 use ureq::{Agent, Body, BodyReader, http};
 
 use crate::project::{CommandOutput, Daemon, TestProject};
 
 /// How long a response may take, including a whole stream of events. Generous: a slow machine must pass.
 const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// The settings of a token whose text is its name.
+pub(super) fn token(name: &str, roles: &str) -> String {
+    let sha256 = hex::encode(Sha256::digest(name));
+    format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
+}
+
+/// Reads the status of the response on a raw socket.
+pub(super) fn status(stream: &mut TcpStream) -> u16 {
+    let mut line = [0; "HTTP/1.1 200".len()];
+    stream.read_exact(&mut line).unwrap();
+    str::from_utf8(&line[9..]).unwrap().parse().unwrap()
+}
 
 /// A project with a running daemon.
 pub(super) struct Served {
@@ -100,6 +115,30 @@ impl Served {
         Response { status: head.status.as_u16(), headers: head.headers, body: body.read_to_string().unwrap() }
     }
 
+    /// Sends JSON with a token.
+    pub(super) fn send_as(&self, token: &str, method: &str, path: &str, body: &str) -> Response {
+        let authorization = format!("Bearer {token}");
+        self.send(method, path, &[("Content-Type", "application/json"), ("Authorization", &authorization)], body)
+    }
+
+    /// Starts a request such as `GET /livez`, whose body lacks its last `missing` bytes.
+    pub(super) fn begin(&self, token: &str, request: &str, body: &str, missing: usize) -> TcpStream {
+        let (mut stream, length) = (self.connect(), body.len() + missing);
+        let head = format!("{request} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\n");
+        let text = format!("{head}Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}");
+        _ = stream.write_all(text.as_bytes());
+        stream
+    }
+
+    /// Replaces the settings, and waits until the daemon has applied them.
+    pub(super) fn reload(&self, settings: &str) {
+        let reloads = || self.daemon.log().matches("settings reloaded").count();
+        let before = reloads();
+        self.project.configure(settings);
+        self.daemon.signal("HUP");
+        eventually("the reload", || (reloads() > before).then_some(()));
+    }
+
     /// Posts more than the server will read, and returns the raw response. An ordinary client would report the failed write.
     pub(super) fn post_oversized(&self, path: &str, header_lines: &str, length: usize) -> String {
         let mut stream = self.connect();
@@ -180,5 +219,10 @@ impl Events {
     pub(super) fn await_end(mut self) {
         let mut rest = Vec::new();
         _ = self.0.read_to_end(&mut rest);
+    }
+
+    /// Reads the rest of a stream, which the server must end properly.
+    pub(super) fn rest(self) -> String {
+        std::io::read_to_string(self.0).unwrap()
     }
 }

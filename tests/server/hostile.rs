@@ -2,11 +2,19 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::sync::Mutex;
 
-use super::client::Served;
+use jobq_harness::eventually;
+use serde_json::json;
+
+use super::client::{Served, token};
+
+/// Tests with hundreds of sockets take turns, to stay within a limit of 1,024 descriptors.
+static MANY_SOCKETS: Mutex<()> = Mutex::new(());
 
 #[test]
 fn clients_that_never_finish_a_request_keep_nobody_out() {
+    let _turn = MANY_SOCKETS.lock();
     let served = Served::with("", &["echo"]);
     let silent: Vec<TcpStream> = (0..700)
         .map(|_| {
@@ -53,4 +61,35 @@ fn heads_that_are_too_long_are_refused() {
         assert!(response.starts_with("HTTP/1.1 431"), "{response}");
     }
     assert_eq!(served.send("GET", "/v1/status", &[], "").status, 200);
+}
+
+const INVOICE: &str = "[jobs.invoice]\nhandler = 'external'\n";
+
+#[test]
+fn long_polls_and_slow_bodies_leave_room_for_probes_renewals_and_other_tokens() {
+    let _turn = MANY_SOCKETS.lock();
+    let served = Served::with(&[INVOICE, &token("greedy", "'work'"), &token("modest", "'work'")].concat(), &[]);
+    eventually("readiness", || (served.send("GET", "/readyz", &[], "").status == 200).then_some(()));
+    let claim = r#"{"types": ["invoice"]}"#;
+    for (request, missing) in [("POST /v1/work/renew", 1), ("POST /v1/work/claim?wait=60s", 0)] {
+        let _open: Vec<TcpStream> = (0..550).map(|_| served.begin("greedy", request, claim, missing)).collect();
+        for probe in ["/livez", "/readyz"] {
+            assert_eq!(served.send("GET", probe, &[], "").status, 200, "{request}");
+        }
+        assert_eq!(served.send_as("greedy", "POST", "/v1/work/renew", r#"{"leases": []}"#).status, 200, "{request}");
+        assert_eq!(served.send_as("modest", "POST", "/v1/work/claim?wait=1ms", claim).status, 200, "{request}");
+    }
+}
+
+#[test]
+fn abandoned_leases_and_invented_types_do_not_flood_the_log() {
+    let mut served = Served::with(INVOICE, &[]);
+    let invented = (0..100).map(|number| json!({ "type": format!("t{number}"), "start_within": "1s" }));
+    let jobs: Vec<_> = invented.chain(vec![json!({ "type": "invoice" }); 100]).collect();
+    assert_eq!(served.post("/v1/jobs/bulk?force=true", &json!(jobs).to_string()).status, 200);
+    served.post("/v1/work/claim", r#"{"types": ["invoice"], "max": 100}"#);
+    served.project.sql().execute("UPDATE jobs SET lease_until = created_at WHERE status = 'running'", []).unwrap();
+    served.daemon.await_line("more jobs were rescued");
+    served.daemon.await_line("more jobs were cancelled");
+    assert!(served.daemon.log().lines().count() < 100, "{}", served.daemon.log());
 }

@@ -1,6 +1,7 @@
 //! The HTTP interface of real daemons.
 
 mod access;
+mod bodies;
 mod client;
 mod dashboard;
 mod events;
@@ -9,7 +10,9 @@ mod hostile;
 mod metrics;
 mod openapi;
 mod reads;
+mod scope;
 mod security;
 mod shutdown;
+mod tokens;
 mod work;
 mod writes;

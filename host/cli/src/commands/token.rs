@@ -2,6 +2,7 @@
 
 use anyhow::anyhow;
 use jobq_daemon::config::Role;
+use jobq_queue::JobType;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use tokio_rustls::rustls::crypto::ring;
@@ -26,6 +27,7 @@ handles jobs, `operate` does the rest: retry, cancel, edit, delete, pause. None 
 
 Examples:
   jobq token new shop --role enqueue --role read
+  jobq token new billing --role work --type invoice
   jobq token new prometheus --role read > /etc/prometheus/jobq-token";
 
 #[derive(Debug, clap::Args)]
@@ -36,6 +38,9 @@ pub(crate) struct NewArgs {
     /// What it allows; repeat it for more
     #[arg(long = "role", value_name = "ROLE", required = true, value_parser = clap::builder::PossibleValuesParser::new(Role::WORDS.iter().map(|(word, _)| *word)))]
     roles: Vec<String>,
+    /// Limit it to this job type; repeat it for more [default: all types]
+    #[arg(long = "type", value_name = "TYPE", value_parser = |text: &str| JobType::parse(text).map(|name| name.to_string()))]
+    types: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -44,21 +49,28 @@ struct Token<'a> {
     token: &'a str,
     sha256: &'a str,
     roles: &'a [String],
+    /// `None`: all types.
+    types: Option<&'a [String]>,
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
-    let Command::New(NewArgs { name, roles }) = command;
+    let Command::New(NewArgs { name, roles, types }) = command;
+    let types = (!types.is_empty()).then_some(types.as_slice());
     let token = random()?;
     let sha256 = hex::encode(Sha256::digest(&token));
-    output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles }, || {
-        let roles: Vec<String> = roles.iter().map(|role| format!("\"{role}\"")).collect();
-        let roles = roles.join(", ");
+    output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles, types }, || {
+        let (roles, types) = (list("roles", roles), types.map(|types| list("types", types)).unwrap_or_default());
         output::print_stderr(format!(
-            "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n"
+            "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\n{roles}{types}"
         ));
         token.clone()
     })?;
     Ok(Code::Ok)
+}
+
+/// A line of TOML that sets `key` to a list of words, which need no escaping.
+fn list(key: &str, words: &[String]) -> String {
+    format!("{key} = [\"{}\"]\n", words.join("\", \""))
 }
 
 /// 256 random bits, with a prefix by which scanners for leaked secrets can find them.

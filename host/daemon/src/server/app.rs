@@ -2,26 +2,21 @@
 
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
 use jobq_queue::{Counts, Overview, Status, Store, StoreError};
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::{ExternalWorkers, Failures};
-use tokio::sync::Semaphore;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::cached::Cached;
 use super::change_notifier::ChangeNotifier;
 use super::feed::Feed;
+use super::limits::backlog::Backlog;
+use super::limits::capacity::Capacity;
 use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 use crate::config::Settings;
-
-/// Bodies with many jobs that are held in memory at once.
-const LARGE_BODIES: usize = 4;
-
-/// Clients that stay connected to follow events: a quarter of all connections.
-const STREAMS: usize = 128;
 
 /// What [`Server::start`](super::Server::start) needs.
 pub(crate) struct Setup {
@@ -47,7 +42,7 @@ pub(super) struct App {
     pub(super) store: Arc<dyn Store>,
     /// For reads.
     pub(super) reads: Arc<dyn Store>,
-    settings: ArcSwap<Settings>,
+    settings: watch::Sender<Arc<Settings>>,
     /// The name of the daemon in the column `worker`.
     pub(super) worker: String,
     /// Cancelled when the daemon begins to stop.
@@ -58,8 +53,10 @@ pub(super) struct App {
     counts: Cached<Counts>,
     /// Dead jobs in groups.
     pub(super) dead: Cached<DeadGroups>,
-    /// Bodies with many jobs that are held in memory at once.
-    pub(super) large_bodies: Semaphore,
+    /// Room for requests and their bodies.
+    pub(super) capacity: Capacity,
+    /// Room for new jobs.
+    pub(super) backlog: Backlog,
     /// What clients of `/v1/events` read.
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
@@ -67,8 +64,6 @@ pub(super) struct App {
     pub(super) external: ExternalWorkers,
     /// The plugins of the daemon.
     pub(super) plugins: Arc<Registry>,
-    /// Slots for clients that stay connected.
-    pub(super) streams: Arc<Semaphore>,
 }
 
 impl App {
@@ -78,17 +73,17 @@ impl App {
             notifier: ChangeNotifier::start(reads.clone()),
             store,
             reads,
-            settings: ArcSwap::from_pointee(settings),
+            settings: watch::Sender::new(Arc::new(settings)),
             worker,
             stopping: CancellationToken::new(),
             counts: Cached::default(),
             dead: Cached::default(),
-            large_bodies: Semaphore::new(LARGE_BODIES),
+            capacity: Capacity::default(),
+            backlog: Backlog::default(),
             feed: Arc::default(),
             failures,
             external,
             plugins,
-            streams: Arc::new(Semaphore::new(STREAMS)),
         }
     }
 
@@ -104,7 +99,7 @@ impl App {
     }
 
     /// The number of jobs in each state, perhaps a few seconds old.
-    pub(super) async fn counts(&self) -> Result<Counts, StoreError> {
+    async fn counts(&self) -> Result<Counts, StoreError> {
         let reads = self.reads.clone();
         self.counts.get(async move { reads.counts().await }).await
     }
@@ -116,10 +111,15 @@ impl App {
 
     /// The settings in effect.
     pub(super) fn settings(&self) -> Arc<Settings> {
-        self.settings.load_full()
+        self.settings.borrow().clone()
+    }
+
+    /// Follows the settings across reloads.
+    pub(super) fn watch_settings(&self) -> watch::Receiver<Arc<Settings>> {
+        self.settings.subscribe()
     }
 
     pub(super) fn set_settings(&self, settings: Settings) {
-        self.settings.store(Arc::new(settings));
+        self.settings.send_replace(Arc::new(settings));
     }
 }

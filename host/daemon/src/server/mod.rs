@@ -9,6 +9,7 @@ mod cached;
 mod change_notifier;
 mod feed;
 mod handlers;
+mod limits;
 mod operation;
 mod problem;
 mod request;

@@ -7,9 +7,14 @@ use axum::response::{IntoResponse, Response};
 use jobq_queue::StoreError;
 use schemars::JsonSchema;
 use serde::Serialize;
+use tokio::task::JoinError;
 
+use crate::api::jobs::bulk::BulkError;
 use crate::api::jobs::change::Interrupted;
 use crate::api::{Code, Failure, RequestError};
+
+/// The maximum size of `detail` in bytes. It may quote the request.
+const MAX_DETAIL: usize = 4 << 10;
 
 /// Why a request was not carried out.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -35,20 +40,22 @@ pub(crate) struct Problem {
 
 /// What is wrong with one of many jobs.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub(super) struct ItemProblem {
+struct ItemProblem {
     /// Its number, from 0.
-    pub(super) index: usize,
-    pub(super) detail: String,
+    index: usize,
+    detail: String,
 }
 
 impl Problem {
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
+        let mut detail = detail.into();
+        detail.truncate(detail.floor_char_boundary(MAX_DETAIL));
         Self {
             r#type: "about:blank",
             title: status.canonical_reason().unwrap_or_default(),
             status: status.as_u16(),
             code,
-            detail: detail.into(),
+            detail,
             hint: None,
             errors: Box::default(),
             retry_after: None,
@@ -63,6 +70,14 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, "not_found", detail)
     }
 
+    pub(super) fn forbidden(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::FORBIDDEN, "forbidden", detail)
+    }
+
+    pub(super) fn too_large(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail)
+    }
+
     /// Not now, but perhaps in `seconds`.
     pub(super) fn unavailable(detail: impl Into<String>, seconds: u32) -> Self {
         let problem = Self::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", detail);
@@ -73,10 +88,6 @@ impl Problem {
     pub(super) fn too_many_requests(detail: impl Into<String>, seconds: u32) -> Self {
         let problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
         Self { retry_after: Some(seconds), ..problem }
-    }
-
-    pub(super) fn with_errors(self, errors: Vec<ItemProblem>) -> Self {
-        Self { errors: errors.into(), ..self }
     }
 
     pub(super) fn hint(self, hint: impl Into<String>) -> Self {
@@ -143,5 +154,25 @@ impl From<Interrupted> for Problem {
         let so_far = error.to_string();
         let problem = Self::from(error.source);
         Self { detail: format!("{}; {so_far}", problem.detail), ..problem }
+    }
+}
+
+impl From<BulkError> for Problem {
+    fn from(error: BulkError) -> Self {
+        let detail = error.to_string();
+        match error {
+            BulkError::Syntax(_) => Self::bad_request(detail),
+            BulkError::TooMany(..) => Self::too_large(detail).hint("split the jobs into several requests"),
+            BulkError::Invalid(errors) => {
+                let errors = errors.into_iter().map(|(index, detail)| ItemProblem { index, detail }).collect();
+                Self { errors, ..Self::bad_request(detail) }
+            }
+        }
+    }
+}
+
+impl From<JoinError> for Problem {
+    fn from(_: JoinError) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", "the request was aborted; see the daemon's log")
     }
 }

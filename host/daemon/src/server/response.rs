@@ -5,6 +5,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 
+use super::request::access::Client;
+
 /// JSON with status 201, or 200 if the object already existed.
 pub(crate) struct Created<T> {
     pub(super) is_new: bool,
@@ -15,6 +17,21 @@ impl<T: Serialize> IntoResponse for Created<T> {
     fn into_response(self) -> Response {
         let status = if self.is_new { StatusCode::CREATED } else { StatusCode::OK };
         (status, Json(self.object)).into_response()
+    }
+}
+
+/// The object that a request has changed, or status 204 if the client may not read it.
+pub(crate) struct IfReadable<T>(Option<T>);
+
+impl<T> IfReadable<T> {
+    pub(super) fn new(client: &Client, object: T) -> Self {
+        Self(client.may_read().then_some(object))
+    }
+}
+
+impl<T: Serialize> IntoResponse for IfReadable<T> {
+    fn into_response(self) -> Response {
+        self.0.map(Json).ok_or(StatusCode::NO_CONTENT).into_response()
     }
 }
 

@@ -15,9 +15,21 @@ use crate::state::PoolState;
 /// Between the name that a worker gives itself and its incarnation. Daemons have names without it.
 const MARK: char = '~';
 
+/// Between the incarnation and the owner of the worker's leases.
+const OWNER_MARK: char = '@';
+
 /// The name of a worker in the queue, which no other worker has: two may give themselves the same one.
-pub(crate) fn incarnation(name: &str) -> WorkerName {
-    WorkerName::new(format!("{name}{MARK}{:08x}", fastrand::u32(..)))
+pub(crate) fn incarnation(name: &str, owner: Option<&str>) -> WorkerName {
+    let owner = owner.map(|owner| format!("{OWNER_MARK}{owner}")).unwrap_or_default();
+    WorkerName::new(format!("{name}{MARK}{:08x}{owner}", fastrand::u32(..)))
+}
+
+/// Returns the [owner](crate::Wanted::owner) that an external worker's lease was claimed for.
+///
+/// The owner is part of the worker's name, which the store compares on every write. A lease with a forged owner is stale.
+pub fn lease_owner(lease: &Lease) -> Option<&str> {
+    let (_, incarnation) = lease.worker.as_str().rsplit_once(MARK)?;
+    incarnation.split_once(OWNER_MARK).map(|(_, owner)| owner)
 }
 
 /// Whether this lease belongs to a worker outside the daemons.

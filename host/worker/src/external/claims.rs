@@ -29,6 +29,8 @@ pub struct Wanted {
     pub limit: usize,
     /// What people call the worker.
     pub worker: String,
+    /// Who the leases belong to, such as the name of an API token. Must not contain `~`.
+    pub owner: Option<String>,
     /// How long it waits for a job.
     pub wait: Duration,
 }
@@ -124,7 +126,7 @@ impl ExternalClaims {
             wants: wanted.types.iter().map(want).collect(),
             slots: wanted.limit,
             lease: self.options.borrow().lease,
-            worker: incarnation(&wanted.worker),
+            worker: incarnation(&wanted.worker, wanted.owner.as_deref()),
         };
         let (reply, reply_rx) = oneshot::channel();
         let pool = self.pool.clone();
@@ -205,7 +207,8 @@ mod tests {
         let job = NewJob::new(invoice.clone(), Payload::parse("{}".into(), 9).unwrap());
         let id = job.id.clone();
         store.enqueue(vec![job]).await.unwrap();
-        let wanted = Wanted { types: vec![invoice], limit: 1, worker: "web-1".into(), wait: Duration::ZERO };
+        let wanted =
+            Wanted { types: vec![invoice], limit: 1, worker: "web-1".into(), owner: None, wait: Duration::ZERO };
         let line = claims.lines.of(&wanted.types);
         let (granted, _) = claims.poll(&wanted, &line).await.unwrap();
         let job = store.find(&id).await.unwrap().unwrap();

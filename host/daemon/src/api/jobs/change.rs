@@ -130,7 +130,7 @@ impl Change {
     pub async fn one(self, queue: Queue, typed: Id) -> Result<Status, RequestError> {
         let id = job_id(&*queue.store, &typed).await?;
         match self {
-            Self::Retry(steps) => retry(&queue, &id, steps, None).await,
+            Self::Retry(steps) => retry(&queue, &id, steps, None, true).await,
             Self::Cancel => cancel(&queue, &id).await,
             Self::Delete => delete(&queue, &id).await,
         }
@@ -224,12 +224,14 @@ pub struct Interrupted {
 /// Runs a job again, perhaps with another payload. Returns the state that it was in.
 ///
 /// # Errors
-/// When there is no such job, or its state or its key forbid it.
+/// When there is no such job, or its state or its key forbid it. The error names other jobs and stored steps only if
+/// the caller `may_read` them.
 pub(crate) async fn retry(
     queue: &Queue,
     id: &Id,
     steps: DropSteps,
     payload: Option<Payload>,
+    may_read: bool,
 ) -> Result<Status, RequestError> {
     let (policies, dropped) = (queue.policies.clone(), steps.clone());
     let retried = match payload {
@@ -242,6 +244,13 @@ pub(crate) async fn retry(
         Retried::Forbidden(status) => {
             let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be retried"));
             Err(failure.hint("only failed, dead and cancelled jobs can be").into())
+        }
+        Retried::KeyTaken(_) if !may_read => {
+            let failure = Failure::new(Code::Conflict, format!("the key of job {id} is held by an unfinished job"));
+            Err(failure.hint("wait for that job to end").into())
+        }
+        Retried::NoStep(_) if !may_read => {
+            Err(Failure::new(Code::NotFound, format!("job {id} has no such step")).into())
         }
         Retried::KeyTaken(holder) => {
             let message = format!("the key or schedule of job {id} is held by unfinished job {holder}");

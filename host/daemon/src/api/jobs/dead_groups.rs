@@ -58,6 +58,12 @@ impl DeadGroups {
         Ok(Self { counted: page.jobs.len(), more: page.next.is_some(), groups: group(page.jobs) })
     }
 
+    /// Keeps the groups whose job type is `wanted`.
+    pub(crate) fn of_types(mut self, wanted: impl Fn(&str) -> bool) -> Self {
+        self.groups.retain(|group| wanted(&group.r#type));
+        Self { counted: self.groups.iter().map(|group| group.count).sum(), ..self }
+    }
+
     /// The jobs of a group.
     pub(crate) fn jobs_of(self, fingerprint: &str) -> Option<Vec<JobRef>> {
         self.groups.into_iter().find(|group| group.fingerprint == fingerprint).map(|group| group.jobs)

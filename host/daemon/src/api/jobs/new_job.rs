@@ -73,6 +73,11 @@ pub(crate) fn deserialize_some<'de, D: Deserializer<'de>>(value: D) -> Result<Op
 }
 
 impl JobFields {
+    /// The maximum size of a job as JSON, in bytes: its payload, and 64 KiB for the other fields.
+    pub(crate) fn max_len(settings: &Settings) -> usize {
+        settings.queue.max_payload.saturating_add(64 << 10)
+    }
+
     /// Parses a JSON object.
     ///
     /// # Errors
@@ -123,7 +128,8 @@ impl JobFields {
         }
     }
 
-    fn parents(&self) -> impl Iterator<Item = (&String, bool)> {
+    /// The parents as they were written, each with whether any outcome satisfies the dependency.
+    pub(crate) fn parents(&self) -> impl Iterator<Item = (&String, bool)> {
         let settled = self.after_settled.iter().map(|parent| (parent, true));
         self.after.iter().map(|parent| (parent, false)).chain(settled)
     }
@@ -174,7 +180,7 @@ impl<'s> ManyJobs<'s> {
     ///
     /// # Errors
     /// When a field is wrong.
-    pub(crate) fn job(&mut self, fields: &JobFields) -> Result<NewJob, Failure> {
+    fn job(&mut self, fields: &JobFields) -> Result<NewJob, Failure> {
         let mut job = fields.job(fields.payload(), self.settings)?;
         // Any other name is the id of a job.
         let parent = |name: &String| self.refs.get(name).cloned().map_or_else(|| Id::parse(name).map_err(usage), Ok);

@@ -57,6 +57,16 @@ impl Why {
             until: until.map(Instant),
         })
     }
+
+    /// Replaces the messages that can name other job types or their jobs.
+    pub(crate) fn without_other_types(self) -> Self {
+        let message = match self.reason {
+            "parents" => "it waits for other jobs to end",
+            "no_plugin" => "no running daemon serves its type",
+            _ => return self,
+        };
+        Self { message: message.to_owned(), ..self }
+    }
 }
 
 /// A job, and what could keep it from running.

@@ -1,9 +1,10 @@
 //! `[server]`: where the HTTP interface listens, and who may use it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use jobq_queue::JobType;
 use serde_json::json;
 
 use crate::config::kind::{Kind, integer, list, word};
@@ -20,7 +21,7 @@ pub struct Server {
     pub listen: Option<SocketAddr>,
     /// Further names by which it may be called, in lower case. Default: none.
     pub hosts: Vec<String>,
-    /// While more jobs wait, it takes no new ones. `None`: no limit, the default.
+    /// It refuses to enqueue jobs if more than this many would be waiting. `None`: no limit, the default.
     pub max_pending: Option<u64>,
     /// With it, the daemon speaks HTTPS. Default: none.
     pub tls: Option<TlsFiles>,
@@ -44,6 +45,8 @@ pub struct AccessToken {
     pub sha256: [u8; 32],
     /// What its holder may do.
     pub roles: Vec<Role>,
+    /// The job types that its roles apply to. `None`, the default, means all types.
+    pub types: Option<BTreeSet<JobType>>,
 }
 
 /// What the holder of a token may do. No role includes another.
@@ -194,6 +197,7 @@ fn tokens<'k>() -> Kind<'k, BTreeMap<String, AccessToken>> {
 struct Written {
     sha256: Option<[u8; 32]>,
     roles: Vec<Role>,
+    types: Option<BTreeSet<JobType>>,
 }
 
 fn token<'k>() -> Kind<'k, AccessToken> {
@@ -202,10 +206,12 @@ fn token<'k>() -> Kind<'k, AccessToken> {
         token.sha256 = section.optional("sha256", digest().doc("The SHA-256 of the token, in hex."));
         let roles = list("a list such as [\"read\", \"enqueue\"]", word(Role::WORDS));
         section.key("roles", roles.doc("What its holder may do."), &mut token.roles);
+        let types = list("a list of job types, such as [\"invoice\"]", kind::job_type()).map(BTreeSet::from_iter);
+        token.types = section.optional("types", types.doc("The job types that its roles apply to. Default: all."));
     });
     Kind::with_findings(token.schema().clone(), move |setting, findings| {
-        let Written { sha256, roles } = token.read(setting, findings)?;
-        Some(AccessToken { sha256: sha256?, roles })
+        let Written { sha256, roles, types } = token.read(setting, findings)?;
+        Some(AccessToken { sha256: sha256?, roles, types })
     })
 }
 

@@ -11,7 +11,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::jobs::resolve;
 use crate::api::jobs::change;
 use crate::api::jobs::change::{Change, ChangedJob, ChangedJobs, DryRun, RETRY, words};
 use crate::api::jobs::edit::EditFields;
@@ -20,9 +19,12 @@ use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::job_filter::JobFilter;
+use crate::server::request::view::View;
+use crate::server::response::IfReadable;
 
 /// How a job is retried. Finished steps are not repeated, unless the request says so.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -76,39 +78,42 @@ pub(crate) enum Changed {
 /// Change a job that has not started, or waits for its next attempt
 pub(crate) async fn edit(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     author: Author,
     JsonBody(fields): JsonBody<EditFields>,
-) -> Result<Json<Job>, Problem> {
-    let id = resolve(&app, &id).await?;
+) -> Result<IfReadable<Job>, Problem> {
+    let id = View::new(&app, &client).resolve(&id).await?;
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
     author.scope(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-    Ok(Json(Job::from(&job)))
+    Ok(IfReadable::new(&client, Job::from(&job)))
 }
 
 /// Delete a job that doesn't run, with its attempts and logs
 pub(crate) async fn delete(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     author: Author,
 ) -> Result<NoContent, Problem> {
-    one(&app, &id, author, Change::Delete).await?;
+    one(&app, &client, &id, author, Change::Delete).await?;
     Ok(NoContent)
 }
 
 /// Run a failed, dead or cancelled job again, now
 pub(crate) async fn retry(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     author: Author,
     JsonBody(options): JsonBody<RetryOptions>,
 ) -> Result<Json<ChangedJob>, Problem> {
-    let (id, steps) = (resolve(&app, &id).await?, options.steps()?);
+    let (id, steps) = (View::new(&app, &client).resolve(&id).await?, options.steps()?);
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
-    let was = author.scope(change::retry(&app.queue(), &id, steps, payload)).await?;
+    let was = author.scope(change::retry(&app.queue(), &id, steps, payload, client.may_read())).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
 }
@@ -116,14 +121,15 @@ pub(crate) async fn retry(
 /// Stop an unfinished job
 pub(crate) async fn cancel(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     author: Author,
 ) -> Result<Json<ChangedJob>, Problem> {
-    one(&app, &id, author, Change::Cancel).await.map(Json)
+    one(&app, &client, &id, author, Change::Cancel).await.map(Json)
 }
 
-async fn one(app: &App, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
-    let id = resolve(app, typed).await?;
+async fn one(app: &App, client: &Client, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
+    let id = View::new(app, client).resolve(typed).await?;
     let now = change.operation().now;
     let is_delete = matches!(change, Change::Delete);
     let was = author.scope(change.one(app.queue(), id.clone())).await?;
@@ -137,32 +143,41 @@ async fn one(app: &App, typed: &str, author: Author, change: Change) -> Result<C
 /// Run the jobs that match a filter again; without states, the dead ones
 pub(crate) async fn retry_many(
     State(app): State<Arc<App>>,
+    client: Client,
     author: Author,
     JsonBody(selection): JsonBody<Selection>,
 ) -> Result<Json<Changed>, Problem> {
     let steps = if selection.fresh { DropSteps::All } else { DropSteps::None };
-    many(&app, author, selection, Change::Retry(steps)).await
+    many(&app, &client, author, selection, Change::Retry(steps)).await
 }
 
 /// Stop the jobs that match a filter; without states, all unfinished ones
 pub(crate) async fn cancel_many(
     State(app): State<Arc<App>>,
+    client: Client,
     author: Author,
     JsonBody(selection): JsonBody<Selection>,
 ) -> Result<Json<Changed>, Problem> {
-    many(&app, author, selection, Change::Cancel).await
+    many(&app, &client, author, selection, Change::Cancel).await
 }
 
 /// Delete the jobs that match a filter; without states, the finished ones
 pub(crate) async fn delete_many(
     State(app): State<Arc<App>>,
+    client: Client,
     author: Author,
     JsonBody(selection): JsonBody<Selection>,
 ) -> Result<Json<Changed>, Problem> {
-    many(&app, author, selection, Change::Delete).await
+    many(&app, &client, author, selection, Change::Delete).await
 }
 
-async fn many(app: &App, author: Author, selection: Selection, change: Change) -> Result<Json<Changed>, Problem> {
+async fn many(
+    app: &App,
+    client: &Client,
+    author: Author,
+    selection: Selection,
+    change: Change,
+) -> Result<Json<Changed>, Problem> {
     let operation = change.operation();
     if selection.fresh && !matches!(change, Change::Retry(_)) {
         return Err(Problem::bad_request("`fresh` is only for retries"));
@@ -181,7 +196,7 @@ async fn many(app: &App, author: Author, selection: Selection, change: Change) -
     }
     let filter = Filter { limit: selection.limit.unwrap_or(usize::MAX), ..filter };
     let from = filter.states.clone();
-    let selected = app.reads.select(filter).await?;
+    let selected = View::new(app, client).select(&filter).await?;
     if selection.dry_run {
         return Ok(Json(Changed::Would(DryRun::from(&selected))));
     }

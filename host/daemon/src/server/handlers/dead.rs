@@ -10,21 +10,25 @@ use crate::api::jobs::change::{Change, ChangedJobs};
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 
 /// The dead jobs in groups of the same error
-pub(crate) async fn dead(State(app): State<Arc<App>>) -> Result<Json<DeadGroups>, Problem> {
+pub(crate) async fn dead(State(app): State<Arc<App>>, client: Client) -> Result<Json<DeadGroups>, Problem> {
     let reads = app.reads.clone();
-    Ok(Json(app.dead.get(async move { DeadGroups::read(&*reads).await }).await?))
+    let groups = app.dead.get(async move { DeadGroups::read(&*reads).await }).await?;
+    Ok(Json(groups.of_types(|job_type| client.covers(job_type))))
 }
 
 /// Run the dead jobs of a group again
 pub(crate) async fn retry(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(fingerprint): Path<String>,
     author: Author,
 ) -> Result<Json<ChangedJobs>, Problem> {
-    let Some(jobs) = DeadGroups::read(&*app.reads).await?.jobs_of(&fingerprint) else {
+    let groups = DeadGroups::read(&*app.reads).await?.of_types(|job_type| client.covers(job_type));
+    let Some(jobs) = groups.jobs_of(&fingerprint) else {
         return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
     };
     let change = Change::Retry(DropSteps::None);

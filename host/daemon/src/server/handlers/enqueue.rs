@@ -5,27 +5,28 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
-use jobq_queue::{Enqueued, NewJob, Status, TraceParent};
+use jobq_queue::{Enqueued, Id, NewJob, TraceParent};
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::value::RawValue;
 
 use crate::api::fleet::known_types::KnownTypes;
-use crate::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
-use crate::api::status::count;
+use crate::api::jobs::bulk::{self, Format};
+use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
 use crate::config::Settings;
 use crate::server::app::App;
-use crate::server::problem::{ItemProblem, Problem};
-use crate::server::request::body::{LazyBody, read, require_type};
+use crate::server::problem::Problem;
+use crate::server::request::access::Client;
+use crate::server::request::body::{RawBody, require_type};
 use crate::server::request::idempotency::RequestKey;
 use crate::server::request::parameters::Parameters;
+use crate::server::request::view::View;
 use crate::server::response::Created;
 
 /// Bytes of the longest body with many jobs.
 const MAX_BULK: usize = 64 << 20;
 
-/// The most bad jobs that are reported.
-const MAX_PROBLEMS: usize = 20;
+/// The maximum number of jobs in one request.
+const MAX_JOBS: usize = 100_000;
 
 /// How a type that nothing serves is enqueued anyway.
 const FORCE: &str = "the parameter `force=true` enqueues it anyway";
@@ -42,22 +43,28 @@ pub(crate) struct EnqueuedJobs {
 /// Enqueue a job
 pub(crate) async fn add(
     State(app): State<Arc<App>>,
+    client: Client,
     mut parameters: Parameters,
-    body: LazyBody<JobFields>,
+    body: RawBody<JobFields>,
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(body.request.headers())?, trace_of(body.request.headers()));
-    let parse =
-        |bytes: &[u8]| JobFields::parse(bytes).map_err(|error| Problem::bad_request(format!("the body: {error}")));
-    let (fields, body) = body.read(app.settings().queue.max_payload, parse).await?;
+    let (key, trace) = (RequestKey::of(&body.headers, &client)?, trace_of(&body.headers));
+    let fields = JobFields::parse(body.json()?).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
+    client.check_type(&fields.r#type)?;
     let settings = app.settings();
     let mut job = fields.job(fields.payload(), &settings)?;
-    known(force, &settings).require(&job.job_type, &settings)?;
-    require_capacity(&app).await?;
+    known(force, FORCE, &client, &settings).require(&job.job_type, &settings)?;
+    if !client.may_read_all() {
+        for (parent, _) in fields.parents() {
+            View::new(&app, &client).resolve(parent).await?;
+        }
+    }
     job.after = fields.find_parents(&*app.reads).await?;
     job.trace_parent = job.trace_parent.or(trace);
-    let (results, is_replay) = enqueue(&app, vec![job], key.as_ref(), &body).await?;
+    let mut jobs = vec![job];
+    key.iter().for_each(|key| key.name(&mut jobs, &body.bytes));
+    let (results, is_replay) = enqueue(&app, jobs, key).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
@@ -71,22 +78,36 @@ pub(crate) async fn add(
 /// The body is a JSON array, or has an object a line.
 pub(crate) async fn add_many(
     State(app): State<Arc<App>>,
+    client: Client,
     mut parameters: Parameters,
-    body: LazyBody<Vec<JobFields>>,
+    body: RawBody<Vec<JobFields>>,
 ) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(body.request.headers())?, trace_of(body.request.headers()));
-    let form = require_type(body.request.headers(), &["application/x-ndjson", "application/json"])?;
-    // Such bodies are held in memory, so only a few at once.
-    let _permit = app.large_bodies.acquire().await;
-    let body = read(body.request.into_body(), MAX_BULK.max(app.settings().queue.max_payload)).await?;
-    let mut jobs = parse(&body, form, force, &app.settings())?;
-    jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
-    require_capacity(&app).await?;
-    let (results, is_replay) = enqueue(&app, jobs, key.as_ref(), &body).await?;
+    let (key, trace) = (RequestKey::of(&body.headers, &client)?, trace_of(&body.headers));
+    let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
+    let format = if form == "application/json" { Format::Array } else { Format::Lines };
+    let settings = app.settings();
+    let known = known(force, FORCE, &client, &settings);
+    // This can take a second, which would delay other requests on an async thread.
+    let parse = move || -> Result<_, Problem> {
+        let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, &settings, &known)?;
+        jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
+        key.iter().for_each(|key| key.name(&mut jobs, &body.bytes));
+        Ok(jobs)
+    };
+    let jobs = tokio::task::spawn_blocking(parse).await??;
+    if client.is_limited() {
+        View::new(&app, &client).check_new(&jobs).await?;
+    }
+    let (results, is_replay) = enqueue(&app, jobs, key).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
+}
+
+/// The maximum size of a body with many jobs, in bytes.
+pub(crate) fn max_bulk(settings: &Settings) -> usize {
+    MAX_BULK.max(settings.queue.max_payload)
 }
 
 /// The trace of a request, which jobs without one of their own continue. What isn't valid is ignored, as the standard wants it.
@@ -98,72 +119,34 @@ fn force(parameters: &mut Parameters) -> Result<bool, Problem> {
     Ok(parameters.word("force", &[("true", true), ("false", false)])?.unwrap_or(false))
 }
 
-fn known(force: bool, settings: &Settings) -> KnownTypes {
-    if force { KnownTypes::All } else { KnownTypes::of(settings, FORCE) }
+/// The types that count as known. A limited token is checked against its own list instead, which reveals no other types.
+pub(super) fn known(force: bool, remedy: &'static str, client: &Client, settings: &Settings) -> KnownTypes {
+    if force || client.is_limited() { KnownTypes::All } else { KnownTypes::of(settings, remedy) }
 }
 
 fn replay_headers(is_replay: bool) -> HeaderMap {
     HeaderMap::from_iter(is_replay.then_some((REPLAYED, HeaderValue::from_static("true"))))
 }
 
-/// Parses many jobs. An error names each bad one by its number, from 0.
-fn parse(body: &[u8], form: &str, force: bool, settings: &Settings) -> Result<Vec<NewJob>, Problem> {
-    let array: Vec<Box<RawValue>>;
-    let items: Vec<&[u8]> = if form == "application/json" {
-        array = serde_json::from_slice(body)
-            .map_err(|error| Problem::bad_request(format!("the body is not an array of jobs: {error}")))?;
-        array.iter().map(|item| item.get().as_bytes()).collect()
-    } else {
-        body.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty()).collect()
-    };
-    let known = known(force, settings);
-    let (mut many, mut jobs, mut errors) = (ManyJobs::new(settings, &known), Vec::new(), Vec::new());
-    for (index, item) in items.into_iter().enumerate() {
-        match many.add(item) {
-            Ok(job) => jobs.push(job),
-            Err(detail) => errors.push(ItemProblem { index, detail }),
-        }
-    }
-    if errors.is_empty() {
-        return Ok(jobs);
-    }
-    let detail = format!("nothing was added: {} of {} jobs are wrong", errors.len(), errors.len() + jobs.len());
-    errors.truncate(MAX_PROBLEMS);
-    Err(Problem::bad_request(detail).with_errors(errors))
-}
-
-/// Refuses new jobs when more wait than the settings allow.
-async fn require_capacity(app: &App) -> Result<(), Problem> {
-    let Some(limit) = app.settings().server.max_pending else { return Ok(()) };
-    let waiting: u64 = {
-        let counts = app.counts().await?;
-        [Status::Pending, Status::Failed].into_iter().map(|status| count(&counts, status)).sum()
-    };
-    if waiting < limit {
-        return Ok(());
-    }
-    let detail = format!("{waiting} jobs are waiting, and `max_pending` in [server] of jobq.toml allows {limit}");
-    Err(Problem::too_many_requests(detail, 5))
-}
-
 /// Adds the jobs, unless the same request has done so before. Returns whether it had.
-async fn enqueue(
-    app: &App,
-    mut jobs: Vec<NewJob>,
-    key: Option<&RequestKey>,
-    body: &[u8],
-) -> Result<(Vec<Enqueued>, bool), Problem> {
-    let Some(key) = key else { return Ok((app.store.enqueue(jobs).await?, false)) };
-    key.name(&mut jobs, body);
-    if let Some(results) = key.replay(&*app.store, &jobs).await? {
+async fn enqueue(app: &App, jobs: Vec<NewJob>, key: Option<RequestKey>) -> Result<(Vec<Enqueued>, bool), Problem> {
+    let Some(key) = key else { return Ok((insert(app, jobs).await?, false)) };
+    let ids: Vec<Id> = jobs.iter().map(|job| job.id.clone()).collect();
+    if let Some(results) = key.replay(&*app.store, &ids).await? {
         return Ok((results, true));
     }
-    match app.store.enqueue(jobs.clone()).await {
+    match insert(app, jobs).await {
         Ok(results) => Ok((results, false)),
         // The same request may have arrived twice at the same time.
-        Err(error) => match key.replay(&*app.store, &jobs).await? {
-            Some(results) => Ok((results, true)),
-            None => Err(error.into()),
-        },
+        Err(problem) => key.replay(&*app.store, &ids).await?.map(|results| (results, true)).ok_or(problem),
     }
+}
+
+/// Adds the jobs if `max_pending` leaves room for all of them.
+async fn insert(app: &App, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, Problem> {
+    let _room = match app.settings().server.max_pending {
+        Some(limit) => Some(app.backlog.reserve(app.reads.clone(), jobs.len() as u64, limit).await?),
+        None => None,
+    };
+    Ok(app.store.enqueue(jobs).await?)
 }

@@ -11,7 +11,6 @@ use axum::response::IntoResponse;
 use futures_util::stream::unfold;
 use jobq_queue::{Id, StoreError};
 use serde::Serialize;
-use tokio::sync::OwnedSemaphorePermit;
 
 use crate::api::format::enums::JobStatus;
 use crate::api::jobs::job::LogLine;
@@ -41,10 +40,9 @@ pub(crate) async fn events(
     headers: HeaderMap,
 ) -> Result<Events, Problem> {
     parameters.end()?;
-    let permit = acquire_permit(&app)?;
     let last = headers.get(LAST_EVENT_ID).and_then(|last| last.to_str().ok());
     let reader = app.feed.read(last);
-    Ok(respond(EventStream { app, _permit: permit, source: Source::Feed(reader) }))
+    Ok(respond(EventStream { app, source: Source::Feed(reader) }))
 }
 
 /// Whether a client wants events instead of JSON.
@@ -53,14 +51,8 @@ pub(crate) fn wants_events(headers: &HeaderMap) -> bool {
 }
 
 /// The log of a job: `line` for each line, as it is written, and `end` with the state of the job when it has ended.
-pub(crate) fn log(app: Arc<App>, id: Id) -> Result<Events, Problem> {
-    let permit = acquire_permit(&app)?;
-    Ok(respond(EventStream { app, _permit: permit, source: Source::Log(id, LogReader::default()) }))
-}
-
-fn acquire_permit(app: &App) -> Result<OwnedSemaphorePermit, Problem> {
-    let permit = app.streams.clone().try_acquire_owned();
-    permit.map_err(|_| Problem::unavailable("too many clients follow the events of this daemon", 10))
+pub(crate) fn log(app: Arc<App>, id: Id) -> Events {
+    respond(EventStream { app, source: Source::Log(id, LogReader::default()) })
 }
 
 fn respond(stream: EventStream) -> Events {
@@ -75,8 +67,6 @@ fn respond(stream: EventStream) -> Events {
 
 struct EventStream {
     app: Arc<App>,
-    /// A stream slot, released when the client disconnects.
-    _permit: OwnedSemaphorePermit,
     source: Source,
 }
 

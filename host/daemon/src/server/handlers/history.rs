@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::api::format::instant::{Instant, millis};
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::parameters::Parameters;
 
 /// How far back charts go.
@@ -82,11 +83,17 @@ struct Bucket {
 /// What happened, for charts
 ///
 /// It includes what other programs enqueued and other daemons ran, and survives restarts.
-pub(crate) async fn history(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<History>, Problem> {
+pub(crate) async fn history(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<History>, Problem> {
     let range = parameters.word("range", &Range::WORDS)?.unwrap_or(Range::Hour);
     let job_type = parameters.one("type")?;
     parameters.end()?;
-    let activities = app.reads.activity(range.length()).await?;
+    job_type.iter().try_for_each(|job_type| client.check_type(job_type))?;
+    let mut activities = app.reads.activity(range.length()).await?;
+    activities.periods.retain(|period| client.covers(&period.job_type));
     Ok(Json(History::new(&activities, range, job_type.as_deref())))
 }
 

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
+use axum::http::request::Parts;
 use jobq_queue::{Filter, Id, JobTime, Order, Position};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -14,12 +15,14 @@ use super::events;
 use super::events::wants_events;
 use crate::api::format::parse;
 use crate::api::jobs::job::{JobDetails, JobSummary, LogLine};
-use crate::api::jobs::lookup::job_id;
 use crate::api::jobs::why::Why;
 use crate::server::app::App;
+use crate::server::limits::capacity::Lane;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::job_filter::JobFilter;
 use crate::server::request::parameters::Parameters;
+use crate::server::request::view::View;
 use crate::server::response::JsonOrEvents;
 
 /// The most jobs of a page.
@@ -68,7 +71,11 @@ pub(crate) struct Logs {
 /// List jobs
 ///
 /// If all selected states are final, the jobs that ended last come first; otherwise the newest.
-pub(crate) async fn list(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<Jobs>, Problem> {
+pub(crate) async fn list(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<Jobs>, Problem> {
     let which = JobFilter::take(&mut parameters)?;
     let sorts = [("created", Order::Created), ("ended", Order::Ended), ("scheduled", Order::Scheduled)];
     let sort = parameters.word("sort", &sorts)?;
@@ -79,7 +86,8 @@ pub(crate) async fn list(State(app): State<Arc<App>>, mut parameters: Parameters
     })?;
     parameters.end()?;
     let filter = in_order(&which, sort)?;
-    let page = page(&app, Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), ..filter }).await?;
+    let page =
+        page(&View::new(&app, &client), Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), ..filter }).await?;
     Ok(Json(page))
 }
 
@@ -92,10 +100,10 @@ fn in_order(which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
     Ok(Filter { order, ..which.filter(by)? })
 }
 
-async fn page(app: &App, filter: Filter) -> Result<Jobs, Problem> {
+async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
     let (started, mut rest, mut jobs) = (Instant::now(), filter.clone(), Vec::new());
     loop {
-        let page = app.reads.summaries(rest.clone()).await?;
+        let page = view.summaries(&rest).await?;
         jobs.extend(page.jobs.into_iter().map(JobSummary::from));
         if page.next.is_none() || jobs.len() >= filter.limit || started.elapsed() > TIMEOUT {
             return Ok(Jobs { jobs, next: page.next.map(|next| next.to_string()) });
@@ -105,17 +113,21 @@ async fn page(app: &App, filter: Filter) -> Result<Jobs, Problem> {
 }
 
 /// Count jobs
-pub(crate) async fn count(State(app): State<Arc<App>>, mut parameters: Parameters) -> Result<Json<Count>, Problem> {
+pub(crate) async fn count(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<Count>, Problem> {
     let which = JobFilter::take(&mut parameters)?;
     parameters.end()?;
-    let filter = in_order(&which, None)?;
+    let (view, filter) = (View::new(&app, &client), in_order(&which, None)?);
     if !filter.compares_each() {
-        let count = app.reads.matching(filter, COUNTED + 1).await?;
+        let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
     }
     let (started, mut rest, mut count) = (Instant::now(), Filter { limit: COUNTED, ..filter }, 0);
     loop {
-        let page = app.reads.summaries(rest.clone()).await?;
+        let page = view.summaries(&rest).await?;
         count += page.jobs.len();
         if page.next.is_none() || count >= COUNTED || started.elapsed() > TIMEOUT {
             return Ok(Json(Count { count, more: page.next.is_some() }));
@@ -127,17 +139,27 @@ pub(crate) async fn count(State(app): State<Arc<App>>, mut parameters: Parameter
 /// A job with its attempts, steps, changes, parents and children
 pub(crate) async fn one(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     mut parameters: Parameters,
 ) -> Result<Json<JobDetails>, Problem> {
     let wait = parameters.parsed("wait", parse::duration)?;
     parameters.end()?;
-    let id = resolve(&app, &id).await?;
+    let view = View::new(&app, &client);
+    let id = view.resolve(&id).await?;
     if let Some(wait) = wait {
         _ = tokio::time::timeout(wait.min(MAX_WAIT), ended(&app, &id)).await;
     }
-    let (_, details) = JobDetails::read(&*app.reads, &id).await?;
+    let (_, mut details) = JobDetails::read(&*app.reads, &id).await?;
+    details.parents = view.relatives(details.parents).await?;
+    details.children = view.relatives(details.children).await?;
     Ok(Json(details))
+}
+
+/// A request for [`one`] job is a long poll if it has the parameter `wait`.
+pub(crate) fn lane_of_one(request: &Parts) -> Lane {
+    let waits = Parameters::of(request).is_ok_and(|mut parameters| !parameters.all("wait").is_empty());
+    if waits { Lane::LongPoll } else { Lane::Ordinary }
 }
 
 /// Returns when a job has ended or is gone, or the daemon stops.
@@ -160,28 +182,33 @@ async fn ended(app: &App, id: &Id) {
 /// With `Accept: text/event-stream`, lines are sent as they are written, until the job has ended.
 pub(crate) async fn logs(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(id): Path<String>,
     mut parameters: Parameters,
     headers: HeaderMap,
 ) -> Result<JsonOrEvents<Logs>, Problem> {
     let after = parameters.parsed("after", str::parse::<usize>)?.unwrap_or(0);
     parameters.end()?;
-    let id = resolve(&app, &id).await?;
+    let id = View::new(&app, &client).resolve(&id).await?;
     if wants_events(&headers) {
-        return events::log(app, id).map(JsonOrEvents::Events);
+        return Ok(JsonOrEvents::Events(events::log(app, id)));
     }
     let lines: Vec<LogLine> = app.reads.logs(&id, after).await?.iter().take(LINES).map(LogLine::from).collect();
     Ok(JsonOrEvents::Json(Logs { next: after + lines.len(), lines }))
 }
 
-/// Why a job doesn't run, and what to do about it
-pub(crate) async fn why(State(app): State<Arc<App>>, Path(id): Path<String>) -> Result<Json<Why>, Problem> {
-    let id = resolve(&app, &id).await?;
-    Ok(Json(Why::find(&*app.reads, &id, &app.settings()).await?))
+/// A request for [`logs`] is a stream if it accepts events.
+pub(crate) fn lane_of_logs(request: &Parts) -> Lane {
+    if wants_events(&request.headers) { Lane::Stream } else { Lane::Ordinary }
 }
 
-/// The job that the path names.
-pub(crate) async fn resolve(app: &App, typed: &str) -> Result<Id, Problem> {
-    let id = Id::parse(typed).map_err(|error| Problem::bad_request(error.to_string()))?;
-    Ok(job_id(&*app.reads, &id).await?)
+/// Why a job doesn't run, and what to do about it
+pub(crate) async fn why(
+    State(app): State<Arc<App>>,
+    client: Client,
+    Path(id): Path<String>,
+) -> Result<Json<Why>, Problem> {
+    let id = View::new(&app, &client).resolve(&id).await?;
+    let why = Why::find(&*app.reads, &id, &app.settings()).await?;
+    Ok(Json(if client.is_limited() { why.without_other_types() } else { why }))
 }

@@ -15,6 +15,7 @@ use crate::api::format::instant::{Instant, millis};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 
 /// The plugins.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -73,7 +74,7 @@ struct Version {
 }
 
 /// What serves each type, in each daemon
-pub(crate) async fn plugins(State(app): State<Arc<App>>) -> Result<Json<Plugins>, Problem> {
+pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Result<Json<Plugins>, Problem> {
     let (facts, settings) = (PluginFacts::read(&*app.reads).await?, app.settings());
     let plugin = |object: PluginObject| Plugin {
         grants: grants(&object.r#type, &settings),
@@ -81,7 +82,8 @@ pub(crate) async fn plugins(State(app): State<Arc<App>>) -> Result<Json<Plugins>
         versions: versions(&object.r#type, &facts.versions),
         object,
     };
-    Ok(Json(Plugins { plugins: PluginObject::all(&facts).into_iter().map(plugin).collect() }))
+    let visible = PluginObject::all(&facts).into_iter().filter(|object| client.covers(&object.r#type));
+    Ok(Json(Plugins { plugins: visible.map(plugin).collect() }))
 }
 
 fn grants(job_type: &str, settings: &Settings) -> Grants {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::Timestamp;
+use jobq_queue::{Schedule, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -12,7 +12,9 @@ use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::schedules::{ScheduleObject, find, run_now};
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::author::Author;
+use crate::server::response::IfReadable;
 
 /// The schedules.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -21,9 +23,10 @@ pub(crate) struct Schedules {
 }
 
 /// The schedules with their next times, by name
-pub(crate) async fn schedules(State(app): State<Arc<App>>) -> Result<Json<Schedules>, Problem> {
+pub(crate) async fn schedules(State(app): State<Arc<App>>, client: Client) -> Result<Json<Schedules>, Problem> {
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
-    let schedules = all.into_iter().map(|schedule| ScheduleObject::new(schedule, now)).collect();
+    let visible = all.into_iter().filter(|schedule| client.covers(&schedule.spec.job_type));
+    let schedules = visible.map(|schedule| ScheduleObject::new(schedule, now)).collect();
     Ok(Json(Schedules { schedules }))
 }
 
@@ -32,9 +35,11 @@ pub(crate) async fn schedules(State(app): State<Arc<App>>) -> Result<Json<Schedu
 /// The times of the schedule stay as they are.
 pub(crate) async fn run(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(name): Path<String>,
     author: Author,
 ) -> Result<Json<EnqueuedObject>, Problem> {
+    require_visible(&app, &client, &name).await?;
     let result = author.scope(run_now(&*app.store, &name, &app.settings())).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
@@ -44,24 +49,37 @@ pub(crate) async fn run(
 /// Times that pass meanwhile are left out.
 pub(crate) async fn pause(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(name): Path<String>,
     author: Author,
-) -> Result<Json<ScheduleObject>, Problem> {
+) -> Result<IfReadable<ScheduleObject>, Problem> {
+    require_visible(&app, &client, &name).await?;
     author.scope(app.store.pause_schedule(&name)).await?;
-    one(&app, &name).await
+    one(&app, &client, &name).await
 }
 
 /// Let a schedule go on
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(name): Path<String>,
     author: Author,
-) -> Result<Json<ScheduleObject>, Problem> {
+) -> Result<IfReadable<ScheduleObject>, Problem> {
+    require_visible(&app, &client, &name).await?;
     author.scope(app.store.resume_schedule(&name)).await?;
-    one(&app, &name).await
+    one(&app, &client, &name).await
 }
 
-async fn one(app: &App, name: &str) -> Result<Json<ScheduleObject>, Problem> {
+async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<ScheduleObject>, Problem> {
     let schedule = find(&*app.store, name, &app.settings()).await?;
-    Ok(Json(ScheduleObject::new(schedule, Timestamp::now())))
+    Ok(IfReadable::new(client, ScheduleObject::new(schedule, Timestamp::now())))
+}
+
+/// Treats a schedule of a type that the client doesn't cover as missing, and suggests no other names.
+async fn require_visible(app: &App, client: &Client, name: &str) -> Result<(), Problem> {
+    let is_it = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
+    if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_it) {
+        return Ok(());
+    }
+    Err(Problem::not_found(format!("there is no schedule `{name}` for the job types of this token")))
 }

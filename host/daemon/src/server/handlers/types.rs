@@ -15,6 +15,7 @@ use crate::api::fleet::types::{TypeFacts, TypeObject};
 use crate::api::format::parse::MAX_DELAY;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 
@@ -36,7 +37,7 @@ struct TypeRow {
 }
 
 /// The types that have jobs or are served, by name
-pub(crate) async fn types(State(app): State<Arc<App>>) -> Result<Json<Types>, Problem> {
+pub(crate) async fn types(State(app): State<Arc<App>>, client: Client) -> Result<Json<Types>, Problem> {
     let facts = TypeFacts::read(&*app.reads).await?;
     let mut recent = Recent::by_type(&app.reads.activity(Recent::READ).await?);
     let row = |object: TypeObject| TypeRow {
@@ -44,7 +45,11 @@ pub(crate) async fn types(State(app): State<Arc<App>>) -> Result<Json<Types>, Pr
         recent: recent.remove(&object.r#type).unwrap_or_default(),
         object,
     };
-    let types = TypeObject::all(&facts, &app.settings()).into_iter().map(row).collect();
+    let types = TypeObject::all(&facts, &app.settings())
+        .into_iter()
+        .filter(|object| client.covers(&object.r#type))
+        .map(row)
+        .collect();
     Ok(Json(Types { types }))
 }
 
@@ -63,11 +68,12 @@ pub(crate) struct PauseOptions {
 /// Running attempts end as usual, and jobs can be enqueued. The pause holds for every daemon and survives restarts.
 pub(crate) async fn pause(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(job_type): Path<String>,
     author: Author,
     JsonBody(options): JsonBody<PauseOptions>,
 ) -> Result<Json<PauseObject>, Problem> {
-    let scope = scope(&job_type)?;
+    let scope = scope(&client, &job_type)?;
     if let PauseScope::Type(job_type) = &scope {
         require_known_to_pause(job_type, &app.settings(), &*app.reads).await?;
     }
@@ -83,19 +89,21 @@ pub(crate) async fn pause(
 /// End a pause
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
+    client: Client,
     Path(job_type): Path<String>,
     author: Author,
 ) -> Result<Json<PauseObject>, Problem> {
-    let scope = scope(&job_type)?;
+    let scope = scope(&client, &job_type)?;
     match author.scope(app.store.resume(scope.clone())).await? {
         Some(pause) => Ok(Json(PauseObject::of(&scope, &pause))),
         None => Err(Problem::not_found(format!("there is no pause of {scope}"))),
     }
 }
 
-fn scope(job_type: &str) -> Result<PauseScope, Problem> {
+fn scope(client: &Client, job_type: &str) -> Result<PauseScope, Problem> {
     if job_type == "*" {
-        return Ok(PauseScope::AllTypes);
+        return client.check_all_types().map(|()| PauseScope::AllTypes);
     }
+    client.check_type(job_type)?;
     JobType::parse(job_type).map(PauseScope::Type).map_err(|error| Problem::bad_request(error.to_string()))
 }

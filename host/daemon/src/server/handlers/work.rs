@@ -14,19 +14,21 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::enqueue::known;
 use super::work_lease::WorkLease;
 use crate::api::fleet::external::is_external;
-use crate::api::fleet::known_types::{KnownTypes, known_types};
+use crate::api::fleet::known_types::known_types;
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
-use crate::api::jobs::new_job::{JobFields, ManyJobs, deserialize_some};
+use crate::api::jobs::bulk::{self, Format};
+use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
-use crate::server::problem::{ItemProblem, Problem};
+use crate::server::problem::Problem;
 use crate::server::request::access::Client;
-use crate::server::request::body;
-use crate::server::request::body::{JsonBody, LazyBody};
+use crate::server::request::body::JsonBody;
 use crate::server::request::parameters::Parameters;
+use crate::server::request::view::View;
 
 /// The longest wait for a job.
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -39,6 +41,9 @@ const MAX_TYPES: usize = 100;
 
 /// The most leases that are renewed together.
 const MAX_LEASES: usize = 1_000;
+
+/// The maximum number of jobs that a completion can enqueue.
+const MAX_FOLLOW_UPS: usize = 10_000;
 
 /// The most characters of the name of a worker.
 const MAX_NAME: usize = 100;
@@ -98,7 +103,7 @@ impl WorkJob {
             payload,
             attempt: claimed.attempt,
             max_attempts,
-            lease: WorkLease(claimed.lease),
+            lease: claimed.lease.into(),
             lease_ms: millis(lease),
             timeout_ms: millis(timeout),
             created_at: Instant(claimed.created_at),
@@ -113,12 +118,13 @@ impl WorkJob {
 /// Take jobs to run
 pub(crate) async fn claim(
     State(app): State<Arc<App>>,
+    client: Client,
     mut parameters: Parameters,
     JsonBody(body): JsonBody<ClaimBody>,
 ) -> Result<Json<WorkJobs>, Problem> {
     let wait = parameters.parsed("wait", parse::duration)?.unwrap_or_default().min(MAX_WAIT);
     parameters.end()?;
-    let wanted = wanted(body, wait, &app.settings())?;
+    let wanted = wanted(body, wait, &client, &app.settings())?;
     if app.stopping.is_cancelled() {
         return Err(Problem::unavailable("this daemon is stopping, and gives out no jobs", 1));
     }
@@ -134,7 +140,7 @@ pub(crate) async fn claim(
     Ok(Json(WorkJobs { jobs: jobs.into_iter().map(|job| WorkJob::new(job, lease)).collect() }))
 }
 
-fn wanted(body: ClaimBody, wait: Duration, settings: &Settings) -> Result<Wanted, Problem> {
+fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings) -> Result<Wanted, Problem> {
     let limit = body.max.unwrap_or(1);
     if !(1..=MAX_JOBS).contains(&limit) {
         return Err(Problem::bad_request(format!("`max` is {limit}: expected 1 to {MAX_JOBS}")));
@@ -149,8 +155,9 @@ fn wanted(body: ClaimBody, wait: Duration, settings: &Settings) -> Result<Wanted
             format!("`worker` is not a name: expected at most {MAX_NAME} characters, none of them a control character");
         return Err(Problem::bad_request(detail));
     }
+    body.types.iter().try_for_each(|name| client.check_type(name))?;
     let types: BTreeSet<JobType> = body.types.iter().map(|name| external(name, settings)).collect::<Result<_, _>>()?;
-    Ok(Wanted { types: types.into_iter().collect(), limit, worker, wait })
+    Ok(Wanted { types: types.into_iter().collect(), limit, worker, owner: client.name().map(str::to_owned), wait })
 }
 
 /// Checks that the jobs of a type are left to workers outside the daemon.
@@ -221,17 +228,20 @@ impl From<LeaseEndReason> for EndReason {
 /// Keep jobs that take long, and hear which to stop
 pub(crate) async fn renew(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(RenewBody { leases }): JsonBody<RenewBody>,
 ) -> Result<Json<Renewed>, Problem> {
     if leases.len() > MAX_LEASES {
         let detail = format!("`leases` has {} entries: expected at most {MAX_LEASES}", leases.len());
         return Err(Problem::bad_request(detail));
     }
-    let over = app.external.renew(leases.iter().map(|lease| lease.0.clone()).collect()).await?;
-    let is_held = |lease: &WorkLease| !over.iter().any(|(ended, _)| *ended == lease.0);
-    let held = leases.into_iter().filter(is_held).collect();
-    let ended = |(lease, reason)| EndedLease { lease: WorkLease(lease), reason: EndReason::from(reason) };
-    Ok(Json(Renewed { held, ended: over.iter().cloned().map(ended).collect() }))
+    let (mut held, refused) = WorkLease::partition(leases, &app, &client).await?;
+    let over = app.external.renew(held.clone()).await?;
+    held.retain(|lease| !over.iter().any(|(ended, _)| ended == lease));
+    let over = over.into_iter().map(|(lease, reason)| EndedLease { lease: lease.into(), reason: reason.into() });
+    // Failing the whole request would cost the worker its other jobs.
+    let refused = refused.into_iter().map(|lease| EndedLease { lease, reason: EndReason::Lost });
+    Ok(Json(Renewed { held: held.into_iter().map(WorkLease::from).collect(), ended: over.chain(refused).collect() }))
 }
 
 /// New lines for the log of an attempt.
@@ -276,10 +286,12 @@ impl Level {
 /// Add to the log of an attempt
 pub(crate) async fn log(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(LogBody { lease, lines }): JsonBody<LogBody>,
 ) -> Result<NoContent, Problem> {
     let lines = lines.into_iter().map(|line| (line.level.as_str(), line.message)).collect();
-    to_response(app.external.progress(lease.0, lines, None).await?)
+    let lease = lease.authorize(&app, &client).await?;
+    to_response(app.external.progress(lease, lines, None).await?)
 }
 
 /// How far an attempt is.
@@ -296,6 +308,7 @@ pub(crate) struct ProgressBody {
 /// Say how far an attempt is
 pub(crate) async fn progress(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(ProgressBody { lease, percent, message }): JsonBody<ProgressBody>,
 ) -> Result<NoContent, Problem> {
     let whole = (0..=100_u8).rev().find(|whole| f64::from(*whole) <= percent).filter(|_| percent <= 100.0);
@@ -304,7 +317,8 @@ pub(crate) async fn progress(
     };
     let mut message = message.unwrap_or_default();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE));
-    to_response(app.external.progress(lease.0, Vec::new(), Some((percent, message))).await?)
+    let lease = lease.authorize(&app, &client).await?;
+    to_response(app.external.progress(lease, Vec::new(), Some((percent, message))).await?)
 }
 
 /// The result of an attempt.
@@ -318,45 +332,41 @@ pub(crate) struct CompleteBody {
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
     /// Jobs to add in the same transaction. Needs the role `enqueue` too.
-    #[serde(default)]
-    enqueue: Vec<JobFields>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<JobFields>")]
+    enqueue: Option<Box<RawValue>>,
+}
+
+/// The maximum size of a completion in bytes: the largest result, and one job's worth of follow-ups.
+pub(crate) fn max_completion(settings: &Settings) -> usize {
+    let job_types = &settings.worker.job_types;
+    let result = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
+    result.unwrap_or(job_types.default.limits.max_result).saturating_add(JobFields::max_len(settings))
 }
 
 /// End an attempt with a result
-pub(crate) async fn complete(State(app): State<Arc<App>>, body: LazyBody<CompleteBody>) -> Result<NoContent, Problem> {
-    let settings = app.settings();
-    let job_types = &settings.worker.job_types;
-    let limit = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
-    let limit = limit.unwrap_or(job_types.default.limits.max_result).saturating_add(settings.queue.max_payload);
-    let client = body.request.extensions().get().cloned().unwrap_or(Client::Anonymous);
-    let (CompleteBody { lease, result, enqueue }, _) = body.read(limit, body::parse).await?;
+pub(crate) async fn complete(
+    State(app): State<Arc<App>>,
+    client: Client,
+    JsonBody(CompleteBody { lease, result, enqueue }): JsonBody<CompleteBody>,
+) -> Result<NoContent, Problem> {
+    let lease = lease.authorize(&app, &client).await?;
     let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
-    let follow_ups = if enqueue.is_empty() {
-        Vec::new()
-    } else {
-        client.check(Role::Enqueue)?;
-        follow_ups(&enqueue, &app, &settings).await?
-    };
-    to_response(app.external.report(&lease.0, Report::Completed(result, follow_ups)).await?)
+    let follow_ups = follow_ups(enqueue.as_deref().map_or("[]", RawValue::get), &app, &client).await?;
+    to_response(app.external.report(&lease, Report::Completed(result, follow_ups)).await?)
 }
 
 /// Checks the jobs that are added with the end of an attempt. Otherwise the table would refuse the end too.
-async fn follow_ups(enqueue: &[JobFields], app: &App, settings: &Settings) -> Result<Vec<NewJob>, Problem> {
-    let known = KnownTypes::of(settings, "add it to jobq.toml");
-    let (mut many, mut jobs) = (ManyJobs::new(settings, &known), Vec::<NewJob>::new());
-    for (index, fields) in enqueue.iter().enumerate() {
-        let wrong = |detail: String| {
-            let problem = Problem::bad_request("nothing was recorded: a job of `enqueue` is wrong");
-            problem.with_errors(vec![ItemProblem { index, detail }])
-        };
-        let job = many.job(fields).map_err(|failure| wrong(failure.in_one_line()))?;
-        for parent in job.after.iter().map(|dependency| &dependency.parent) {
-            if !jobs.iter().any(|earlier| earlier.id == *parent) && app.store.find(parent).await?.is_none() {
-                return Err(wrong(format!("there is no job `{parent}` to wait for")));
-            }
-        }
-        jobs.push(job);
+async fn follow_ups(array: &str, app: &App, client: &Client) -> Result<Vec<NewJob>, Problem> {
+    let is_empty = serde_json::from_str::<[(); 0]>(array).is_ok();
+    if is_empty {
+        return Ok(Vec::new());
     }
+    client.check(Role::Enqueue)?;
+    let settings = app.settings();
+    let known = known(false, "add it to jobq.toml", client, &settings);
+    let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, &settings, &known)?;
+    View::new(app, client).check_new(&jobs).await?;
     Ok(jobs)
 }
 
@@ -377,6 +387,7 @@ pub(crate) struct FailBody {
 /// End an attempt with an error
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(body): JsonBody<FailBody>,
 ) -> Result<NoContent, Problem> {
     let report = match (body.retry, body.retry_in_ms.map(Duration::from_millis)) {
@@ -384,7 +395,8 @@ pub(crate) async fn fail(
         (Some(false), Some(_)) => return Err(Problem::bad_request("`retry_in_ms` has no effect with `retry`: false")),
         (_, after) => Report::Failed(body.error, after),
     };
-    to_response(app.external.report(&body.lease.0, report).await?)
+    let lease = body.lease.authorize(&app, &client).await?;
+    to_response(app.external.report(&lease, report).await?)
 }
 
 /// When a job runs again.
@@ -400,9 +412,11 @@ pub(crate) struct SnoozeBody {
 /// Run a job again later, without counting the attempt
 pub(crate) async fn snooze(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(SnoozeBody { lease, for_ms }): JsonBody<SnoozeBody>,
 ) -> Result<NoContent, Problem> {
-    to_response(app.external.report(&lease.0, Report::Snoozed(Duration::from_millis(for_ms))).await?)
+    let lease = lease.authorize(&app, &client).await?;
+    to_response(app.external.report(&lease, Report::Snoozed(Duration::from_millis(for_ms))).await?)
 }
 
 fn to_response(reported: Reported) -> Result<NoContent, Problem> {
@@ -410,7 +424,7 @@ fn to_response(reported: Reported) -> Result<NoContent, Problem> {
         Reported::Recorded => Ok(NoContent),
         Reported::TooLarge { limit } => {
             let detail = format!("the result has more than the {limit} bytes that `max_result` of its type allows");
-            let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
+            let problem = Problem::too_large(detail);
             Err(problem.hint("the attempt goes on: complete it with another result, or let it fail"))
         }
         Reported::LeaseEnded(reason) => Err(lease_lost(reason)),

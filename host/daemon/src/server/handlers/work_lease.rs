@@ -1,17 +1,66 @@
-//! The lease of a worker outside the daemon, as a string that only jobq reads.
+//! The lease of a worker outside the daemon, as a string that only jobq reads, and who may use it.
 
 use std::fmt;
 use std::str::FromStr;
 
-use jobq_queue::{JobRef, Lease, WorkerName};
-use jobq_worker::is_external;
+use jobq_queue::{JobRef, Lease, LeaseState, WorkerName};
+use jobq_worker::{is_external, lease_owner};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::access::Client;
+
 /// Names a job, an attempt and its worker: `ROW.TOKEN.WORKER`.
+// The field is private, so that handlers can only get at a lease by checking its owner.
 #[derive(Clone, Debug, PartialEq, Eq, JsonSchema)]
 #[schemars(transparent)]
-pub(crate) struct WorkLease(#[schemars(with = "String")] pub(crate) Lease);
+pub(crate) struct WorkLease(#[schemars(with = "String")] Lease);
+
+impl WorkLease {
+    /// Returns the lease if `client` may use it.
+    pub(crate) async fn authorize(self, app: &App, client: &Client) -> Result<Lease, Problem> {
+        let (mut allowed, _) = Self::partition(vec![self], app, client).await?;
+        allowed.pop().ok_or_else(|| {
+            let detail = "the lease belongs to another token, or to a job type that this token may not use";
+            Problem::forbidden(detail).hint("report with the token that claimed the job")
+        })
+    }
+
+    /// Splits leases into those that `client` may use, and the others.
+    pub(crate) async fn partition(
+        leases: Vec<Self>,
+        app: &App,
+        client: &Client,
+    ) -> Result<(Vec<Lease>, Vec<Self>), Problem> {
+        let (own, mut refused): (Vec<Self>, Vec<Self>) = leases.into_iter().partition(|lease| lease.belongs_to(client));
+        let own: Vec<Lease> = own.into_iter().map(|lease| lease.0).collect();
+        if !client.is_limited() {
+            return Ok((own, refused));
+        }
+        // The token may have lost a type since the claim.
+        let (states, mut allowed) = (app.store.lease_states(own.clone()).await?, Vec::new());
+        for (lease, state) in own.into_iter().zip(states) {
+            match state {
+                LeaseState::Held(job) if !client.covers(job.job_type.as_str()) => refused.push(Self(lease)),
+                _ => allowed.push(lease),
+            }
+        }
+        Ok((allowed, refused))
+    }
+
+    /// A lease has no owner if it was claimed without a token, or from an older daemon. Its attempt must be able to end.
+    fn belongs_to(&self, client: &Client) -> bool {
+        lease_owner(&self.0).zip(client.name()).is_none_or(|(owner, name)| owner == name)
+    }
+}
+
+impl From<Lease> for WorkLease {
+    fn from(lease: Lease) -> Self {
+        Self(lease)
+    }
+}
 
 impl fmt::Display for WorkLease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

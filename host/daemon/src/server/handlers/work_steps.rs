@@ -15,6 +15,7 @@ use super::work_lease::WorkLease;
 use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::body::JsonBody;
 
 /// A step that begins.
@@ -40,9 +41,11 @@ pub(crate) struct Begun {
 /// Begin a step
 pub(crate) async fn begin(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(BeginBody { lease, name }): JsonBody<BeginBody>,
 ) -> Result<Json<Begun>, Problem> {
-    let started = to_response(app.external.begin_step(&lease.0, &name).await?)?;
+    let lease = lease.authorize(&app, &client).await?;
+    let started = to_response(app.external.begin_step(&lease, &name).await?)?;
     let value = started.value.map(|value| String::from_utf8_lossy(&value).into_owned());
     Ok(Json(Begun { value, interrupted: started.interrupted }))
 }
@@ -63,10 +66,12 @@ pub(crate) struct FinishBody {
 /// Store the result of a step
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
+    client: Client,
     JsonBody(FinishBody { lease, name, value }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
+    let lease = lease.authorize(&app, &client).await?;
     let value = value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned());
-    to_response(app.external.finish_step(&lease.0, &name, value).await?).map(|()| NoContent)
+    to_response(app.external.finish_step(&lease, &name, value).await?).map(|()| NoContent)
 }
 
 fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {

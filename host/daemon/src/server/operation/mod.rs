@@ -4,13 +4,17 @@
 pub(super) mod signature;
 
 use axum::http::Method;
+use axum::http::request::Parts;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
+use super::limits::capacity::Lane;
 use super::problem::Problem;
+use super::request::admission::Policy;
 use super::request::job_filter::JobFilter;
-use crate::config::Role;
+use crate::api::jobs::new_job::JobFields;
+use crate::config::{Role, Settings};
 
 /// Where the schemas are in the document.
 const SCHEMAS: &str = "/components/schemas";
@@ -30,8 +34,9 @@ pub(super) struct Operation {
     /// The content type of a non-JSON response.
     text: Option<&'static str>,
     status: u16,
-    /// What a client needs, if anything.
-    pub(super) role: Option<Role>,
+    /// Whether a client without the role `read` gets status 204 instead of the response.
+    may_be_withheld: bool,
+    pub(super) policy: Policy,
 }
 
 impl Operation {
@@ -50,18 +55,34 @@ impl Operation {
             response: None,
             text: None,
             status: 200,
-            role: Some(role),
+            may_be_withheld: false,
+            policy: Policy { role: Some(role), is_scoped: false, lane: |_| Lane::Ordinary, max_body: None },
         }
     }
 
     /// Clients need this role instead of that for reading, or for changing the queue.
     pub(super) fn for_role(self, role: Role) -> Self {
-        Self { role: Some(role), ..self }
+        Self { policy: Policy { role: Some(role), ..self.policy }, ..self }
     }
 
     /// Clients need no token.
     pub(super) fn unauthenticated(self) -> Self {
-        Self { role: None, ..self }
+        Self { policy: Policy { role: None, ..self.policy }, ..self }
+    }
+
+    /// Admits tokens that are limited to job types. The handler must neither show nor change anything of other types.
+    pub(super) fn scoped(self) -> Self {
+        Self { policy: Policy { is_scoped: true, ..self.policy }, ..self }
+    }
+
+    /// Chooses the concurrency limit of each request. Default: [`Lane::Ordinary`].
+    pub(super) fn lane(self, lane: fn(&Parts) -> Lane) -> Self {
+        Self { policy: Policy { lane, ..self.policy }, ..self }
+    }
+
+    /// Sets the maximum size of the body in bytes. Default: that of one job.
+    pub(super) fn max_body(self, limit: fn(&Settings) -> usize) -> Self {
+        Self { policy: Policy { max_body: Some(limit), ..self.policy }, ..self }
     }
 
     /// Adds a query parameter.
@@ -87,7 +108,8 @@ impl Operation {
 
     /// The body is a JSON value of this type.
     fn takes<T: JsonSchema>(self) -> Self {
-        Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
+        let limit = self.policy.max_body.unwrap_or(JobFields::max_len);
+        Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self.max_body(limit) }
     }
 
     /// The response is a JSON value of this type.
@@ -155,7 +177,10 @@ impl Description {
                 "default": failure,
             },
         });
-        if let Some(role) = operation.role {
+        if operation.may_be_withheld {
+            described["responses"]["204"] = json!({ "description": "Done; the token lacks the role `read`" });
+        }
+        if let Some(role) = operation.policy.role {
             described["security"] = json!([{ "token": [role.as_str()] }]);
         }
         if let Some(body) = operation.body {

@@ -12,10 +12,11 @@ use schemars::JsonSchema;
 
 use super::Operation;
 use crate::server::problem::Problem;
+use crate::server::request::access::Client;
 use crate::server::request::author::Author;
-use crate::server::request::body::{JsonBody, LazyBody};
+use crate::server::request::body::{JsonBody, RawBody};
 use crate::server::request::parameters::Parameters;
-use crate::server::response::{Created, Events, JsonOrEvents};
+use crate::server::response::{Created, Events, IfReadable, JsonOrEvents};
 
 /// A handler whose arguments and result describe themselves.
 pub(in crate::server) trait Signature<Arguments> {
@@ -42,6 +43,7 @@ impl_signature!(A);
 impl_signature!(A, B);
 impl_signature!(A, B, C);
 impl_signature!(A, B, C, D);
+impl_signature!(A, B, C, D, E);
 
 /// An argument of a handler.
 trait Input {
@@ -53,6 +55,7 @@ trait Input {
 impl<T> Input for State<T> {}
 impl Input for Path<String> {}
 impl Input for Author {}
+impl Input for Client {}
 impl Input for HeaderMap {}
 impl Input for Parameters {}
 
@@ -62,7 +65,7 @@ impl<T: JsonSchema> Input for JsonBody<T> {
     }
 }
 
-impl<T: JsonSchema> Input for LazyBody<T> {
+impl<T: JsonSchema> Input for RawBody<T> {
     fn describe(operation: Operation) -> Operation {
         operation.takes::<T>()
     }
@@ -100,6 +103,12 @@ impl<T: JsonSchema> Output for JsonOrEvents<T> {
 impl<T: JsonSchema> Output for Created<T> {
     fn describe(operation: Operation) -> Operation {
         operation.responds_with::<T>().with_status(201)
+    }
+}
+
+impl<T: JsonSchema> Output for IfReadable<T> {
+    fn describe(operation: Operation) -> Operation {
+        Operation { may_be_withheld: true, ..operation.responds_with::<T>() }
     }
 }
 

@@ -1,13 +1,13 @@
-//! Who may do what: the roles of the token that comes with a request.
+//! Who may do what: the roles and job types of the token that comes with a request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use axum::extract::Request;
+use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::header::{AUTHORIZATION, HeaderMap};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::http::request::Parts;
+use jobq_queue::JobType;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
@@ -23,7 +23,7 @@ pub(crate) enum Client {
     /// Nobody that the settings name.
     Anonymous,
     /// The holder of a token.
-    Known { name: Arc<str>, roles: Vec<Role> },
+    Known { name: Arc<str>, token: AccessToken },
 }
 
 impl Client {
@@ -38,23 +38,24 @@ impl Client {
         let Some((_, token)) = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
             return Self::Anonymous;
         };
-        let digest = Sha256::digest(token.trim());
-        let known = tokens.iter().find(|(_, known)| known.sha256.ct_eq(&digest).into());
-        known.map_or(Self::Anonymous, |(name, token)| Self::Known {
-            name: name.as_str().into(),
-            roles: token.roles.clone(),
-        })
+        Self::holding(&Sha256::digest(token.trim()), tokens)
+    }
+
+    /// The holder of the token with this SHA-256.
+    fn holding(digest: &[u8], tokens: &BTreeMap<String, AccessToken>) -> Self {
+        let known = tokens.iter().find(|(_, known)| known.sha256.ct_eq(digest).into());
+        known.map_or(Self::Anonymous, |(name, token)| Self::Known { name: name.as_str().into(), token: token.clone() })
     }
 
     /// Refuses a client that lacks this role.
     pub(crate) fn check(&self, role: Role) -> Result<(), Problem> {
         match self {
             Self::Anyone => Ok(()),
-            Self::Known { roles, .. } if roles.contains(&role) => Ok(()),
+            Self::Known { token, .. } if token.roles.contains(&role) => Ok(()),
             Self::Known { name, .. } => {
                 let detail = format!("the token `{name}` lacks the role `{}`", role.as_str());
                 let hint = format!("add it to `roles` in [server.tokens.{name}] of jobq.toml");
-                Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail).hint(hint))
+                Err(Problem::forbidden(detail).hint(hint))
             }
             Self::Anonymous => {
                 let detail = "this needs a token that the settings name";
@@ -63,14 +64,67 @@ impl Client {
             }
         }
     }
+
+    /// The name of its token. It owns leases and idempotency keys, so they survive a change of the secret.
+    pub(crate) fn name(&self) -> Option<&str> {
+        if let Self::Known { name, .. } = self { Some(name) } else { None }
+    }
+
+    /// The job types that it is limited to, if any.
+    pub(crate) fn types(&self) -> Option<&BTreeSet<JobType>> {
+        if let Self::Known { token, .. } = self { token.types.as_ref() } else { None }
+    }
+
+    /// Whether it is limited to some job types.
+    pub(crate) fn is_limited(&self) -> bool {
+        self.types().is_some()
+    }
+
+    /// Whether its roles apply to this job type.
+    pub(crate) fn covers(&self, job_type: &str) -> bool {
+        self.types().is_none_or(|types| types.iter().any(|own| own.as_str() == job_type))
+    }
+
+    /// Whether it may read the jobs that it [covers](Self::covers).
+    pub(crate) fn may_read(&self) -> bool {
+        self.check(Role::Read).is_ok()
+    }
+
+    /// Whether it may read everything. Only then can lookups complete a prefix or suggest a name.
+    pub(crate) fn may_read_all(&self) -> bool {
+        self.may_read() && !self.is_limited()
+    }
+
+    /// Refuses a job type that the client doesn't cover, whether or not the type exists.
+    pub(crate) fn check_type(&self, job_type: &str) -> Result<(), Problem> {
+        let Some(name) = self.name().filter(|_| !self.covers(job_type)) else { return Ok(()) };
+        let problem = Problem::forbidden(format!("the token `{name}` may not use the job type `{job_type}`"));
+        Err(problem.hint(format!("add it to `types` in [server.tokens.{name}] of jobq.toml")))
+    }
+
+    /// Refuses a client that is limited to some job types.
+    pub(crate) fn check_all_types(&self) -> Result<(), Problem> {
+        let Some(name) = self.name().filter(|_| self.is_limited()) else { return Ok(()) };
+        let detail =
+            format!("the token `{name}` is limited to some job types, and this request concerns the whole queue");
+        Err(Problem::forbidden(detail).hint("use a token without `types`"))
+    }
+
+    /// Who the same credentials identify after a reload has set these `tokens`.
+    pub(crate) fn after_reload(&self, tokens: &BTreeMap<String, AccessToken>) -> Self {
+        match self {
+            Self::Anyone if tokens.is_empty() => Self::Anyone,
+            Self::Known { token, .. } => Self::holding(&token.sha256, tokens),
+            _ => Self::Anonymous,
+        }
+    }
 }
 
-/// Serves only clients with this role.
-pub(crate) async fn require(role: Role, request: Request, next: Next) -> Response {
-    let client = request.extensions().get().unwrap_or(&Client::Anonymous);
-    match client.check(role) {
-        Ok(()) => next.run(request).await,
-        Err(problem) => problem.into_response(),
+impl<S: Sync> FromRequestParts<S> for Client {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        Ok(parts.extensions.get().cloned().unwrap_or(Self::Anonymous))
     }
 }
 
@@ -80,16 +134,16 @@ mod tests {
 
     fn client(authorization: Option<&str>) -> Client {
         let sha256 = Sha256::digest("open sesame").into();
-        let tokens = BTreeMap::from([("ci".to_owned(), AccessToken { sha256, roles: vec![Role::Enqueue] })]);
+        let tokens =
+            BTreeMap::from([("ci".to_owned(), AccessToken { sha256, roles: vec![Role::Enqueue], types: None })]);
         let headers = authorization.map(|value| (AUTHORIZATION, value.parse().unwrap()));
         Client::of(&headers.into_iter().collect(), None, &tokens)
     }
 
     #[test]
     fn a_token_is_known_by_its_hash() {
-        let known = Client::Known { name: "ci".into(), roles: vec![Role::Enqueue] };
-        assert_eq!(client(Some("Bearer open sesame")), known);
-        assert_eq!(client(Some("bearer  open sesame ")), known);
+        assert_eq!(client(Some("Bearer open sesame")).name(), Some("ci"));
+        assert_eq!(client(Some("bearer  open sesame ")).name(), Some("ci"));
         for unknown in [None, Some("Bearer open"), Some("Bearer"), Some("Basic open sesame"), Some("Bearer ")] {
             assert_eq!(client(unknown), Client::Anonymous, "{unknown:?}");
         }

@@ -1,89 +1,108 @@
 //! Reads request bodies, enforcing their content type, size limit and timeout.
 
 use std::marker::PhantomData;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderMap};
-use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use http_body::Body as _;
+use http_body_util::BodyExt as _;
 use serde::de::DeserializeOwned;
 
-use crate::server::app::App;
+use crate::server::limits::quota::{Permit, Quota};
 use crate::server::problem::Problem;
 
 /// How long a client may take to send a body.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Bytes of a body beside the payload of a job.
-const OTHER_FIELDS: usize = 64 << 10;
+/// Bytes of a body that every connection may buffer without waiting for memory.
+const UNMETERED: usize = 128 << 10;
 
 /// A body that is one JSON object. An empty one has the defaults.
 pub(crate) struct JsonBody<T>(pub(crate) T);
 
-impl<T: DeserializeOwned> FromRequest<Arc<App>> for JsonBody<T> {
+impl<T: DeserializeOwned, S: Sync> FromRequest<S> for JsonBody<T> {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, app: &Arc<App>) -> Result<Self, Problem> {
-        let body = LazyBody { request, parsed: PhantomData };
-        let (value, _) = body.read(app.settings().queue.max_payload, parse).await?;
-        Ok(Self(value))
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let body = RawBody::<T>::from_request(request, state).await?;
+        let text = if body.bytes.is_empty() { b"{}" } else { body.json()? };
+        let parsed = serde_json::from_slice(text).map(Self);
+        parsed.map_err(|error| Problem::bad_request(format!("the body is not as expected: {error}")))
     }
 }
 
-/// Parses a JSON object. An empty text has the defaults.
-pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
-    let text = if bytes.is_empty() { b"{}" } else { bytes };
-    serde_json::from_slice(text).map_err(|error| Problem::bad_request(format!("the body is not as expected: {error}")))
-}
-
-/// A JSON body that is still unread, for handlers that choose the limit or need the bytes.
-pub(crate) struct LazyBody<T> {
-    pub(crate) request: Request,
+/// A body that the handler parses itself. `T` describes it in `/openapi.json`.
+pub(crate) struct RawBody<T> {
+    pub(crate) headers: HeaderMap,
+    pub(crate) bytes: Bytes,
     parsed: PhantomData<fn() -> T>,
 }
 
-impl<T, S: Sync> FromRequest<S> for LazyBody<T> {
+impl<T, S: Sync> FromRequest<S> for RawBody<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
-        Ok(Self { request, parsed: PhantomData })
+        let (head, body) = request.into_parts();
+        // Admission has already read the body, within the limit of the route.
+        let bytes = body.collect().await.map_err(unreadable)?.to_bytes();
+        Ok(Self { headers: head.headers, bytes, parsed: PhantomData })
     }
 }
 
-impl<T> LazyBody<T> {
-    /// Reads and parses the body, which may have one value of `limit` bytes. Also returns its bytes.
-    pub(crate) async fn read(
-        self,
-        limit: usize,
-        parse: fn(&[u8]) -> Result<T, Problem>,
-    ) -> Result<(T, Bytes), Problem> {
-        let (head, body) = self.request.into_parts();
-        let bytes = read(body, limit.saturating_add(OTHER_FIELDS)).await?;
-        if !bytes.is_empty() {
-            require_type(&head.headers, &["application/json"])?;
+impl<T> RawBody<T> {
+    /// The bytes, which must be empty or declared as JSON.
+    pub(crate) fn json(&self) -> Result<&[u8], Problem> {
+        if !self.bytes.is_empty() {
+            require_type(&self.headers, &["application/json"])?;
         }
-        Ok((parse(&bytes)?, bytes))
+        Ok(&self.bytes)
     }
 }
 
-/// Reads a body of at most `limit` bytes.
-pub(crate) async fn read(body: Body, limit: usize) -> Result<Bytes, Problem> {
-    match tokio::time::timeout(TIMEOUT, Limited::new(body, limit).collect()).await {
-        Ok(Ok(body)) => Ok(body.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => {
-            let detail = format!("the body has more than {limit} bytes");
-            let problem = Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail);
-            Err(problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job"))
-        }
-        Ok(Err(error)) => Err(Problem::bad_request(format!("the body cannot be read: {error}"))),
-        Err(_) => {
-            let detail = format!("the body did not arrive within {} s", TIMEOUT.as_secs());
-            Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
-        }
+/// Reads a body of at most `limit` bytes. A large one first waits for its share of `memory`.
+pub(crate) async fn read(
+    mut body: Body,
+    limit: usize,
+    memory: &Quota,
+    token: Option<&str>,
+) -> Result<(Vec<u8>, Option<Permit>), Problem> {
+    let declared = body.size_hint().upper().and_then(|len| usize::try_from(len).ok());
+    let (mut bytes, mut permit) = (Vec::new(), None);
+    fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
+    if (UNMETERED + 1..=limit).contains(&bytes.len()) {
+        let expected = declared.unwrap_or(limit).min(limit);
+        permit = Some(memory.acquire(token, expected).await);
+        bytes.reserve_exact(expected.saturating_sub(bytes.len()));
+        fill(&mut bytes, &mut body, limit).await?;
     }
+    if bytes.len() > limit {
+        let problem = Problem::too_large(format!("the body has more than {limit} bytes"));
+        return Err(problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job"));
+    }
+    Ok((bytes, permit))
+}
+
+/// Reads until the body ends or `bytes` is longer than `len`. Copies each chunk, since tiny ones cost more to keep.
+async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize) -> Result<(), Problem> {
+    let copy = async {
+        while bytes.len() <= len
+            && let Some(frame) = body.frame().await
+        {
+            bytes.extend_from_slice(&frame.map_err(unreadable)?.into_data().unwrap_or_default());
+        }
+        Ok(())
+    };
+    tokio::time::timeout(TIMEOUT, copy).await.unwrap_or_else(|_| {
+        let detail = format!("the body did not arrive within {} s", TIMEOUT.as_secs());
+        Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
+    })
+}
+
+fn unreadable(error: axum::Error) -> Problem {
+    Problem::bad_request(format!("the body cannot be read: {error}"))
 }
 
 /// The type of a body, which must be one of `types`. Forms of other sites cannot send these.

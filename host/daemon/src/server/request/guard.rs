@@ -12,7 +12,7 @@ use axum::http::header::{
     X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
 };
 use axum::http::uri::Authority;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{Method, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
@@ -64,15 +64,14 @@ fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> R
     let host = uri.authority().cloned().or(host);
     let Some(host) = host else { return Err(Problem::bad_request("the header `Host` is missing or not valid")) };
     if !is_own_name(host.host(), hosts) {
-        let problem =
-            Problem::new(StatusCode::FORBIDDEN, "forbidden", format!("`{}` is not a name of this daemon", host.host()));
+        let problem = Problem::forbidden(format!("`{}` is not a name of this daemon", host.host()));
         return Err(problem.hint("if it is, add it to `hosts` in [server] of jobq.toml"));
     }
     if method.is_safe() || is_from_own_page(headers, &host) {
         return Ok(());
     }
     let detail = "a page of another site cannot change the queue";
-    Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail).hint("use the dashboard, or a non-browser client"))
+    Err(Problem::forbidden(detail).hint("use the dashboard, or a non-browser client"))
 }
 
 /// Nobody else can make an address, or `localhost`, point to this machine.

@@ -1,7 +1,7 @@
 //! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
 //!
-//! Nothing is stored for it. The ids of the jobs are made of the key, the body and their numbers, so that the jobs themselves
-//! prove that the request was carried out, for every daemon of the queue, as long as they are kept.
+//! Nothing is stored for it. The ids of the jobs are made of the token's name, the key, the body and their numbers, so that
+//! the jobs themselves prove that the request was carried out, for every daemon of the queue, as long as they are kept.
 
 use std::collections::HashMap;
 use std::mem;
@@ -12,6 +12,7 @@ use jobq_queue::{Enqueued, Filter, Id, Inspector, NewJob, StoreError};
 use sha2::{Digest, Sha256};
 use uuid::Builder;
 
+use super::access::Client;
 use crate::server::problem::Problem;
 
 const KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -23,16 +24,19 @@ const MAX_KEY: usize = 255;
 const OWN: usize = "00000000-0000-8000-".len();
 
 /// The key of a request, as the first half of the ids of its jobs.
+#[derive(Clone, Copy)]
 pub(crate) struct RequestKey([u8; 8]);
 
 impl RequestKey {
     /// The key of a request, if it has one.
-    pub(crate) fn of(headers: &HeaderMap) -> Result<Option<Self>, Problem> {
+    pub(crate) fn of(headers: &HeaderMap, client: &Client) -> Result<Option<Self>, Problem> {
         let Some(key) = headers.get(KEY) else { return Ok(None) };
         if key.is_empty() || key.len() > MAX_KEY {
             return Err(Problem::bad_request(format!("the header `Idempotency-Key` needs 1 to {MAX_KEY} characters")));
         }
-        Ok(Some(Self(half(&[key.as_bytes()]))))
+        // Neither a name nor a header can contain NUL.
+        let owner = client.name().map(|name| format!("{name}\0")).unwrap_or_default();
+        Ok(Some(Self(half(&[owner.as_bytes(), key.as_bytes()]))))
     }
 
     /// Gives the jobs of a request their ids.
@@ -58,31 +62,27 @@ impl RequestKey {
     ///
     /// # Errors
     /// When another request had the same key.
-    pub(crate) async fn replay(
-        &self,
-        store: &dyn Inspector,
-        jobs: &[NewJob],
-    ) -> Result<Option<Vec<Enqueued>>, Problem> {
+    pub(crate) async fn replay(&self, store: &dyn Inspector, ids: &[Id]) -> Result<Option<Vec<Enqueued>>, Problem> {
         let mut results = Vec::new();
-        for job in jobs {
-            match store.find(&job.id).await? {
-                Some(_) => results.push(Enqueued::Added(job.id.clone())),
+        for id in ids {
+            match store.find(id).await? {
+                Some(_) => results.push(Enqueued::Added(id.clone())),
                 // Another job held its key, or it was deleted.
-                None => results.push(Enqueued::Held(job.id.clone())),
+                None => results.push(Enqueued::Held(id.clone())),
             }
         }
         if results.iter().any(|result| matches!(result, Enqueued::Added(_))) {
             return Ok(Some(results));
         }
-        if !self.is_used(store, jobs).await? {
+        if !self.is_used(store, ids).await? {
             return Ok(None);
         }
         let detail = "the `Idempotency-Key` was used for a request with another body";
         Err(Problem::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request"))
     }
 
-    async fn is_used(&self, store: &dyn Inspector, jobs: &[NewJob]) -> Result<bool, StoreError> {
-        let Some(own) = jobs.first().and_then(|job| job.id.as_str().get(..OWN)) else { return Ok(false) };
+    async fn is_used(&self, store: &dyn Inspector, ids: &[Id]) -> Result<bool, StoreError> {
+        let Some(own) = ids.first().and_then(|id| id.as_str().get(..OWN)) else { return Ok(false) };
         let filter = Filter { id: Some(own.to_owned()), limit: 1, ..Filter::default() };
         Ok(!store.summaries(filter).await?.jobs.is_empty())
     }

@@ -1,9 +1,11 @@
 //! Authorises and parses requests.
 
 pub(crate) mod access;
+pub(crate) mod admission;
 pub(crate) mod author;
 pub(crate) mod body;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
 pub(crate) mod job_filter;
 pub(crate) mod parameters;
+pub(crate) mod view;

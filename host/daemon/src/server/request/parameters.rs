@@ -20,13 +20,18 @@ impl<S: Sync> FromRequestParts<S> for Parameters {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let Query(given) = Query::try_from_uri(&parts.uri)
-            .map_err(|error| Problem::bad_request(format!("the parameters cannot be read: {error}")))?;
-        Ok(Self { given, known: Vec::new() })
+        Self::of(parts)
     }
 }
 
 impl Parameters {
+    /// Decodes the query of a request.
+    pub(crate) fn of(parts: &Parts) -> Result<Self, Problem> {
+        let Query(given) = Query::try_from_uri(&parts.uri)
+            .map_err(|error| Problem::bad_request(format!("the parameters cannot be read: {error}")))?;
+        Ok(Self { given, known: Vec::new() })
+    }
+
     /// All values of a parameter that can be repeated.
     pub(crate) fn all(&mut self, name: &'static str) -> Vec<String> {
         self.known.push(name);

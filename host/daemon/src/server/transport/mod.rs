@@ -2,4 +2,5 @@
 
 pub(crate) mod connections;
 pub(crate) mod peer;
+pub(crate) mod slots;
 pub(crate) mod tls;

@@ -1,0 +1,125 @@
+//! Parses a request body with many jobs, one job at a time.
+//!
+//! A parsed job, tag or dependency is many times larger than its JSON, so a limit on bytes alone doesn't bound memory.
+
+use std::fmt;
+
+use jobq_queue::NewJob;
+use serde::Deserializer as _;
+use serde::de::{self, SeqAccess, Visitor};
+use serde_json::value::RawValue;
+use thiserror::Error;
+
+use super::new_job::{JobFields, ManyJobs};
+use crate::api::fleet::known_types::KnownTypes;
+use crate::api::format::cell::cell;
+use crate::config::Settings;
+
+/// The maximum number of tags and dependencies of all jobs together.
+const MAX_ENTRIES: usize = 500_000;
+
+/// Parsing stops after this many invalid jobs.
+const MAX_ERRORS: usize = 20;
+
+/// The maximum number of characters of an error, which may quote its input.
+const MAX_ERROR: usize = 1_000;
+
+/// How the jobs are separated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// A JSON array.
+    Array,
+    /// One JSON object per line. Blank lines are skipped.
+    Lines,
+}
+
+/// Why a body was rejected.
+#[derive(Debug, Error)]
+pub enum BulkError {
+    /// It isn't a JSON array.
+    #[error("expected an array of jobs: {0}")]
+    Syntax(String),
+    /// It exceeds a limit, and has to be split.
+    #[error("the request has more than {0} {1}")]
+    TooMany(usize, &'static str),
+    /// The first 20 invalid jobs, each with its zero-based index.
+    #[error("nothing was added, because some jobs are invalid")]
+    Invalid(Vec<(usize, String)>),
+}
+
+/// Parses and validates up to `max_jobs` jobs.
+///
+/// # Errors
+/// If the body is malformed, a job is invalid, or there are too many jobs or over 500,000 tags and dependencies.
+pub fn parse(
+    body: &[u8],
+    format: Format,
+    max_jobs: usize,
+    settings: &Settings,
+    known: &KnownTypes,
+) -> Result<Vec<NewJob>, BulkError> {
+    let (mut many, max_len) = (ManyJobs::new(settings, known), JobFields::max_len(settings));
+    let (mut jobs, mut errors, mut entries) = (Vec::new(), Vec::new(), 0);
+    let items = split(body, format, max_jobs.saturating_add(1))?;
+    for (index, item) in items.into_iter().enumerate() {
+        if index == max_jobs {
+            return Err(BulkError::TooMany(max_jobs, "jobs"));
+        }
+        let job = match item.len() {
+            len if len > max_len => Err(format!("the job has {len} bytes, more than `queue.max_payload` allows")),
+            _ => many.add(item),
+        };
+        match job {
+            Ok(job) => {
+                entries += job.tags.iter().count() + job.after.len();
+                jobs.push(job);
+            }
+            Err(error) => errors.push((index, cell(&error, MAX_ERROR))),
+        }
+        if entries > MAX_ENTRIES {
+            return Err(BulkError::TooMany(MAX_ENTRIES, "tags and dependencies"));
+        }
+        if errors.len() == MAX_ERRORS {
+            break;
+        }
+    }
+    if errors.is_empty() { Ok(jobs) } else { Err(BulkError::Invalid(errors)) }
+}
+
+/// Returns the first `count` items, without copying them.
+fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkError> {
+    if format == Format::Lines {
+        return Ok(body
+            .split(|byte| *byte == b'\n')
+            .filter(|line| !line.trim_ascii().is_empty())
+            .take(count)
+            .collect());
+    }
+    // serde's own error would quote a string of any length.
+    if !body.trim_ascii_start().starts_with(b"[") {
+        return Err(BulkError::Syntax("it does not start with `[`".to_owned()));
+    }
+    let mut json = serde_json::Deserializer::from_slice(body);
+    let items = json.deserialize_seq(FirstItems(count)).and_then(|items| json.end().map(|()| items));
+    items.map_err(|error| BulkError::Syntax(error.to_string()))
+}
+
+/// Borrows this many items of an array, and skips the rest.
+struct FirstItems(usize);
+
+impl<'de> Visitor<'de> for FirstItems {
+    type Value = Vec<&'de [u8]>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an array")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut array: A) -> Result<Self::Value, A::Error> {
+        let mut items = Vec::new();
+        while items.len() < self.0 {
+            let Some(item) = array.next_element::<&RawValue>()? else { return Ok(items) };
+            items.push(item.get().as_bytes());
+        }
+        de::IgnoredAny.visit_seq(array).map(|_| items)
+    }
+}

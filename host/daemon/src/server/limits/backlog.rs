@@ -1,0 +1,66 @@
+//! Enforces `max_pending` without counting the waiting jobs for every request.
+//!
+//! The backlog is estimated as a cached count plus the jobs that this server has admitted and the count may have missed.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
+
+use jobq_queue::{Status, Store};
+
+use crate::api::status::count;
+use crate::server::cached::Cached;
+use crate::server::problem::Problem;
+
+/// An estimate of the number of waiting jobs.
+#[derive(Default)]
+pub(crate) struct Backlog {
+    /// The number of waiting jobs, and the value of `settled` just before they were counted.
+    counted: Cached<(u64, u64)>,
+    /// All jobs that were ever admitted.
+    admitted: AtomicU64,
+    /// Those of them whose transaction has ended.
+    settled: Arc<AtomicU64>,
+}
+
+/// Room for jobs. Drop it when their transaction has ended.
+pub(crate) struct Reservation<'b> {
+    backlog: &'b Backlog,
+    jobs: u64,
+}
+
+impl Backlog {
+    /// Reserves room for `jobs`, unless more than `limit` would then be waiting.
+    pub(crate) async fn reserve(
+        &self,
+        store: Arc<dyn Store>,
+        jobs: u64,
+        limit: u64,
+    ) -> Result<Reservation<'_>, Problem> {
+        let settled = self.settled.clone();
+        let recount = async move {
+            let settled = settled.load(SeqCst);
+            let counts = store.counts().await?;
+            Ok((count(&counts, Status::Pending) + count(&counts, Status::Failed), settled))
+        };
+        let (counted, settled) = self.counted.get(recount).await?;
+        let waiting = |admitted: u64| counted + (admitted - settled);
+        let admit = |admitted| (waiting(admitted) + jobs <= limit).then_some(admitted + jobs);
+        if self.admitted.try_update(SeqCst, SeqCst, admit).is_ok() {
+            return Ok(Reservation { backlog: self, jobs });
+        }
+        let detail =
+            format!("no room for {jobs} more: `max_pending` in [server] of jobq.toml allows {limit} waiting jobs");
+        Err(Problem::too_many_requests(detail, 5).hint(if jobs > limit {
+            "split the request"
+        } else {
+            "try again later"
+        }))
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        self.backlog.settled.fetch_add(self.jobs, SeqCst);
+    }
+}

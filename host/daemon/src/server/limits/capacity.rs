@@ -1,0 +1,85 @@
+//! Divides connections and memory among the kinds of request, so that no kind can starve another.
+
+use super::quota::{Permit, Quota};
+use crate::server::problem::Problem;
+use crate::server::transport::slots::MAX_CONNECTIONS;
+
+/// Claims, other long polls and streams together.
+const WAITING: u32 = 288;
+/// Those that aren't claims. Clients that wait for results must not keep workers from producing them.
+const WATCHING: u32 = 128;
+const ORDINARY: u32 = 112;
+const RENEWALS: u32 = 32;
+const PROBES: u32 = 16;
+
+// Only admitted requests protect their connections from eviction, so a new connection always finds room.
+const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
+
+/// Bytes of large bodies in memory.
+const BUFFERED: u32 = 128 << 20;
+
+/// Bytes of the bodies that handlers are working on. Parsing can multiply their size.
+const PARSED: u32 = 4 << 20;
+
+/// Bodies up to this many bytes don't count against [`PARSED`].
+const TINY_BODY: usize = 16 << 10;
+
+/// A kind of request with its own concurrency limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// Does no I/O, and needs no limit.
+    Immediate,
+    Probe,
+    Renewal,
+    Ordinary,
+    Claim,
+    LongPoll,
+    Stream,
+}
+
+/// The quotas of a server.
+pub(crate) struct Capacity {
+    waiting: Quota,
+    watching: Quota,
+    ordinary: Quota,
+    renewals: Quota,
+    probes: Quota,
+    parsed: Quota,
+    /// Bytes of large bodies in memory.
+    pub(crate) buffered: Quota,
+}
+
+impl Default for Capacity {
+    fn default() -> Self {
+        Self {
+            waiting: Quota::new(WAITING),
+            watching: Quota::new(WATCHING),
+            ordinary: Quota::new(ORDINARY),
+            renewals: Quota::new(RENEWALS),
+            probes: Quota::new(PROBES),
+            parsed: Quota::new(PARSED),
+            buffered: Quota::new(BUFFERED),
+        }
+    }
+}
+
+impl Capacity {
+    /// Waits for room for a request with a body of `len` bytes. Requests that may stay open fail instead.
+    pub(crate) async fn enter(&self, lane: Lane, token: Option<&str>, len: usize) -> Result<Vec<Permit>, Problem> {
+        let now = |quota: &Quota| {
+            quota.try_acquire(token).ok_or_else(|| {
+                let problem = Problem::unavailable("too many long polls and streams are open on this daemon", 5);
+                problem.hint("close some, or spread them over more daemons")
+            })
+        };
+        Ok(match lane {
+            Lane::Immediate => Vec::new(),
+            Lane::Probe => vec![self.probes.acquire(token, 1).await],
+            Lane::Renewal => vec![self.renewals.acquire(token, 1).await],
+            Lane::Ordinary if len <= TINY_BODY => vec![self.ordinary.acquire(token, 1).await],
+            Lane::Ordinary => vec![self.parsed.acquire(token, len).await, self.ordinary.acquire(token, 1).await],
+            Lane::Claim => vec![now(&self.waiting)?],
+            Lane::LongPoll | Lane::Stream => vec![now(&self.watching)?, now(&self.waiting)?],
+        })
+    }
+}

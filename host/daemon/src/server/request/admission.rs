@@ -1,0 +1,109 @@
+//! What every request passes before its handler runs: authorisation, reading the body, and concurrency limits.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::request::Parts;
+use axum::middleware::Next;
+use axum::response::Response;
+use futures_util::StreamExt as _;
+
+use super::access::Client;
+use super::body;
+use crate::config::{Role, Settings};
+use crate::server::app::App;
+use crate::server::limits::capacity::Lane;
+use crate::server::limits::quota::Permit;
+use crate::server::problem::Problem;
+use crate::server::transport::slots::Busy;
+
+/// Who may call a route, and what a request may use.
+#[derive(Clone, Copy)]
+pub(crate) struct Policy {
+    /// `None`: no token is needed.
+    pub(crate) role: Option<Role>,
+    /// Whether the handler keeps to the client's job types. Otherwise, limited tokens are refused.
+    pub(crate) is_scoped: bool,
+    pub(crate) lane: fn(&Parts) -> Lane,
+    /// The maximum size of the body in bytes. `None`: the body is ignored.
+    pub(crate) max_body: Option<fn(&Settings) -> usize>,
+}
+
+impl Policy {
+    fn authorize(&self, client: &Client) -> Result<(), Problem> {
+        let Some(role) = self.role else { return Ok(()) };
+        client.check(role)?;
+        if self.is_scoped { Ok(()) } else { client.check_all_types() }
+    }
+}
+
+/// Runs a request under the policy of its route.
+pub(crate) async fn admit(
+    State((app, policy)): State<(Arc<App>, Policy)>,
+    client: Client,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    policy.authorize(&client)?;
+    let mut revoked = Box::pin(revoked(app.clone(), policy, client.clone()));
+    let (mut head, body) = request.into_parts();
+    let lane = (policy.lane)(&head);
+    let (body, permits) = unless(&mut revoked, enter(&app, policy, lane, &client, body)).await??;
+    let held = (head.extensions.remove().map(Busy::new), permits);
+    let response = next.run(Request::from_parts(head, body));
+    match lane {
+        Lane::Immediate => Ok(response.await),
+        Lane::Claim | Lane::LongPoll => unless(revoked, response).await,
+        Lane::Stream => {
+            let response = unless(&mut revoked, response).await?;
+            Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(holding(held, revoked)))))
+        }
+        // The store finishes its work even if the client disconnects, so the permits must outlive the connection.
+        Lane::Probe | Lane::Renewal | Lane::Ordinary => Ok(tokio::spawn(holding(held, response)).await?),
+    }
+}
+
+/// Reads the body and then waits for room in the lane, so that a slow sender occupies no room.
+async fn enter(
+    app: &App,
+    policy: Policy,
+    lane: Lane,
+    client: &Client,
+    body: Body,
+) -> Result<(Body, Vec<Permit>), Problem> {
+    let (bytes, memory) = match policy.max_body.map(|limit| limit(&app.settings())) {
+        Some(limit) => body::read(body, limit, &app.capacity.buffered, client.name()).await?,
+        None => (Vec::new(), None),
+    };
+    let mut permits = app.capacity.enter(lane, client.name(), bytes.len()).await?;
+    permits.extend(memory);
+    Ok((bytes.into(), permits))
+}
+
+/// Completes when a reload removes or changes the client's token, with the response to its waiting requests.
+async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
+    let mut settings = app.watch_settings();
+    loop {
+        let current = client.after_reload(&settings.borrow_and_update().server.tokens);
+        if policy.role.is_some() && current != client {
+            let changed = || Problem::unavailable("the token's permissions have changed", 1).hint("repeat the request");
+            return policy.authorize(&current).err().unwrap_or_else(changed);
+        }
+        // `app` owns the sender, so the channel stays open.
+        _ = settings.changed().await;
+    }
+}
+
+async fn unless<T>(revoked: impl Future<Output = Problem>, work: impl Future<Output = T>) -> Result<T, Problem> {
+    tokio::select! {
+        biased;
+        problem = revoked => Err(problem),
+        output = work => Ok(output),
+    }
+}
+
+/// Keeps `_guard` until `work` completes or is dropped.
+async fn holding<G, T>(_guard: G, work: impl Future<Output = T>) -> T {
+    work.await
+}

@@ -1,0 +1,140 @@
+//! The jobs of the queue as one client sees them. A job of a type that it doesn't cover looks like a missing one.
+
+use std::collections::HashSet;
+
+use jobq_queue::{Filter, Id, Inspector, JobSummary, NewJob, Order, Page, Position, Selected};
+
+use super::access::Client;
+use crate::api::jobs::bulk::BulkError;
+use crate::api::jobs::job::Relative;
+use crate::api::jobs::lookup::{job_id, no_such_job};
+use crate::config::Role;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+
+/// Looks up jobs on behalf of a client.
+pub(crate) struct View<'a> {
+    store: &'a dyn Inspector,
+    client: &'a Client,
+}
+
+impl<'a> View<'a> {
+    pub(crate) fn new(app: &'a App, client: &'a Client) -> Self {
+        Self { store: &*app.reads, client }
+    }
+
+    /// Finds a job by its id. Prefixes would reveal other ids, so they need permission to read everything.
+    pub(crate) async fn resolve(&self, typed: &str) -> Result<Id, Problem> {
+        let id = Id::parse(typed).map_err(|error| Problem::bad_request(error.to_string()))?;
+        if self.client.may_read_all() {
+            return Ok(job_id(self.store, &id).await?);
+        }
+        if self.contains(&id).await? {
+            return Ok(id);
+        }
+        Err(no_such_job(&id).hint("this token needs the full id of a job of its types").into())
+    }
+
+    async fn contains(&self, id: &Id) -> Result<bool, Problem> {
+        Ok(self.store.find(id).await?.is_some_and(|job| self.client.covers(&job.job_type)))
+    }
+
+    /// Checks that the client covers these new jobs, and that each parent is an earlier one of them or is visible.
+    pub(crate) async fn check_new(&self, jobs: &[NewJob]) -> Result<(), Problem> {
+        let mut seen = HashSet::new();
+        for (index, job) in jobs.iter().enumerate() {
+            self.client.check_type(job.job_type.as_str())?;
+            for dependency in &job.after {
+                let parent = &dependency.parent;
+                if seen.insert(parent) && !self.contains(parent).await? {
+                    let detail = format!("there is no job `{parent}` to wait for");
+                    return Err(BulkError::Invalid(vec![(index, detail)]).into());
+                }
+            }
+            seen.insert(&job.id);
+        }
+        Ok(())
+    }
+
+    /// Returns the visible ones of a job's parents or children.
+    pub(crate) async fn relatives(&self, all: Vec<Relative>) -> Result<Vec<Relative>, Problem> {
+        let mut visible = Vec::new();
+        for relative in all {
+            if !self.client.is_limited() || self.contains(&Id::stored(&relative.id)).await? {
+                visible.push(relative);
+            }
+        }
+        Ok(visible)
+    }
+
+    /// Like [`Inspector::summaries`].
+    pub(crate) async fn summaries(&self, filter: &Filter) -> Result<Page<JobSummary>, Problem> {
+        let mut merged = None;
+        for part in self.split(filter)? {
+            let page = self.store.summaries(part).await?;
+            merged = Some(match merged {
+                Some(earlier) => merge(earlier, page, filter),
+                None => page,
+            });
+        }
+        Ok(merged.unwrap_or(Page { jobs: Vec::new(), next: None, compared: 0 }))
+    }
+
+    /// Like [`Inspector::matching`].
+    pub(crate) async fn matching(&self, filter: &Filter, limit: usize) -> Result<usize, Problem> {
+        let mut count = 0;
+        for part in self.split(filter)? {
+            count += self.store.matching(part, limit.saturating_sub(count)).await?;
+        }
+        Ok(count)
+    }
+
+    /// Like [`Inspector::select`], but type by type for a limited client, and without ids unless it may read.
+    pub(crate) async fn select(&self, filter: &Filter) -> Result<Selected, Problem> {
+        let mut all = Selected { jobs: Vec::new(), first: Vec::new() };
+        for part in self.split(filter)? {
+            let limit = filter.limit.saturating_sub(all.jobs.len());
+            let Selected { jobs, first } = self.store.select(Filter { limit, ..part }).await?;
+            all.jobs.extend(jobs);
+            all.first.extend(first);
+        }
+        all.first.truncate(if self.client.may_read() { Selected::FIRST } else { 0 });
+        Ok(all)
+    }
+
+    /// Returns disjoint filters that together match the visible jobs of `filter`.
+    fn split(&self, filter: &Filter) -> Result<Vec<Filter>, Problem> {
+        // These match part of a text, so counting the matches would reveal it character by character.
+        if filter.id.is_some() || filter.error.is_some() {
+            self.client.check(Role::Read).map_err(|problem| problem.hint("filtering by `id` or `error` needs it"))?;
+        }
+        match (&filter.job_type, self.client.types()) {
+            (Some(job_type), _) => self.client.check_type(job_type).map(|()| vec![filter.clone()]),
+            (None, Some(types)) => {
+                Ok(types.iter().map(|name| Filter { job_type: Some(name.to_string()), ..filter.clone() }).collect())
+            }
+            (None, None) => Ok(vec![filter.clone()]),
+        }
+    }
+}
+
+/// Merges two pages that start at the same position. The result ends where the first of them does, so no job is skipped.
+fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Page<JobSummary> {
+    let position = |job: &JobSummary| {
+        let at = match filter.order {
+            Order::Created => None,
+            Order::Ended => job.completed_at,
+            Order::Scheduled => Some(job.scheduled_at),
+        };
+        Position { at, job: job.reference }
+    };
+    let mut next = one.next.into_iter().chain(other.next).min_by(|a, b| a.cmp_in(b, filter.order));
+    let mut jobs: Vec<JobSummary> = one.jobs.into_iter().chain(other.jobs).collect();
+    jobs.retain(|job| next.is_none_or(|end| position(job).cmp_in(&end, filter.order).is_le()));
+    jobs.sort_by(|a, b| position(a).cmp_in(&position(b), filter.order));
+    if jobs.len() > filter.limit {
+        jobs.truncate(filter.limit);
+        next = jobs.last().map(position);
+    }
+    Page { jobs, next, compared: one.compared + other.compared }
+}

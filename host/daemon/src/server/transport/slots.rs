@@ -1,0 +1,107 @@
+//! Caps the number of connections. At the cap, a new connection evicts one that has no admitted request.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+/// Connections at once. Each takes a file descriptor, of which the rest of the daemon needs some.
+pub(crate) const MAX_CONNECTIONS: usize = 512;
+
+/// A new connection has at least this long to send its request, however fast others connect.
+const GRACE: Duration = Duration::from_millis(50);
+
+/// The open connections.
+#[derive(Default)]
+pub(super) struct Slots(Vec<Weak<Slot>>);
+
+/// An open connection, as an extension of each of its requests. Dropping it makes room for another.
+pub(crate) struct Slot {
+    peer: IpAddr,
+    opened_at: Instant,
+    /// `None` while it is [`Busy`].
+    idle_since: Mutex<Option<Instant>>,
+    pub(super) evicted: CancellationToken,
+}
+
+impl Slots {
+    /// Returns a slot for a new connection, evicting another if necessary.
+    pub(super) async fn admit(&mut self, peer: IpAddr) -> Arc<Slot> {
+        while self.is_full() {
+            match self.victim() {
+                Some(slot) if slot.opened_at.elapsed() >= GRACE => slot.evicted.cancel(),
+                Some(slot) => sleep_until(slot.opened_at + GRACE).await,
+                None => sleep(GRACE).await,
+            }
+        }
+        let now = Instant::now();
+        let slot = Arc::new(Slot {
+            peer,
+            opened_at: now,
+            idle_since: Mutex::new(Some(now)),
+            evicted: CancellationToken::new(),
+        });
+        self.0.push(Arc::downgrade(&slot));
+        slot
+    }
+
+    fn is_full(&mut self) -> bool {
+        self.0.retain(|slot| slot.upgrade().is_some_and(|slot| !slot.evicted.is_cancelled()));
+        self.0.len() >= MAX_CONNECTIONS
+    }
+
+    /// The connection that has been idle longest, of the address with the most idle connections.
+    fn victim(&self) -> Option<Arc<Slot>> {
+        let (mut idle, mut by_peer) = (Vec::new(), BTreeMap::<IpAddr, usize>::new());
+        for slot in self.0.iter().filter_map(Weak::upgrade) {
+            let Some(since) = *slot.idle_since.lock() else { continue };
+            *by_peer.entry(slot.peer).or_default() += 1;
+            idle.push((since, slot));
+        }
+        idle.into_iter().min_by_key(|(since, slot)| (Reverse(by_peer[&slot.peer]), *since)).map(|(_, slot)| slot)
+    }
+}
+
+/// Protects a connection from eviction until it is dropped.
+pub(crate) struct Busy(Arc<Slot>);
+
+impl Busy {
+    pub(crate) fn new(slot: Arc<Slot>) -> Self {
+        *slot.idle_since.lock() = None;
+        Self(slot)
+    }
+}
+
+impl Drop for Busy {
+    fn drop(&mut self) {
+        *self.0.idle_since.lock() = Some(Instant::now());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_greediest_address_loses_its_longest_idle_connection() {
+        let (modest, greedy) = (IpAddr::from([192, 0, 2, 1]), IpAddr::from([192, 0, 2, 2]));
+        let mut slots = Slots::default();
+        let mut open = vec![slots.admit(modest).await];
+        while open.len() < MAX_CONNECTIONS {
+            open.push(slots.admit(greedy).await);
+        }
+        let _busy = Busy::new(open[1].clone());
+        drop(Busy::new(open[2].clone()));
+        let new = slots.admit(greedy).await;
+        let evicted: Vec<usize> = (0..open.len()).filter(|index| open[*index].evicted.is_cancelled()).collect();
+        assert_eq!(evicted, [3]);
+        assert!(open[3].opened_at.elapsed() >= GRACE && slots.is_full());
+        drop(new);
+        assert!(!slots.is_full());
+    }
+}

@@ -1,0 +1,56 @@
+//! Large requests stay within the daemon's memory and within `max_pending`.
+
+use std::{fs, thread};
+
+use serde_json::json;
+
+use super::client::Served;
+
+const SETTINGS: &str = "[jobs.a]\nhandler = 'external'\n";
+const LINES: (&str, &str) = ("Content-Type", "application/x-ndjson");
+const JOB: &str = "{\"type\":\"a\"}\n";
+
+/// The daemon's peak resident memory in MiB.
+fn peak_memory(served: &Served) -> u64 {
+    let status = fs::read_to_string(format!("/proc/{}/status", served.daemon.pid())).unwrap();
+    status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap().parse::<u64>().unwrap() >> 10
+}
+
+#[test]
+fn concurrent_bodies_of_tiny_values_take_bounded_memory() {
+    let served = Served::with(SETTINGS, &[]);
+    let (before, body) = (peak_memory(&served), "1\n".repeat(24 << 20));
+    let post = || served.send("POST", "/v1/jobs/bulk", &[LINES], &body).problem(400, "bad_request");
+    thread::scope(|threads| (0..8).for_each(|_| _ = threads.spawn(post)));
+    let grown = peak_memory(&served).saturating_sub(before);
+    assert!(grown < 200, "{grown} MiB");
+}
+
+#[test]
+fn jobs_dependencies_and_errors_of_a_request_are_limited() {
+    let served = Served::with(SETTINGS, &[]);
+    let post = |body: &str| served.send("POST", "/v1/jobs/bulk", &[LINES], body);
+    post(&JOB.repeat(100_001)).problem(413, "too_large");
+    let child = |parents: usize| format!("{{\"type\":\"a\",\"after\":[{}\"p\"]}}\n", "\"p\",".repeat(parents - 1));
+    post(&child(1_000).repeat(501)).problem(413, "too_large");
+    assert!(post(&child(400_000)).body.contains("max_payload"));
+    let completion = json!({ "lease": "1.1.a~1", "enqueue": vec![json!({ "type": "a" }); 10_002] });
+    served.post("/v1/work/complete", &completion.to_string()).problem(413, "too_large");
+    let unknown = format!("{{\"{}\":1}}\n", "x".repeat(100_000));
+    for response in [post(&unknown.repeat(30)), served.post("/v1/jobs", &unknown)] {
+        assert!(response.status == 400 && response.body.len() < 30_000, "{}", response.body.len());
+    }
+    assert_eq!(served.get("/v1/jobs/count")["count"], 0);
+}
+
+#[test]
+fn max_pending_holds_for_large_and_concurrent_bulks() {
+    let served = Served::with(&format!("{SETTINGS}[server]\nmax_pending = 50\n"), &[]);
+    let post =
+        |key: &str, jobs| served.send("POST", "/v1/jobs/bulk", &[LINES, ("Idempotency-Key", key)], &JOB.repeat(jobs));
+    post("large", 51).problem(429, "too_many_requests");
+    assert_eq!(post("first", 30).status, 200);
+    thread::scope(|threads| (0..16).for_each(|key| _ = threads.spawn(move || post(&key.to_string(), 20))));
+    assert_eq!(served.get("/v1/jobs/count")["count"], 50);
+    assert_eq!(post("first", 30).status, 200, "a replay needs no room");
+}
