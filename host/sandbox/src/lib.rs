@@ -25,6 +25,7 @@ pub use self::attempt::call::{Call, Kind};
 pub use self::attempt::outcome::{AttemptReport, GuestOutcome};
 pub use self::attempt_handle::{AttemptHandle, Line, Source};
 pub use self::engine::code_settings::CodeSettings;
+pub use self::engine::crash_handler::{install_crash_handler, on_crash};
 pub use self::engine::{EngineError, Sandbox, SandboxOptions, wasmtime_version};
 pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError};
 pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};

@@ -1,6 +1,7 @@
 //! The two engines, with and without fuel, each with a pool of slots. Each is created when it is first needed.
 
 pub(crate) mod code_settings;
+pub(crate) mod crash_handler;
 pub(crate) mod empty_dir;
 pub(crate) mod ticker;
 
