@@ -20,6 +20,7 @@ fn main() -> std::process::ExitCode {
         ("daemon::drain", &[Sqlite, Postgres]),
         ("daemon::hooks", &[Sqlite, Postgres]),
         ("daemon::pause", &[Sqlite, Postgres]),
+        ("daemon::suspects", &[Sqlite, Postgres]),
         ("server::events", &[Sqlite, Postgres]),
         ("server::reads", &[Sqlite, Postgres]),
         ("server::scope", &[Sqlite, Postgres]),

@@ -45,10 +45,12 @@ pub use self::model::value::tags::{TagError, Tags};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
 pub use self::open::{Backend, OpenError, open};
+pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
 pub use self::policy::limits::{Quota, Rate, TypeLimits};
 pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
 pub use self::policy::state::{Event, Outcome, Status};
+pub use self::policy::suspicion::Crashes;
 pub use self::policy::trial::{
     AfterTrip, BadAttempt, Refund, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
 };
@@ -59,7 +61,7 @@ pub use self::sqlite::{BackupError, QueueOptions, backup};
 pub use self::store::Store;
 pub use self::store::admin::Admin;
 pub use self::store::error::StoreError;
-pub use self::store::executor::Executor;
+pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
 pub use self::store::maintenance::Maintenance;

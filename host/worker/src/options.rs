@@ -167,6 +167,8 @@ impl JobTypes {
                 .iter()
                 .map(|(name, type_options)| (name.clone(), type_options.policy.clone()))
                 .collect(),
+            default_trial: self.default.trial.clone(),
+            trial_by_type: self.by_type.iter().map(|(name, options)| (name.clone(), options.trial.clone())).collect(),
         }
     }
 }

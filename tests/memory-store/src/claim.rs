@@ -117,6 +117,7 @@ impl Table {
                 has_started,
                 start_by: job.start_by,
                 trace_parent: job.trace_parent.clone(),
+                crashes: job.crashes,
             }
         })
     }

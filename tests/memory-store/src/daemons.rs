@@ -1,8 +1,9 @@
 //! What the daemons of a queue say about themselves, and what they have started.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
-use jobq_queue::{Daemon, JobRef, Lease, Timestamp, WorkerName};
+use jobq_queue::{Crash, CrashRecorder, Daemon, JobRef, Lease, Timestamp, WorkerName};
 
 /// The daemons that have announced or registered themselves.
 #[derive(Debug, Default)]
@@ -10,6 +11,7 @@ pub(crate) struct Daemons {
     announced: BTreeMap<String, Daemon>,
     /// The attempts that each registered worker has started and not ended.
     started: BTreeMap<WorkerName, BTreeSet<(JobRef, i64)>>,
+    crashes: BTreeMap<WorkerName, Arc<OnceLock<Crash>>>,
 }
 
 impl Daemons {
@@ -39,6 +41,16 @@ impl Daemons {
 
     pub(crate) fn register(&mut self, worker: &WorkerName) {
         self.started.entry(worker.clone()).or_default();
+        self.crashes.entry(worker.clone()).or_default();
+    }
+
+    pub(crate) fn crash_recorder(&self, worker: &WorkerName) -> Option<CrashRecorder> {
+        let record = self.crashes.get(worker)?.clone();
+        Some(Box::new(move |crash| _ = record.set(crash)))
+    }
+
+    pub(crate) fn crashes(&self) -> Vec<(WorkerName, Crash)> {
+        self.crashes.iter().filter_map(|(worker, crash)| Some((worker.clone(), *crash.get()?))).collect()
     }
 
     pub(crate) fn started(&mut self, lease: &Lease) {
@@ -61,5 +73,6 @@ impl Daemons {
     pub(crate) fn retire(&mut self, worker: &WorkerName) {
         self.announced.remove(worker.as_str());
         self.started.remove(worker);
+        self.crashes.remove(worker);
     }
 }

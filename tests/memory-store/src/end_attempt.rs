@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use jobq_queue::policy::crash::Verdict;
 use jobq_queue::policy::retry::MAX_DELAY;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Lease, NewJob, Outcome, Receipt, Status, StoreError, Timestamp, snooze_delay,
+    AttemptFailure, AttemptWrite, Crashes, Lease, NewJob, Outcome, Receipt, Status, StoreError, Timestamp, snooze_delay,
 };
 
 use crate::table::Table;
@@ -62,6 +63,7 @@ impl Table {
             row.job.attempts = receipt.attempt;
             row.end_attempt(receipt, outcome, Some(error.clone()), now);
             row.fail(error.clone(), next, now);
+            row.job.crashes = Crashes::default();
         });
         if holds {
             if let Some(length) = group_hold {
@@ -80,6 +82,7 @@ impl Table {
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
             row.job.scheduled_at = now.after(snooze_delay(delay));
+            row.job.crashes = Crashes::default();
             row.job.lease_until = None;
             row.end_attempt(receipt, Outcome::Snoozed, None, now);
         });
@@ -91,13 +94,27 @@ impl Table {
 
     /// running → pending at the same position in the queue.
     pub fn requeue(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
+        self.requeue_with(receipt, None, now)
+    }
+
+    /// running → pending or dead, for an attempt that a crash of its worker interrupted.
+    pub(crate) fn crashed(&mut self, verdict: &Verdict, now: Timestamp) {
+        let receipt = verdict.receipt.clone();
+        match verdict.failure() {
+            Some(failure) => self.fail(receipt, failure, now),
+            None => self.requeue_with(receipt, Some(verdict.error.clone()), now),
+        };
+        self.change(verdict.receipt.lease.job, |row| row.job.crashes = verdict.crashes);
+    }
+
+    fn requeue_with(&mut self, receipt: Receipt, error: Option<String>, now: Timestamp) -> AttemptWrite {
         self.complete_cancelled(&receipt, now);
         self.count_end(&receipt, Outcome::Requeued, now);
         let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
             row.job.lease_until = None;
-            row.end_attempt(receipt, Outcome::Requeued, None, now);
+            row.end_attempt(receipt, Outcome::Requeued, error, now);
         });
         written(holds)
     }

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use jobq_queue::{
-    Dependency, Due, Enqueued, Event, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status, StoreError, Timestamp,
+    Crashes, Dependency, Due, Enqueued, Event, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status, StoreError,
+    Timestamp,
 };
 
 use crate::history::{History, Row};
@@ -191,6 +192,7 @@ fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
         tags: new.tags,
         start_by,
         trace_parent: new.trace_parent,
+        crashes: Crashes::default(),
         unique_until,
     }
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use jobq_queue::policy::crash::Lost;
 use jobq_queue::policy::retry::LossCause;
-use jobq_queue::{JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+use jobq_queue::{Crash, JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
 
 use crate::table::Table;
 
@@ -12,6 +13,8 @@ use crate::table::Table;
 pub struct LostAttempts<'a> {
     /// Those of these dead workers.
     pub dead: &'a [WorkerName],
+    /// The crashes that workers have recorded.
+    pub crashes: &'a [(WorkerName, Crash)],
     /// Those whose lease has expired, or ends later than this from now; `None`: neither.
     pub max_lease: Option<Duration>,
     /// The most to end.
@@ -38,11 +41,13 @@ impl Table {
                 Some(worker) if lost.dead.contains(worker) => LossCause::WorkerDied,
                 _ => LossCause::LeaseExpired,
             };
+            let crash = lost.crashes.iter().find(|(name, _)| Some(name) == worker.as_ref());
             let lease = worker.map(|worker| Lease { job, token: row.job.lease, worker });
             let is_started = lease.as_ref().is_none_or(&started);
-            rescued.extend(match lease.filter(|_| !is_started) {
-                Some(lease) => self.put_back(&lease),
-                None => self.lose(job, cause, policies, chance(), now),
+            rescued.extend(match (lease.filter(|_| !is_started), crash) {
+                (Some(lease), _) => self.put_back(&lease),
+                (None, Some((_, crash))) => self.judge(job, crash, policies, now),
+                (None, None) => self.lose(job, cause, policies, chance(), now),
             });
         }
         rescued
@@ -70,7 +75,26 @@ impl Table {
         let job = &self.rows.get(&lease.job)?.job;
         let (id, job_type, worker) = (job.id.clone(), job.job_type.clone(), job.worker.clone());
         self.unclaim(std::slice::from_ref(lease));
-        Some(Rescued { id, job_type, worker, status: Status::Pending })
+        Some(Rescued { id, job_type, worker, status: Status::Pending, crash_error: None })
+    }
+
+    fn judge(&mut self, job: JobRef, crash: &Crash, policies: &RetryPolicies, now: Timestamp) -> Option<Rescued> {
+        let row = &self.rows.get(&job)?.job;
+        let lost = Lost {
+            job,
+            token: row.lease,
+            id: row.id.clone(),
+            job_type: row.job_type.clone(),
+            worker: row.worker.clone(),
+            attempts: row.attempts,
+            max_attempts: row.max_attempts,
+            started_at: row.started_at,
+            scheduled_at: row.scheduled_at,
+            crashes: row.crashes,
+        };
+        let verdict = crash.verdict(&lost, policies, now)?;
+        self.crashed(&verdict, now);
+        Some(lost.rescued(verdict.status(), Some(verdict.error)))
     }
 
     fn lose(
@@ -95,7 +119,7 @@ impl Table {
             row.fail(error, next, now);
             let job = &row.job;
             let (id, job_type, worker) = (job.id.clone(), job.job_type.clone(), job.worker.clone());
-            Rescued { id, job_type, worker, status: job.status }
+            Rescued { id, job_type, worker, status: job.status, crash_error: None }
         })
     }
 }

@@ -9,13 +9,13 @@ use jobq_queue::model::author::author;
 use jobq_queue::model::job::Leased;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
-    Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor,
-    NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress,
-    Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies,
-    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish,
-    StepRecord, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeStates,
-    VersionRecord, WorkerName,
+    Counts, CrashRecorder, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter,
+    Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance,
+    ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload,
+    PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved,
+    Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease,
+    Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp,
+    TypeLimits, TypeStates, VersionRecord, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -149,6 +149,10 @@ impl Executor for MemoryStore {
 
     fn ended(&self, lease: &Lease) {
         self.lock().daemons.ended(lease);
+    }
+
+    fn crash_recorder(&self, worker: &WorkerName) -> Option<CrashRecorder> {
+        self.lock().daemons.crash_recorder(worker)
     }
 
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
@@ -410,9 +414,9 @@ impl Maintenance for MemoryStore {
         max_lease: Option<Duration>,
         limit: usize,
     ) -> Result<Vec<Rescued>, StoreError> {
-        let lost = LostAttempts { dead: &[], max_lease, limit };
         let changed = |rescued: &Vec<Rescued>| !rescued.is_empty();
         self.write_if(changed, |State { table, daemons, .. }, now| {
+            let lost = LostAttempts { dead: &[], crashes: &daemons.crashes(), max_lease, limit };
             table.rescue(&policies, lost, |lease| daemons.may_have_started(lease), fastrand::f64, now)
         })
     }

@@ -64,6 +64,7 @@ pub(crate) struct Listening {
 
 impl Listening {
     pub(crate) fn start() -> anyhow::Result<Self> {
+        jobq_sandbox::install_crash_handler();
         let runtime =
             tokio::runtime::Builder::new_multi_thread().enable_all().build().context("cannot start the runtime")?;
         let signals = {

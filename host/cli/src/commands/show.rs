@@ -60,6 +60,9 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
         line("progress", &bar(*percent, message));
     }
     line("attempts", &list::attempts(&summary, settings));
+    if job.crashes.is_suspect() && !job.status.is_terminal() {
+        line("suspect", &format!("it was running during {} crashes of the daemon", job.crashes.0));
+    }
     line("priority", &job.priority.to_string());
     line("timeout", &timeout(job, settings));
     for (name, at) in [

@@ -26,10 +26,15 @@ impl<'w> StartNotes<'w> {
 
     /// Whether this attempt is proved not to have started.
     pub(crate) fn exclude(&self, worker: Option<&str>, attempt: Attempt) -> bool {
-        let Some(worker) = worker else { return false };
-        let mut read = self.read.borrow_mut();
-        let notes = read.entry(worker.to_owned()).or_insert_with(|| self.workers.notes_of(worker));
-        notes.as_ref().is_some_and(|notes| !notes.has(attempt))
+        self.inspect(worker, |notes| !notes.has(attempt)).unwrap_or(false)
+    }
+
+    /// Applies `read` to the notes of a worker, if it has any.
+    pub(crate) fn inspect<T>(&self, worker: Option<&str>, read: impl FnOnce(&Notes) -> T) -> Option<T> {
+        let worker = worker?;
+        let mut known = self.read.borrow_mut();
+        let notes = known.entry(worker.to_owned()).or_insert_with(|| self.workers.notes_of(worker));
+        notes.as_ref().map(read)
     }
 
     /// Shows a job as pending where it is leased and not started.

@@ -6,6 +6,8 @@
 //!
 //! After the header there is a note for each attempt whose guest was started and whose end was not written. A note is one
 //! write into the page cache: it takes about a microsecond and survives the process, though not the machine.
+//!
+//! The last bytes of the header are zero unless the worker crashed. Its signal handler writes a crash record there.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::{self, File, Permissions, TryLockError};
@@ -15,6 +17,8 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::{Mutex, MutexGuard};
 
+use crate::{Crash, CrashRecorder, Digest, JobRef, Suspect};
+
 /// The first line. It changes with the version of the format.
 const FIRST_LINE: &str = "jobq worker file, version 2";
 
@@ -23,6 +27,12 @@ const HEADER: usize = 1024;
 
 /// Bytes of a note. Divides a page, so that no note crosses two.
 const NOTE: usize = 32;
+
+/// Bytes of a crash record: the signal, then the note and digest of a suspect that ran alone.
+const CRASH: usize = 4 + NOTE + 32;
+
+/// Where the crash record begins.
+const CRASH_OFFSET: u64 = (HEADER - CRASH) as u64;
 
 /// Notes that a file is extended by at once, so that a full disk does not matter later.
 const EXTENT: u64 = 4096;
@@ -46,7 +56,7 @@ impl Header {
     /// What stands in the file of this identity.
     fn to_bytes(&self, (device, inode): (u64, u64)) -> io::Result<Vec<u8>> {
         let text = format!("{FIRST_LINE}\nworker {}\nboot {}\nfile {device} {inode}\n", self.worker, self.boot);
-        let fits = text.len() < HEADER && text.lines().count() == 4;
+        let fits = text.len() < HEADER - CRASH && text.lines().count() == 4;
         let mut bytes = text.into_bytes();
         bytes.resize(HEADER, 0);
         if fits {
@@ -136,6 +146,13 @@ impl WorkerFile {
         }
     }
 
+    /// Returns a function that writes the crash record. It is async-signal-safe, because it only calls `pwrite`.
+    pub(crate) fn crash_recorder(&self) -> io::Result<CrashRecorder> {
+        let file = self.file.try_clone()?;
+        // Without the record, the crash is treated like a kill.
+        Ok(Box::new(move |crash| _ = file.write_all_at(&crash_record(crash), CRASH_OFFSET)))
+    }
+
     /// Removes the file, so that this worker is never taken for dead.
     pub(crate) fn remove(&self) {
         remove(&self.path, &self.file);
@@ -189,9 +206,14 @@ impl Drop for FoundFile {
     }
 }
 
-/// The attempts that a worker has started and not ended, and some that it has ended.
+/// What a worker has recorded in its file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Notes(HashSet<Attempt>);
+pub(crate) struct Notes {
+    /// The attempts that it has started and not ended, and some that it has ended.
+    started: HashSet<Attempt>,
+    /// How it died, if it crashed.
+    pub(crate) crash: Option<Crash>,
+}
 
 impl FoundFile {
     /// Opens a file; `None` if it has no header: it is being created, was never finished, or has another version.
@@ -237,7 +259,9 @@ impl FoundFile {
         let size = usize::try_from(self.file.metadata()?.len()).unwrap_or(usize::MAX);
         let mut bytes = vec![0; size.saturating_sub(HEADER)];
         self.file.read_exact_at(&mut bytes, offset(0))?;
-        Ok(Notes(bytes.chunks_exact(NOTE).filter_map(attempt).collect()))
+        let mut record = [0; CRASH];
+        self.file.read_exact_at(&mut record, CRASH_OFFSET)?;
+        Ok(Notes { started: bytes.chunks_exact(NOTE).filter_map(attempt).collect(), crash: crash(&record) })
     }
 
     /// Removes the file. The lock is held until this is dropped.
@@ -249,7 +273,7 @@ impl FoundFile {
 impl Notes {
     /// Whether the guest of this attempt was started.
     pub(crate) fn has(&self, attempt: Attempt) -> bool {
-        self.0.contains(&attempt)
+        self.started.contains(&attempt)
     }
 }
 
@@ -270,6 +294,24 @@ fn attempt(bytes: &[u8]) -> Option<Attempt> {
     let number = |at: usize| Some(i64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?));
     let attempt = (number(0)?, number(8)?);
     (note(attempt) == bytes).then_some(attempt)
+}
+
+fn crash_record(crash: Crash) -> [u8; CRASH] {
+    let mut bytes = [0; CRASH];
+    bytes[..4].copy_from_slice(&crash.signal.to_le_bytes());
+    if let Some(Suspect { job, token, digest }) = crash.alone {
+        bytes[4..4 + NOTE].copy_from_slice(&note((job.seq(), token)));
+        bytes[4 + NOTE..].copy_from_slice(&digest.map_or([0; 32], |digest| digest.0));
+    }
+    bytes
+}
+
+fn crash(record: &[u8; CRASH]) -> Option<Crash> {
+    let (signal, rest) = record.split_first_chunk()?;
+    let (note, digest) = rest.split_last_chunk()?;
+    let (signal, digest) = (i32::from_le_bytes(*signal), (*digest != [0; 32]).then_some(Digest(*digest)));
+    let alone = attempt(note).map(|(job, token)| Suspect { job: JobRef::from_seq(job), token, digest });
+    (signal != 0).then_some(Crash { signal, alone })
 }
 
 /// Removes a file, unless its name now belongs to another file.
@@ -314,7 +356,7 @@ mod tests {
     }
 
     fn notes(attempts: &[Attempt]) -> Notes {
-        Notes(attempts.iter().copied().collect())
+        Notes { started: attempts.iter().copied().collect(), crash: None }
     }
 
     #[test]

@@ -17,6 +17,7 @@ use std::time::Duration;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::worker_file::{Attempt, EMPTY_FILE, FoundFile, Header, Notes, WorkerFile};
+use crate::CrashRecorder;
 use crate::model::value::table_name::TableName;
 
 /// The kernel's boot id: the same in all containers, new after each restart.
@@ -116,6 +117,12 @@ impl Workers {
         if let Some(file) = self.own().get(worker) {
             file.ended(attempt);
         }
+    }
+
+    /// Returns the function that records a crash in the file of a worker of this process.
+    pub(crate) fn crash_recorder(&self, worker: &str) -> Option<CrashRecorder> {
+        let file = self.own().get(worker)?.crash_recorder();
+        file.inspect_err(|error| tracing::warn!("a crash of this daemon will be treated like a kill: {error}")).ok()
     }
 
     /// Removes the file of a worker of this process that holds no job.

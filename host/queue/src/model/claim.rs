@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Id, JobType, Lease, Timestamp, TraceParent, WorkerName};
+use crate::{Crashes, Id, JobType, Lease, Timestamp, TraceParent, WorkerName};
 
 /// What a worker wants to claim.
 ///
@@ -105,6 +105,8 @@ pub struct Claimed {
     pub has_started: bool,
     /// The trace that it continues.
     pub trace_parent: Option<TraceParent>,
+    /// The worker crashes that have interrupted it.
+    pub crashes: Crashes,
 }
 
 impl Claimed {

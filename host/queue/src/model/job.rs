@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
+use crate::{Crashes, Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
 
 /// A row of the jobs table.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +21,8 @@ pub struct Job {
     pub priority: Priority,
     /// Attempts that counted.
     pub attempts: u32,
+    /// The worker crashes that have interrupted it.
+    pub crashes: Crashes,
     /// Its own limit of attempts.
     pub max_attempts: Option<u32>,
     /// Its own timeout.

@@ -1,8 +1,10 @@
 //! The rules of the queue as pure functions, shared by all backends. Nothing here reads a clock or does I/O.
 
+pub mod crash;
 pub mod dependency;
 pub mod limits;
 pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;
+pub(crate) mod suspicion;
 pub mod trial;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{JobType, Outcome, Status, Timestamp};
+use crate::{JobType, Outcome, Status, Timestamp, TrialRules};
 
 /// Delay before the next attempt: `min(max, base * 2^(attempts - 1))`, then up to ± `jitter` of it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -158,12 +158,21 @@ pub struct RetryPolicies {
     pub default: RetryPolicy,
     /// By type.
     pub by_type: BTreeMap<JobType, RetryPolicy>,
+    /// The trial that a job counts against if it crashes a worker, for types that aren't in `trial_by_type`.
+    pub default_trial: Option<TrialRules>,
+    /// The same by type. `None` turns trials off.
+    pub trial_by_type: BTreeMap<JobType, Option<TrialRules>>,
 }
 
 impl RetryPolicies {
     /// The policy of `job_type`, which may be any text that another process stored.
     pub fn of(&self, job_type: &str) -> &RetryPolicy {
         self.by_type.get(job_type).unwrap_or(&self.default)
+    }
+
+    /// The trial rules of `job_type`, if it has trials.
+    pub(crate) fn trial_of(&self, job_type: &str) -> Option<&TrialRules> {
+        self.trial_by_type.get(job_type).unwrap_or(&self.default_trial).as_ref()
     }
 }
 

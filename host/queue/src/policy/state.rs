@@ -13,8 +13,8 @@ pub enum Status {
     Completed,
     /// Waits for its next attempt; claimed like a pending job once its backoff is over.
     Failed,
-    /// Dead letter: its attempts are used up, its handler returned a fatal error, or `dead_on` names the outcome. Only a retry
-    /// by an operator leaves it.
+    /// Dead letter: its attempts are used up, its handler returned a fatal error, `dead_on` names the outcome, or it
+    /// crashed the daemon. Only a retry by an operator leaves it.
     Dead,
     /// Stopped on request. Only a manual retry leaves it.
     Cancelled,
@@ -124,7 +124,7 @@ pub enum Outcome {
     Lost,
     /// The handler asked to be called again later.
     Snoozed,
-    /// The daemon shut down and returned the job.
+    /// The daemon shut down or crashed, and the job was returned to the queue.
     Requeued,
 }
 

@@ -32,13 +32,13 @@ use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter, Fleet, HookAdvance,
-    Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor,
-    NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress,
-    Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved, Retention, Retried, RetryPolicies,
-    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish,
-    StepRecord, StepWrite, Storage, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview,
-    TypeStates, VersionRecord, WorkerName,
+    Counts, CrashRecorder, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter,
+    Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance,
+    ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload,
+    PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved,
+    Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease,
+    Status, StepBegin, StepFinish, StepRecord, StepWrite, Storage, Store, StoreError, StoredStep, Tick, Ticked,
+    Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
 };
 
 /// A queue in a SQLite file. Used inside a tokio runtime, from any number of tasks.
@@ -163,6 +163,10 @@ impl Executor for SqliteStore {
 
     fn ended(&self, lease: &Lease) {
         self.workers.ended(lease.worker.as_str(), (lease.job.seq(), lease.token));
+    }
+
+    fn crash_recorder(&self, worker: &WorkerName) -> Option<CrashRecorder> {
+        self.workers.crash_recorder(worker.as_str())
     }
 
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {

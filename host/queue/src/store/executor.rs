@@ -5,9 +5,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, Lease, LeaseState, NewJob, ParkedClaim, Progress, Receipt, StaleLease,
-    StepBegin, StepFinish, StepWrite, StoreError, StoredStep,
+    AttemptFailure, AttemptWrite, Claim, Claims, Crash, Lease, LeaseState, NewJob, ParkedClaim, Progress, Receipt,
+    StaleLease, StepBegin, StepFinish, StepWrite, StoreError, StoredStep, WorkerName,
 };
+
+/// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
+pub type CrashRecorder = Box<dyn Fn(Crash) + Send + Sync>;
 
 /// Claims jobs and records their attempts.
 ///
@@ -41,6 +44,14 @@ pub trait Executor: Send + Sync + 'static {
     /// Don't call this if storing the outcome failed: the record is then the only proof that the guest ran.
     fn ended(&self, lease: &Lease) {
         _ = lease;
+    }
+
+    /// Returns the function that records a crash of `worker` for a later [`rescue`](crate::Maintenance::rescue).
+    ///
+    /// Returns `None` unless the worker is registered with this store.
+    fn crash_recorder(&self, worker: &WorkerName) -> Option<CrashRecorder> {
+        _ = worker;
+        None
     }
 
     /// Extends leases and returns those that are no longer valid, with the reason.

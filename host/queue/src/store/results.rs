@@ -127,8 +127,10 @@ pub struct Rescued {
     pub job_type: String,
     /// The worker that held it.
     pub worker: Option<String>,
-    /// The new state: failed or dead, or pending if its guest had not started, which costs no attempt.
+    /// The new state: failed or dead, or pending if the attempt doesn't count.
     pub status: Status,
+    /// The attempt's error, if a crash of its worker interrupted it.
+    pub crash_error: Option<String>,
 }
 
 /// A job that was cancelled because its first attempt had not started in time.

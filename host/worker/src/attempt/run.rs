@@ -1,11 +1,13 @@
 //! One attempt, from its lease to its outcome.
 
+use std::panic::AssertUnwindSafe;
 use std::str::Utf8Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use futures_util::FutureExt;
 use jobq_queue::{Claimed, Lease, LogLine, LogSource, Receipt, Timestamp};
-use jobq_sandbox::{AttemptHandle, Call, GuestOutcome, Limits, Services};
+use jobq_sandbox::{AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Services};
 
 use super::outbox::Outbox;
 use super::record;
@@ -18,6 +20,12 @@ use crate::{Handler, JobTypeOptions};
 
 /// How long an attempt keeps its slot if the host had no room for its guest.
 const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
+
+/// How long a suspect waits for the outcomes of other attempts to be recorded. Their slots are free before that.
+const RECORDING_WAIT: Duration = Duration::from_millis(500);
+
+/// The error after a panic in the engine or a host function. It omits the panic's message, which could quote a secret.
+const HOST_PANIC: &str = "the host panicked while running this job: see the daemon's log, and please report this bug";
 
 /// The most names of steps in one log line.
 const LISTED_STEPS: usize = 10;
@@ -37,6 +45,7 @@ async fn run_and_record(
     handle: Arc<AttemptHandle>,
     lease: Duration,
 ) {
+    let _turn = if job.crashes.is_suspect() { Some(SuspectTurn::begin(&pool).await) } else { None };
     let mut slot = SlotGuard { pool: &pool, job: &job, started: None };
     let _lease = LeaseGuard { pool: &pool, lease: &job.lease };
     let job_types = pool.job_types.load_full();
@@ -55,6 +64,7 @@ async fn run_and_record(
         }
     }
     let _running = pool.events.started(&job);
+    let _in_flight = pool.in_flight.enter(&job, handler.digest());
     pool.store.started(&job.lease);
     let span = pool.tracer.as_ref().map(|tracer| tracer.start(&job));
     let job = match &span {
@@ -138,7 +148,13 @@ async fn run(
         trace_parent: job.trace_parent.as_ref().map(ToString::to_string),
     };
     let limits = limits(job, type_options);
-    let report = handler.run(call, &limits, &type_options.grants, handle.clone(), services).await;
+    let (started, running) =
+        (Instant::now(), handler.run(call, &limits, &type_options.grants, handle.clone(), services));
+    // Unwinding drops the guest's store, so nothing uses its state afterwards.
+    let report = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|_| {
+        let outcome = GuestOutcome::Trapped(HOST_PANIC.to_owned());
+        AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0 }
+    });
     receipt.duration = report.duration;
     receipt.fuel = report.fuel;
     receipt.peak_memory = Some(report.peak_memory).filter(|peak| *peak > 0);
@@ -160,6 +176,22 @@ fn system_time(timestamp: Timestamp) -> SystemTime {
 /// The limits of the type. The job's own timeout replaces the type's, up to `max_timeout`.
 fn limits(job: &Claimed, type_options: &JobTypeOptions) -> Limits {
     Limits { timeout: type_options.timeout(job.timeout), ..type_options.limits.clone() }
+}
+
+/// The turn of a suspect. Dropping it lets the next suspect start.
+struct SuspectTurn<'a>(&'a PoolState);
+
+impl<'a> SuspectTurn<'a> {
+    async fn begin(pool: &'a PoolState) -> Self {
+        _ = tokio::time::timeout(RECORDING_WAIT, pool.in_flight.emptied()).await;
+        Self(pool)
+    }
+}
+
+impl Drop for SuspectTurn<'_> {
+    fn drop(&mut self) {
+        _ = self.0.dispatcher.send(DispatcherMessage::Event(Event::SuspectEnded));
+    }
 }
 
 /// The slot of an attempt. Dropping it frees the slot, even after a panic.

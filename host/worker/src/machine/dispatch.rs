@@ -3,13 +3,14 @@
 //! A job is only claimed when a slot is free for it, or ahead of one if it is short. Each type has its own state: after a claim
 //! that took all due jobs of a type, the type is claimed again when the queue changes, when its next job is due, or at the
 //! regular poll. A type that may have more due jobs is claimed as soon as there is room. So a slot that becomes free is used
-//! at once, whatever else is served (I14).
+//! at once, whatever else is served (I14). The exception is the [`Isolation`] of a suspect after crashes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Want, WorkerName};
 
+use super::isolation::Isolation;
 use super::prefetch::Prefetch;
 
 /// A job that was claimed ahead and has not started after this time is unclaimed, so that another daemon can run it.
@@ -52,6 +53,8 @@ pub(crate) enum Event {
     Ended { job_type: JobType, took: Duration },
     /// A job that had a slot did not start. Its slot is free.
     NotStarted(JobType),
+    /// A suspect's attempt is over and recorded. Follows its [`Event::Ended`] or [`Event::NotStarted`].
+    SuspectEnded,
     /// The queue was written to.
     Changed,
     /// Settings or plugins have changed.
@@ -139,6 +142,7 @@ pub(crate) struct Dispatch {
     capacity: Capacity,
     types: BTreeMap<JobType, TypeState>,
     ahead: Prefetch,
+    suspects: Isolation,
     running: usize,
     ready: usize,
     pending: Pending,
@@ -166,6 +170,7 @@ impl Dispatch {
             capacity: Capacity { types: BTreeMap::new(), ..capacity.clone() },
             types: BTreeMap::new(),
             ahead: Prefetch::new(cores),
+            suspects: Isolation::default(),
             running: 0,
             ready: 0,
             pending: Pending::None,
@@ -191,6 +196,7 @@ impl Dispatch {
                 self.slot_freed(&job_type);
             }
             Event::NotStarted(job_type) => self.slot_freed(&job_type),
+            Event::SuspectEnded => self.suspects.ended(),
             Event::Changed => self.changed(),
             Event::Capacity(capacity) => self.take_capacity(capacity),
             Event::Stop => self.is_stopping = true,
@@ -205,6 +211,9 @@ impl Dispatch {
         }
         if now >= self.next_poll {
             self.poll(now);
+        }
+        if !self.suspects.is_empty() {
+            self.isolate(now, actions);
         }
         self.start_ready(actions);
         self.unclaim_overdue(now, actions);
@@ -228,7 +237,7 @@ impl Dispatch {
                 _ => {}
             }
         }
-        Some(wake_at)
+        Some(self.suspects.wake_at(MAX_WAIT).map_or(wake_at, |instant| instant.min(wake_at)))
     }
 
     /// Whether nothing is claimed or running and, as far as the last claims showed, no job that can be served is due.
@@ -239,7 +248,8 @@ impl Dispatch {
             Backlog::MayHaveDue | Backlog::HeldUntil(_) => false,
             Backlog::NoneDueBefore(instant) => now < instant,
         };
-        self.running == 0 && self.ready == 0 && !is_asking && self.types.values().all(has_none_due)
+        let holds_none = self.running == 0 && self.ready == 0 && self.suspects.is_empty();
+        holds_none && !is_asking && self.types.values().all(has_none_due)
     }
 
     /// Whether it was stopped and no unanswered claim can bring more jobs.
@@ -273,6 +283,10 @@ impl Dispatch {
         }
         self.update_backlog(&claim, &claims, changes == self.changes, now);
         for job in claims.jobs {
+            if job.crashes.is_suspect() {
+                self.suspects.add(job, now);
+                continue;
+            }
             self.positions += 1;
             self.ready += 1;
             let position = self.positions;
@@ -353,9 +367,28 @@ impl Dispatch {
         }
     }
 
+    /// Unclaims suspects that have waited too long, and starts the one whose turn it is.
+    fn isolate(&mut self, now: Instant, actions: &mut Vec<Action>) {
+        let overdue = self.suspects.take_overdue(MAX_WAIT, now);
+        if !overdue.is_empty() {
+            overdue.iter().for_each(|job| self.ahead.no_slot_in_time(&job.job_type));
+            self.changed();
+            actions.push(Action::Unclaim(overdue.into_iter().map(|job| job.lease).collect()));
+        }
+        let has_slot = |job: &Claimed| {
+            let state = self.types.get(&job.job_type);
+            self.running < self.capacity.slots && state.is_some_and(|state| state.running < state.limit)
+        };
+        if let Some(job) = self.suspects.poll(self.running, has_slot, now) {
+            self.running += 1;
+            self.state(&job.job_type).running += 1;
+            actions.push(Action::Start(job));
+        }
+    }
+
     /// Starts waiting jobs in the order of their claims while slots are free. Types at their limit are skipped.
     fn start_ready(&mut self, actions: &mut Vec<Action>) {
-        while self.running < self.capacity.slots && self.ready > 0 {
+        while self.running < self.capacity.slots && self.ready > 0 && !self.suspects.blocks_others() {
             let startable = self.types.values_mut().filter(|state| state.running < state.limit);
             let first = startable.filter(|state| !state.ready.is_empty()).min_by_key(|state| state.ready[0].position);
             let Some(state) = first else { return };
@@ -399,6 +432,9 @@ impl Dispatch {
             return;
         }
         self.retry_at = None;
+        if self.suspects.blocks_others() {
+            return self.withdraw(actions);
+        }
         let promising = |state: &TypeState| state.backlog.may_find_job(now);
         let may_find_job = self.types.values().any(|state| state.limit > 0 && promising(state));
         if may_find_job && let Some(claim) = self.wanted(promising) {
@@ -474,7 +510,8 @@ impl Dispatch {
     /// Unclaims waiting jobs and withdraws the parked claim.
     fn shut_down(&mut self, actions: &mut Vec<Action>) {
         let ready = self.types.values_mut().flat_map(|state| state.ready.drain(..));
-        let leases: Vec<Lease> = ready.map(|ready| ready.job.lease).collect();
+        let leases: Vec<Lease> =
+            ready.map(|ready| ready.job).chain(self.suspects.take_all()).map(|job| job.lease).collect();
         self.ready = 0;
         if !leases.is_empty() {
             actions.push(Action::Unclaim(leases));
@@ -485,7 +522,7 @@ impl Dispatch {
 
 #[cfg(test)]
 mod tests {
-    use jobq_queue::{Id, JobRef, Timestamp};
+    use jobq_queue::{Crashes, Id, JobRef, Timestamp};
 
     use super::*;
 
@@ -563,7 +600,33 @@ mod tests {
                 has_started: false,
                 start_by: None,
                 trace_parent: None,
+                crashes: Crashes(0),
             }
+        }
+
+        /// Responds to a claim with jobs of type `a` that were interrupted by this many crashes. Returns the crashes of
+        /// those that start, and the number of the next claim.
+        fn reply_crashed(&mut self, number: u64, crashes: &[u32]) -> (Vec<u32>, Option<u64>) {
+            let jobs = crashes.iter().map(|count| Claimed { crashes: Crashes(*count), ..self.job("a") }).collect();
+            self.take(Event::Claimed(number, Some(Claims { jobs, exhausted: vec![], limited: vec![] })));
+            let (mut started, mut claim) = (Vec::new(), None);
+            for action in self.act() {
+                match action {
+                    Action::Start(job) => started.push(job.crashes.0),
+                    Action::Claim(number, _) => claim = Some(number),
+                    other => panic!("{other:?}"),
+                }
+            }
+            (started, claim)
+        }
+
+        /// A pool that runs one job, and has claimed a suspect that waits for it.
+        fn clearing(crashes: u32) -> Self {
+            let mut pool = Self::new(&[("a", 2)]);
+            let (number, _) = pool.claims();
+            let number = pool.reply_crashed(number, &[1]).1.unwrap();
+            assert_eq!(pool.reply_crashed(number, &[crashes]), (vec![], None));
+            pool
         }
 
         fn end(&mut self, name: &str, took: Duration) {
@@ -619,6 +682,56 @@ mod tests {
 
     fn want<'c>(claim: &'c Claim, name: &str) -> Option<&'c Want> {
         claim.wants.iter().find(|want| want.job_type.as_str() == name)
+    }
+
+    #[test]
+    fn a_suspect_gets_a_head_start_and_never_runs_beside_another() {
+        let mut pool = Pool::new(&[("a", 2)]);
+        let (number, _) = pool.claims();
+        assert_eq!(pool.reply_crashed(number, &[3, 2]), (vec![2], None));
+        pool.now += 1999 * MS;
+        assert!(pool.act().is_empty());
+        assert_eq!(pool.machine.wake_at(pool.now), Some(pool.now + MS));
+        pool.now += MS;
+        let (number, _) = pool.claims();
+        assert_eq!(pool.reply_crashed(number, &[0]).0, [0], "the waiting suspect takes no slot");
+        pool.end("a", POLL.0);
+        pool.take(Event::SuspectEnded);
+        assert!(matches!(&pool.act()[..], [Action::Unclaim(leases), Action::Claim(..)] if leases.len() == 1));
+    }
+
+    #[test]
+    fn a_suspect_starts_before_jobs_of_the_same_claim() {
+        let mut pool = Pool::new(&[("a", 2)]);
+        let (number, _) = pool.claims();
+        assert_eq!(pool.reply_crashed(number, &[0, 2]), (vec![2], None));
+    }
+
+    #[test]
+    fn a_suspect_waits_for_running_jobs_longer_after_each_crash() {
+        for (crashes, millis) in [(2, 2000), (3, 8000), (4, 32_000)] {
+            let mut pool = Pool::clearing(crashes);
+            pool.now += (millis - 1) * MS;
+            assert!(pool.act().is_empty());
+            pool.now += MS;
+            assert_eq!(started(&pool.act()), 1);
+        }
+        let mut pool = Pool::clearing(u32::MAX);
+        pool.end("a", POLL.0);
+        assert!(matches!(pool.act()[..], [Action::Start(_)]));
+    }
+
+    #[test]
+    fn a_waiting_suspect_is_unclaimed_at_shutdown_or_when_its_type_is_gone() {
+        let gone = Capacity { slots: 2, types: BTreeMap::new(), lease: POLL.1, poll: POLL };
+        for event in [Event::Stop, Event::Capacity(gone)] {
+            let mut pool = Pool::clearing(2);
+            pool.take(event);
+            let mut actions = pool.act();
+            pool.now += MAX_WAIT;
+            actions.extend(pool.act());
+            assert!(matches!(actions[..], [Action::Unclaim(_)]), "{actions:?}");
+        }
     }
 
     #[test]

@@ -8,6 +8,7 @@ pub(crate) mod dispatch;
 pub(crate) mod drain;
 pub(crate) mod heartbeat;
 pub(crate) mod hooks;
+pub(crate) mod isolation;
 pub(crate) mod leases;
 pub(crate) mod log_limit;
 pub(crate) mod prefetch;

@@ -23,6 +23,9 @@ const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut machine = Heartbeat::new(options.borrow().lease, SystemTime::now(), Instant::now());
     let lease = options.borrow().lease;
+    // An error is logged, and the loop tries again.
+    _ = reaper::reap(&pool, None).await;
+    pool.recovered.cancel();
     attempts::hold(&pool, lease).await;
     let mut progress_errors = RepeatedError::default();
     loop {

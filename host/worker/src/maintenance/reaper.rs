@@ -44,6 +44,7 @@ pub(crate) async fn reap(pool: &PoolState, expired: Option<Duration>) -> Result<
         let rescued = rescued.inspect_err(|error| pool.store_failed("check for lost jobs", error))?;
         rescued.iter().for_each(|rescued| pool.events.rescued(rescued));
         if !rescued.is_empty() {
+            pool.counted_versions.counted.notify_one();
             pool.wake.notify_one();
         }
         if rescued.len() < BATCH {

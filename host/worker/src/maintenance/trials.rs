@@ -22,6 +22,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+    // The rescue may quarantine the version that crashed the previous daemon.
+    pool.recovered.cancelled().await;
     let mut handlers = pool.handlers.changes();
     let mut machine = Trials::default();
     let mut retry = RetryPause::default();

@@ -51,6 +51,11 @@ impl Dispatcher {
         if let Err(error) = pool.store.register(&pool.worker).await {
             tracing::warn!("if this daemon is killed, its jobs wait for their leases to expire: {error}");
         }
+        if let Some(record) = pool.store.crash_recorder(&pool.worker) {
+            let in_flight = pool.in_flight.clone();
+            jobq_sandbox::on_crash(move |signal| record(in_flight.crash(signal)));
+        }
+        stopping.run_until_cancelled(pool.recovered.cancelled()).await;
         let options = self.options.borrow().clone();
         // Without them, the first claims could exceed a limit.
         stopping.run_until_cancelled(type_limits::publish(&pool, &options)).await;
@@ -194,6 +199,9 @@ impl Dispatcher {
             }
             None => {
                 self.machine.take(Event::NotStarted(job.job_type), Instant::now());
+                if job.crashes.is_suspect() {
+                    self.machine.take(Event::SuspectEnded, Instant::now());
+                }
                 self.perform(Action::Unclaim(vec![job.lease]));
                 self.act();
             }

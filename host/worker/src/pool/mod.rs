@@ -139,6 +139,7 @@ impl Pool {
     pub fn drained(&self) -> impl Future<Output = ()> + Send + use<> {
         let state = self.state.clone();
         async move {
+            state.recovered.cancelled().await;
             // Jobs of a daemon that died may be due.
             if reaper::reap(&state, None).await.is_err() {
                 tracing::warn!("jobs of daemons that died may be left");

@@ -3,6 +3,7 @@
 pub(crate) mod counted_versions;
 pub(crate) mod cpu_runtime;
 pub(crate) mod demand;
+pub(crate) mod in_flight;
 
 use std::fmt;
 use std::sync::atomic::AtomicU64;
@@ -20,6 +21,7 @@ use tokio_util::task::TaskTracker;
 use self::counted_versions::CountedVersions;
 use self::cpu_runtime::CpuRuntime;
 use self::demand::Demand;
+use self::in_flight::InFlight;
 use crate::machine::dispatch::Event;
 use crate::machine::leases::Leases;
 use crate::telemetry::events::JobEvents;
@@ -34,6 +36,7 @@ pub(crate) struct PoolState {
     leases: Mutex<Leases<Arc<AttemptHandle>>>,
     pub(crate) events: Arc<JobEvents>,
     pub(crate) attempts: TaskTracker,
+    pub(crate) in_flight: Arc<InFlight>,
     pub(crate) cpu_runtime: CpuRuntime,
     pub(crate) counted_versions: CountedVersions,
     /// When external workers last asked for jobs.
@@ -65,6 +68,9 @@ pub(crate) struct PoolState {
     pub(crate) written: watch::Sender<()>,
     /// How long the oldest due job of each type had been due at the last poll; `None` before the first.
     pub(crate) oldest_due: watch::Sender<Option<Vec<(String, Duration)>>>,
+    /// Cancelled after the first rescue of dead daemons' jobs. Claims wait for it: a pool that crashed again before
+    /// counting the previous crash would never find the cause.
+    pub(crate) recovered: CancellationToken,
     /// Cancelled when the scheduler has enqueued what was due at the start.
     pub(crate) schedules_ready: CancellationToken,
     pub(crate) dispatcher: mpsc::UnboundedSender<DispatcherMessage>,
@@ -94,6 +100,7 @@ impl PoolState {
             leases: Mutex::default(),
             events: Arc::default(),
             attempts: TaskTracker::new(),
+            in_flight: Arc::default(),
             cpu_runtime: CpuRuntime::default(),
             counted_versions: CountedVersions::default(),
             demand: Demand::default(),
@@ -111,6 +118,7 @@ impl PoolState {
             schedules_changed: Notify::new(),
             written: watch::Sender::default(),
             oldest_due: watch::Sender::default(),
+            recovered: CancellationToken::new(),
             schedules_ready: CancellationToken::new(),
             dispatcher,
             tracer,

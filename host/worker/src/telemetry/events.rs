@@ -161,14 +161,21 @@ impl JobEvents {
 
     /// A job was taken back from a daemon that died or stopped renewing its lease.
     pub(crate) fn rescued(&self, rescued: &Rescued) {
-        if !self.admit_any(Kind::Rescued, None) {
+        let died_in_crash = rescued.status == Status::Dead && rescued.crash_error.is_some();
+        if !died_in_crash && !self.admit_any(Kind::Rescued, None) {
             return;
         }
-        let Rescued { id, job_type, worker, status } = rescued;
+        let Rescued { id, job_type, worker, status, crash_error } = rescued;
         let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
         let (worker, status) = (one_line(worker.as_deref().unwrap_or("unknown")), status.as_str());
-        match rescued.status {
-            Status::Pending => {
+        match (rescued.status, crash_error.as_deref().map(one_line)) {
+            (Status::Dead, Some(error)) => {
+                tracing::warn!(job = %id, "type" = %job_type, %worker, status = %status, error, "job is dead");
+            }
+            (_, Some(error)) => {
+                tracing::warn!(job = %id, "type" = %job_type, %worker, status = %status, error, "job rescued after a crash");
+            }
+            (Status::Pending, None) => {
                 tracing::info!(
                     job = %id, "type" = %job_type, %worker, status = %status,
                     "job rescued: its daemon is gone and never started it"

@@ -26,6 +26,9 @@ const MAX_ERROR: usize = 200;
 /// Running jobs are counted up to here.
 const COUNTED: usize = 100_000;
 
+/// The most running jobs that are read to find suspects. A daemon that isolates one runs nothing else.
+const SAMPLED: usize = 16;
+
 /// Why a job doesn't run, as JSON.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Why {
@@ -84,6 +87,8 @@ struct Facts {
     concurrency: Option<NonZeroU32>,
     /// The running jobs of its type.
     running: usize,
+    /// The most recently started running jobs of any type.
+    latest: Vec<Job>,
 }
 
 impl Facts {
@@ -94,8 +99,10 @@ impl Facts {
         let of_type =
             Filter { states: vec![Status::Running], job_type: Some(job.job_type.clone()), ..Filter::default() };
         let running = store.matching(of_type, COUNTED).await?;
+        let latest = Filter { states: vec![Status::Running], limit: SAMPLED, ..Filter::default() };
+        let latest = store.list(latest).await?.jobs;
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: Timestamp::now(), job, parents, obstacle, daemons, concurrency, running })
+        Ok(Self { now: Timestamp::now(), job, parents, obstacle, daemons, concurrency, running, latest })
     }
 }
 
@@ -118,7 +125,7 @@ impl Reason {
 
 /// The first thing that keeps the job from running.
 fn decide(facts: &Facts) -> Reason {
-    let obstacles = [state, parents, due, service, pause_or_limit, external, slots];
+    let obstacles = [state, parents, due, service, pause_or_limit, external, isolation, slots];
     obstacles.into_iter().find_map(|obstacle| obstacle(facts)).unwrap_or_else(|| next(facts))
 }
 
@@ -156,6 +163,14 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
                 "running",
                 format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it"),
             )
+        }
+        Status::Pending if job.lease_until.is_some() && job.crashes.is_suspect() => {
+            let message = format!(
+                "it was running during {} crashes of the daemon, so it waits until {worker} can run it apart from \
+                 other suspects",
+                job.crashes.0
+            );
+            Reason::new("suspect", message)
         }
         Status::Pending if job.lease_until.is_some() => {
             Reason::new("starting", format!("{worker} has claimed it and is about to start it"))
@@ -259,6 +274,22 @@ fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
     Some(Reason::new("external_worker", message))
 }
 
+/// Every daemon that serves its type is giving a suspect its head start.
+fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
+    let is_isolating = |daemon: &Daemon| {
+        let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
+        // `started_at` is the time of the claim. The wait for other attempts can take as long as the head start.
+        let is_early = |job: &Job| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
+        matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
+    };
+    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    (!serving.is_empty() && serving.into_iter().all(is_isolating)).then(|| {
+        let message = "a job that is suspected of crashing the daemon runs alone for now: \
+                       `jobq list --status running` shows it";
+        Reason::new("isolation", message.to_owned())
+    })
+}
+
 /// The daemons that serve its type are busy.
 fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
@@ -332,14 +363,23 @@ mod tests {
             plugins: vec![plugin("serving", Some("1"))],
         };
         let job = table.jobs().next().unwrap().clone();
-        Facts { now, job, parents: Vec::new(), obstacle: None, daemons: vec![daemon], concurrency: None, running: 0 }
+        Facts {
+            now,
+            job,
+            parents: Vec::new(),
+            obstacle: None,
+            daemons: vec![daemon],
+            concurrency: None,
+            running: 0,
+            latest: Vec::new(),
+        }
     }
 
     type Change = fn(&mut Facts);
 
     #[test]
     fn the_first_obstacle_is_named() {
-        let changes: [(&str, Change); 24] = [
+        let changes: [(&str, Change); 26] = [
             ("next", |_| ()),
             ("completed", |facts| facts.job.status = Status::Completed),
             ("dead", |facts| facts.job.status = Status::Dead),
@@ -347,6 +387,12 @@ mod tests {
             ("running", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-1".into()))),
             ("daemon_gone", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-2".into()))),
             ("starting", |facts| facts.job.lease_until = Some(facts.now)),
+            ("suspect", |facts| (facts.job.lease_until, facts.job.crashes.0) = (Some(facts.now), 2)),
+            ("isolation", |facts| {
+                facts.latest =
+                    vec![Job { worker: Some("web-1".into()), started_at: Some(facts.now), ..facts.job.clone() }];
+                facts.latest[0].crashes.0 = 2;
+            }),
             ("parents", |facts| {
                 let dependency = DependencyState::Waiting;
                 facts.parents = vec![Relative { id: Id::stored("p"), status: Status::Failed, dependency }];

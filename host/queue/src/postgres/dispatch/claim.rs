@@ -22,7 +22,7 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::postgres::db::{claim_position, row};
 use crate::postgres::lifecycle::dependencies;
-use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
+use crate::{Claim, Claimed, Claims, Crashes, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
 
 /// Leases the jobs that the subquery `taken` has locked.
 macro_rules! lease {
@@ -37,7 +37,7 @@ SET status = 'running', lease = job.lease + 1, lease_until = $1, worker = $2, st
 FROM taken WHERE job.seq = taken.seq
 RETURNING job.seq, job.lease, job.id, job.type, job.payload::text, job.attempts, job.max_attempts, job.timeout_ms, job.created_at,
   job.scheduled_at, job.has_steps, taken.started_at IS NOT NULL, job.start_by, job.priority,
-  job.traceparent"#
+  job.traceparent, job.crashes"#
         )
     };
 }
@@ -333,5 +333,6 @@ fn claimed(found: &Row, claim: &Claim) -> Result<Claimed> {
         has_started: found.try_get(11)?,
         start_by: row::optional_instant(found, 12)?,
         trace_parent: row::trace_parent(found, 14)?,
+        crashes: Crashes(row::u32(found, 15)?),
     })
 }

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use super::{attempts, dependencies, enqueue, steps};
+use crate::policy::crash::Verdict;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::row::AnyText;
@@ -39,19 +40,22 @@ SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, 
      excluded.peak_memory_bytes, excluded.digest)
 RETURNING seq"#;
 
+/// A lost attempt, which no worker reports, doesn't clear a suspect.
 const FAIL: &str = r#"
 UPDATE "jobs"
 SET status = $4, scheduled_at = coalesce($5, scheduled_at), completed_at = $6, started_at = $7, attempts = $8,
-    error = $9, lease_until = NULL
+    error = $9, lease_until = NULL, crashes = CASE WHEN $3::text IS NULL THEN crashes ELSE 0 END
 WHERE seq = $1 AND lease = $2 AND status = 'running' AND ($3::text IS NULL OR worker = $3)"#;
 
 const SNOOZE: &str = r#"
-UPDATE "jobs" SET status = 'pending', scheduled_at = $4, started_at = $5, lease_until = NULL
+UPDATE "jobs" SET status = 'pending', scheduled_at = $4, started_at = $5, lease_until = NULL, crashes = 0
 WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#;
 
 const REQUEUE: &str = r#"
 UPDATE "jobs" SET status = 'pending', started_at = $4, lease_until = NULL
 WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#;
+
+const SET_CRASHES: &str = r#"UPDATE "jobs" SET crashes = $2 WHERE seq = $1"#;
 
 /// Restores `started_at` to the last attempt that did start.
 const UNCLAIM: &str = r#"
@@ -161,9 +165,26 @@ pub(crate) async fn snooze(db: &Session, receipt: &Receipt, delay: Duration) -> 
 
 /// running → pending at the same position, for a guest that a shutdown interrupted.
 pub(crate) async fn requeue(db: &Session, receipt: &Receipt) -> Result<AttemptWrite> {
+    requeue_with(db, receipt, None).await
+}
+
+/// running → pending or dead, for an attempt that a crash of its worker interrupted.
+pub(crate) async fn crashed(db: &Session, verdict: &Verdict) -> Result<AttemptWrite> {
+    let Verdict { receipt, error, crashes, .. } = verdict;
+    let written = match verdict.failure() {
+        Some(failure) => fail(db, receipt, &failure).await?,
+        None => requeue_with(db, receipt, Some(error)).await?,
+    };
+    if written == AttemptWrite::Done {
+        db.execute(SET_CRASHES, &[&receipt.lease.job.seq(), &i64::from(crashes.0)]).await?;
+    }
+    Ok(written)
+}
+
+async fn requeue_with(db: &Session, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
     let (seq, token, worker) = row::fence(&receipt.lease);
     let changed = db.execute(REQUEUE, &[&seq, &token, &worker, &attempts::started_at(db, receipt)]).await?;
-    end(db, changed, receipt, Outcome::Requeued, None).await
+    end(db, changed, receipt, Outcome::Requeued, error).await
 }
 
 /// running → pending, as if the jobs had not been claimed. For guests that never started.

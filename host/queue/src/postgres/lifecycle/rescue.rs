@@ -1,5 +1,5 @@
 //! Rescues jobs whose lease has expired, or whose worker on this host has died. They become failed or dead, or pending
-//! if the guest is known not to have started.
+//! if the guest is known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
 //!
 //! Any daemon may run this. Locked rows are skipped until the next run.
 
@@ -13,23 +13,24 @@ use super::end_attempt::FailedAttempt;
 use super::{attempts, end_attempt};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
+use crate::policy::crash::Lost;
 use crate::policy::retry::LossCause;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
 use crate::postgres::fleet::daemons;
-use crate::{Daemon, Id, JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+use crate::{AttemptWrite, Crashes, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Tries, WorkerName};
 
 /// There are as many running jobs as the daemons have slots and have claimed ahead. No daemon grants a lease that ends after `$2`:
 /// the clock was ahead then, and has been set back.
 const EXPIRED: &str = r#"
-SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at FROM "jobs"
+SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes FROM "jobs"
 WHERE status = 'running' AND lease >= 0 AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2)
 ORDER BY lease_until NULLS FIRST LIMIT $3 FOR NO KEY UPDATE SKIP LOCKED"#;
 
 /// The same for the jobs of dead workers.
 const OF_DEAD: &str = r#"
-SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at FROM "jobs"
+SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes FROM "jobs"
 WHERE status = 'running' AND lease >= 0 AND worker = ANY($1) ORDER BY lease_until NULLS FIRST LIMIT $2 FOR NO KEY UPDATE SKIP LOCKED"#;
 
 /// The stopped workers that hold no job. Without proof of its death, a worker may live under another kernel, and announce itself.
@@ -64,13 +65,13 @@ pub(crate) async fn rescue(db: &Session, search: &Search) -> Result<Rescue> {
     let mut rescued = Vec::new();
     if let Some(max_lease) = search.max_lease {
         let (horizon, ahead) = (db.now().before(search.asked.elapsed()), db.now().after(max_lease));
-        let expired = db.all(EXPIRED, &[&horizon, &ahead, &row::number(search.limit)], Lost::read).await?;
+        let expired = db.all(EXPIRED, &[&horizon, &ahead, &row::number(search.limit)], read).await?;
         end(db, search, expired, LossCause::LeaseExpired, &mut rescued).await?;
     }
     let dead: Vec<&str> = search.stopped.iter().filter(|(_, is_dead)| *is_dead).map(|(name, _)| &**name).collect();
     if !dead.is_empty() {
         let limit = row::number(search.limit.saturating_sub(rescued.len()));
-        let lost = db.all(OF_DEAD, &[&dead, &limit], Lost::read).await?;
+        let lost = db.all(OF_DEAD, &[&dead, &limit], read).await?;
         end(db, search, lost, LossCause::WorkerDied, &mut rescued).await?;
     }
     let mut finished = Vec::new();
@@ -101,15 +102,21 @@ async fn end(
 ) -> Result<()> {
     let notes = StartNotes::of(&search.workers);
     for lost in attempts {
+        let crash = notes.inspect(lost.worker.as_deref(), |notes| notes.crash).flatten();
         let status = if notes.exclude(lost.worker.as_deref(), (lost.job.seq(), lost.token)) {
             let worker = WorkerName::new(lost.worker.as_deref().unwrap_or_default());
             end_attempt::unclaim(db, &[Lease { job: lost.job, token: lost.token, worker }]).await?;
             Some(Status::Pending)
+        } else if let Some(verdict) = crash.and_then(|crash| crash.verdict(&lost, &search.policies, db.now())) {
+            if end_attempt::crashed(db, &verdict).await? == AttemptWrite::Done {
+                rescued.push(lost.rescued(verdict.status(), Some(verdict.error)));
+            }
+            continue;
         } else {
             fail(db, &search.policies, &lost, cause).await?
         };
         if let Some(status) = status {
-            rescued.push(Rescued { id: lost.id, job_type: lost.job_type, worker: lost.worker, status });
+            rescued.push(lost.rescued(status, None));
         }
     }
     Ok(())
@@ -134,28 +141,17 @@ async fn fail(db: &Session, policies: &RetryPolicies, lost: &Lost, cause: LossCa
     Ok(Some(next.status()))
 }
 
-struct Lost {
-    job: JobRef,
-    token: i64,
-    id: Id,
-    job_type: String,
-    worker: Option<String>,
-    attempts: u32,
-    max_attempts: Option<u32>,
-    started_at: Option<Timestamp>,
-}
-
-impl Lost {
-    fn read(found: &Row) -> Result<Self> {
-        Ok(Self {
-            job: row::reference(found, 0)?,
-            token: found.try_get(1)?,
-            id: row::id(found, 2)?,
-            job_type: row::text(found, 3)?,
-            worker: row::optional_text(found, 4)?,
-            attempts: row::u32(found, 5)?,
-            max_attempts: row::optional_u32(found, 6)?,
-            started_at: row::optional_instant(found, 7)?,
-        })
-    }
+fn read(found: &Row) -> Result<Lost> {
+    Ok(Lost {
+        job: row::reference(found, 0)?,
+        token: found.try_get(1)?,
+        id: row::id(found, 2)?,
+        job_type: row::text(found, 3)?,
+        worker: row::optional_text(found, 4)?,
+        attempts: row::u32(found, 5)?,
+        max_attempts: row::optional_u32(found, 6)?,
+        started_at: row::optional_instant(found, 7)?,
+        scheduled_at: row::instant(found, 8)?,
+        crashes: Crashes(row::u32(found, 9)?),
+    })
 }

@@ -7,12 +7,13 @@ use crate::OpenMode;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 5] = [
+const MIGRATIONS: [&str; 6] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
     include_str!("0004_function_privileges.sql"),
     include_str!("0005_keys_per_type.sql"),
+    include_str!("0006_crashes.sql"),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);

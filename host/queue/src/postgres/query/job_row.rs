@@ -7,14 +7,14 @@ use crate::postgres::db::row::{
     id, instant, optional_duration, optional_instant, optional_text, optional_u32, reference, status, tags, text,
     trace_parent, u32,
 };
-use crate::{Job, JobSummary, Priority};
+use crate::{Crashes, Job, JobSummary, Priority};
 
 /// The columns that [`job`] reads.
 macro_rules! job_columns {
     () => {
         "seq, id, type, payload::text, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
          completed_at, result, error, created_at, unique_key, lease, lease_until, worker, \
-         progress_percent, progress_message, group_key, tags::text, start_by, unique_until, traceparent"
+         progress_percent, progress_message, group_key, tags::text, start_by, unique_until, traceparent, crashes"
     };
 }
 pub(crate) use job_columns;
@@ -46,6 +46,7 @@ pub(crate) fn job(row: &Row) -> Result<Job> {
         start_by: optional_instant(row, 23)?,
         unique_until: optional_instant(row, 24)?,
         trace_parent: trace_parent(row, 25)?,
+        crashes: Crashes(u32(row, 26)?),
     })
 }
 

@@ -5,14 +5,14 @@ use std::time::Duration;
 use rusqlite::types::{FromSqlError, Type};
 use rusqlite::{Result, Row};
 
-use crate::{Id, Job, JobRef, JobSummary, Lease, Status, Tags, Timestamp, TraceParent};
+use crate::{Crashes, Id, Job, JobRef, JobSummary, Lease, Status, Tags, Timestamp, TraceParent};
 
 /// The columns that [`job`] reads.
 macro_rules! job_columns {
     () => {
         "seq, id, type, payload, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
          completed_at, result, error, created_at, unique_key, lease, lease_until, worker, \
-         progress_percent, progress_message, group_key, tags, start_by, unique_until, traceparent"
+         progress_percent, progress_message, group_key, tags, start_by, unique_until, traceparent, crashes"
     };
 }
 pub(crate) use job_columns;
@@ -44,6 +44,7 @@ pub(crate) fn job(row: &Row<'_>) -> Result<Job> {
         start_by: optional_instant(row, 23)?,
         unique_until: optional_instant(row, 24)?,
         trace_parent: trace_parent(row, 25)?,
+        crashes: Crashes(u32(row, 26)?),
     })
 }
 

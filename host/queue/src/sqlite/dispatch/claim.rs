@@ -20,7 +20,7 @@ use crate::policy::round_robin::{Head, RoundRobin};
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::lifecycle::dependencies;
-use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
+use crate::{Claim, Claimed, Claims, Crashes, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
 
 /// The first job with the next lower priority.
 const NEXT_PRIORITY: &str = r#"
@@ -57,7 +57,8 @@ const MAX_MOVED: usize = 1000;
 const TOLERATED: usize = 16;
 
 const READ: &str = r#"
-SELECT lease, id, payload, attempts, max_attempts, timeout_ms, created_at, scheduled_at, has_steps, started_at, start_by, traceparent FROM "jobs"
+SELECT lease, id, payload, attempts, max_attempts, timeout_ms, created_at, scheduled_at, has_steps, started_at, start_by,
+  traceparent, crashes FROM "jobs"
 WHERE seq = ?1 AND lease < 9223372036854775807"#;
 
 /// Without RETURNING, which buffers in a temporary table and costs more than a read before.
@@ -463,6 +464,7 @@ fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Optio
             has_started: row::optional_instant(row, 9)?.is_some(),
             start_by: row::optional_instant(row, 10)?,
             trace_parent: row::trace_parent(row, 11)?,
+            crashes: Crashes(row::u32(row, 12)?),
         })
     })?;
     let Some(job) = job else { return Ok(None) };

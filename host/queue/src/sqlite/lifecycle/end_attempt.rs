@@ -7,6 +7,7 @@ use std::time::Duration;
 use rusqlite::{Result, params};
 
 use super::{attempts, dependencies, enqueue, steps};
+use crate::policy::crash::Verdict;
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::dispatch::gates;
@@ -19,20 +20,23 @@ SET status = 'completed', completed_at = ?3, started_at = ?4, attempts = ?5, res
     lease_until = NULL
 WHERE seq = ?1 AND lease = ?2 AND worker = ?7 AND status = 'running'"#;
 
+/// A lost attempt, which no worker reports, doesn't clear a suspect.
 const FAIL: &str = r#"
 UPDATE "jobs"
 SET status = ?3, scheduled_at = coalesce(?4, scheduled_at), deferred = coalesce(?4 > ?10, deferred), completed_at = ?5, started_at = ?6, attempts = ?7,
-    error = ?8, lease_until = NULL
+    error = ?8, lease_until = NULL, crashes = CASE WHEN ?9 IS NULL THEN crashes ELSE 0 END
 WHERE seq = ?1 AND lease = ?2 AND status = 'running' AND (?9 IS NULL OR worker = ?9)"#;
 
 const SNOOZE: &str = r#"
 UPDATE "jobs"
-SET status = 'pending', scheduled_at = ?3, deferred = 1, started_at = ?4, lease_until = NULL
+SET status = 'pending', scheduled_at = ?3, deferred = 1, started_at = ?4, lease_until = NULL, crashes = 0
 WHERE seq = ?1 AND lease = ?2 AND worker = ?5 AND status = 'running'"#;
 
 const REQUEUE: &str = r#"
 UPDATE "jobs" SET status = 'pending', started_at = ?3, lease_until = NULL
 WHERE seq = ?1 AND lease = ?2 AND worker = ?4 AND status = 'running'"#;
+
+const SET_CRASHES: &str = r#"UPDATE "jobs" SET crashes = ?2 WHERE seq = ?1"#;
 
 /// Restores `started_at` to the last attempt that did start.
 const UNCLAIM: &str = r#"
@@ -92,10 +96,27 @@ pub(crate) fn snooze(db: &Session<'_>, receipt: &Receipt, delay: Duration) -> Re
 
 /// running → pending at the same position, for a guest that a shutdown interrupted.
 pub(crate) fn requeue(db: &Session<'_>, receipt: &Receipt) -> Result<AttemptWrite> {
+    requeue_with(db, receipt, None)
+}
+
+/// running → pending or dead, for an attempt that a crash of its worker interrupted.
+pub(crate) fn crashed(db: &Session<'_>, verdict: &Verdict) -> Result<AttemptWrite> {
+    let Verdict { receipt, error, crashes, .. } = verdict;
+    let written = match verdict.failure() {
+        Some(failure) => fail(db, receipt, &failure)?,
+        None => requeue_with(db, receipt, Some(error))?,
+    };
+    if written == AttemptWrite::Done {
+        db.execute(SET_CRASHES, (receipt.lease.job.seq(), crashes.0))?;
+    }
+    Ok(written)
+}
+
+fn requeue_with(db: &Session<'_>, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
     let (seq, token, worker) = row::fence(&receipt.lease);
     let started_at = attempts::started_at(db, receipt).as_millis();
     let changed = db.execute(REQUEUE, params![seq, token, started_at, worker])?;
-    end(db, changed, receipt, Outcome::Requeued, None)
+    end(db, changed, receipt, Outcome::Requeued, error)
 }
 
 /// running → pending, as if the jobs had not been claimed. For guests that never started.

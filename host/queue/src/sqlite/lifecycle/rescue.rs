@@ -1,5 +1,5 @@
 //! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest
-//! is known not to have started.
+//! is known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
 //!
 //! [`precheck`] reads the table and the worker files, without the write lock. [`rescue`] writes.
 
@@ -13,17 +13,20 @@ use super::end_attempt::FailedAttempt;
 use super::{attempts, end_attempt};
 use crate::liveness::worker_file::Notes;
 use crate::liveness::workers::{StoppedWorker, Workers};
+use crate::policy::crash::Lost;
 use crate::policy::retry::LossCause;
 use crate::sqlite::db::row;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::fleet::daemons;
-use crate::{Daemon, Id, JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+use crate::{
+    AttemptWrite, Crashes, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName,
+};
 
 /// Running jobs, as [`read`] reads them.
 macro_rules! running {
     ($which:literal) => {
         concat!(
-            r#"SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at FROM "jobs" INDEXED BY "jobs__lease""#,
+            r#"SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes FROM "jobs" INDEXED BY "jobs__lease""#,
             " WHERE status = 'running' AND ",
             $which
         )
@@ -176,6 +179,11 @@ fn leftover(db: &Session<'_>, worker: &str, is_dead: bool) -> Result<Leftover> {
 fn end(db: &Session<'_>, policies: &RetryPolicies, evidence: &Evidence, lost: Lost) -> Result<Option<Rescued>> {
     let worker = lost.worker.as_deref().unwrap_or_default();
     let is_started = evidence.notes.get(worker).is_none_or(|notes| notes.has((lost.job.seq(), lost.token)));
+    let crash = evidence.notes.get(worker).and_then(|notes| notes.crash).filter(|_| is_started);
+    if let Some(verdict) = crash.and_then(|crash| crash.verdict(&lost, policies, db.now())) {
+        let is_ended = end_attempt::crashed(db, &verdict)? == AttemptWrite::Done;
+        return Ok(is_ended.then(|| lost.rescued(verdict.status(), Some(verdict.error))));
+    }
     let status = if is_started {
         let is_dead = evidence.stopped.get(worker) == Some(&true);
         fail(db, policies, &lost, if is_dead { LossCause::WorkerDied } else { LossCause::LeaseExpired })?
@@ -184,7 +192,7 @@ fn end(db: &Session<'_>, policies: &RetryPolicies, evidence: &Evidence, lost: Lo
         end_attempt::unclaim(db, &[lease])?;
         Some(Status::Pending)
     };
-    Ok(status.map(|status| Rescued { id: lost.id, job_type: lost.job_type, worker: lost.worker, status }))
+    Ok(status.map(|status| lost.rescued(status, None)))
 }
 
 fn fail(db: &Session<'_>, policies: &RetryPolicies, lost: &Lost, cause: LossCause) -> Result<Option<Status>> {
@@ -204,17 +212,6 @@ fn fail(db: &Session<'_>, policies: &RetryPolicies, lost: &Lost, cause: LossCaus
     attempts::add(db, &attempt)?;
     db.tally().end_without_receipt(&lost.job_type, Outcome::Lost, db.now());
     Ok(Some(next.status()))
-}
-
-struct Lost {
-    job: JobRef,
-    token: i64,
-    id: Id,
-    job_type: String,
-    worker: Option<String>,
-    attempts: u32,
-    max_attempts: Option<u32>,
-    started_at: Option<Timestamp>,
 }
 
 fn expired(db: &Session<'_>, expiry: Option<Expiry>, limit: usize) -> Result<Vec<Lost>> {
@@ -245,5 +242,7 @@ fn read(row: &Row<'_>) -> Result<Lost> {
         attempts: row::u32(row, 5)?,
         max_attempts: row::optional_u32(row, 6)?,
         started_at: row::optional_instant(row, 7)?,
+        scheduled_at: row::instant(row, 8)?,
+        crashes: Crashes(row::u32(row, 9)?),
     })
 }

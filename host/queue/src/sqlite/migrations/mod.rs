@@ -9,7 +9,7 @@ use crate::model::value::table_name::TableName;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 17] = [
+const MIGRATIONS: [&str; 18] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_deferred.sql"),
     include_str!("0003_constraints.sql"),
@@ -27,6 +27,7 @@ const MIGRATIONS: [&str; 17] = [
     include_str!("0015_traces.sql"),
     include_str!("0016_plugin_files.sql"),
     include_str!("0017_keys_per_type.sql"),
+    include_str!("0018_crashes.sql"),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(17);

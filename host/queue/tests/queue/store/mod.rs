@@ -9,6 +9,7 @@ mod changed;
 mod claim;
 mod close;
 mod complete;
+mod crashes;
 mod daemons;
 mod debounce;
 mod delete_many;

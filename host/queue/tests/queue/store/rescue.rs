@@ -30,8 +30,13 @@ async fn a_lost_attempt_counts_and_is_retried() {
     let watch = queue.other_jobs().await;
     let lost = queue.abandoned(job("work")).await;
     let start = Timestamp::now();
-    let expected =
-        Rescued { id: lost.id.clone(), job_type: "work".into(), worker: Some("tester".into()), status: Status::Failed };
+    let expected = Rescued {
+        id: lost.id.clone(),
+        job_type: "work".into(),
+        worker: Some("tester".into()),
+        status: Status::Failed,
+        crash_error: None,
+    };
     assert_eq!(queue.rescue(9).await, [expected]);
     let stored = queue.job(&lost.id).await;
     assert_eq!((stored.status, stored.attempts, stored.lease_until), (Status::Failed, 1, None));

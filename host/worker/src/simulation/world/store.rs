@@ -131,6 +131,7 @@ impl World<'_> {
         };
         let gone = LostAttempts {
             dead: &dead,
+            crashes: &[],
             max_lease: rescues_expired.then_some(LEASE * reaper::MAX_LEASE_FACTOR),
             limit: usize::MAX,
         };

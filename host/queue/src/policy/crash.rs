@@ -1,0 +1,153 @@
+//! Decides which job is to blame when a worker crashes. Pure: no clock, no I/O.
+//!
+//! Each job counts the crashes that interrupted it. After two it is a suspect, and workers isolate it. A suspect is
+//! guilty if its worker crashes while running nothing else. Every other job is requeued without using an attempt.
+
+use rustix::process::Signal;
+
+use crate::{
+    AttemptFailure, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, RetryPolicies,
+    Status, Timestamp, TrialAttempt, WorkerName,
+};
+
+/// What a worker records as it dies of an abort or a fault. A killed worker records nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Crash {
+    /// The number of the fatal signal.
+    pub signal: i32,
+    /// The suspect that was running, if no other attempt was.
+    pub alone: Option<Suspect>,
+}
+
+/// A running attempt of a suspect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Suspect {
+    /// The job.
+    pub job: JobRef,
+    /// The attempt's fencing token.
+    pub token: i64,
+    /// The plugin version, or `None` for a native handler.
+    pub digest: Option<Digest>,
+}
+
+/// A running job whose worker is gone, as a rescue reads it.
+#[derive(Clone, Debug)]
+pub struct Lost {
+    /// The job's row.
+    pub job: JobRef,
+    /// The attempt's fencing token.
+    pub token: i64,
+    /// The job's id.
+    pub id: Id,
+    /// Its type, as stored.
+    pub job_type: String,
+    /// The worker that held it.
+    pub worker: Option<String>,
+    /// The attempts that it had used before this one.
+    pub attempts: u32,
+    /// Its own limit of attempts.
+    pub max_attempts: Option<u32>,
+    /// When it was claimed.
+    pub started_at: Option<Timestamp>,
+    /// When it was due.
+    pub scheduled_at: Timestamp,
+    /// The crashes that interrupted its earlier attempts.
+    pub crashes: Crashes,
+}
+
+impl Lost {
+    /// Reports that the job was moved to `status`.
+    pub fn rescued(self, status: Status, crash_error: Option<String>) -> Rescued {
+        Rescued { id: self.id, job_type: self.job_type, worker: self.worker, status, crash_error }
+    }
+}
+
+/// How a store must end an interrupted attempt.
+#[derive(Clone, Debug)]
+pub struct Verdict {
+    /// The receipt that the worker couldn't write.
+    pub receipt: Receipt,
+    /// The attempt's error.
+    pub error: String,
+    /// The job's new count. A dead job keeps it, so that a manual retry is isolated too.
+    pub crashes: Crashes,
+    outcome: Outcome,
+}
+
+impl Verdict {
+    /// The failure that makes the job dead, or `None` if the job is to be requeued.
+    pub fn failure(&self) -> Option<AttemptFailure> {
+        let outcome = self.outcome;
+        outcome.is_failure().then(|| AttemptFailure { outcome, error: self.error.clone(), next: Next::Dead })
+    }
+
+    /// The job's new state.
+    pub const fn status(&self) -> Status {
+        if self.outcome.is_failure() { Status::Dead } else { Status::Pending }
+    }
+}
+
+impl Crash {
+    /// Decides what this crash means for one of the jobs that it interrupted.
+    ///
+    /// Returns `None` for a row that no worker can have claimed, such as one with an invalid type.
+    pub fn verdict(&self, lost: &Lost, policies: &RetryPolicies, now: Timestamp) -> Option<Verdict> {
+        let Lost { job, token, attempts, crashes, scheduled_at, started_at, .. } = *lost;
+        let job_type = JobType::parse(&lost.job_type).ok()?;
+        let lease = Lease { job, token, worker: WorkerName::new(lost.worker.as_deref()?) };
+        let was_alone = |suspect: &Suspect| (suspect.job, suspect.token) == (job, token);
+        let guilty = self.alone.filter(|suspect| crashes.is_suspect() && was_alone(suspect));
+        let dead_on = &policies.of(job_type.as_str()).dead_on;
+        let outcome = match guilty {
+            Some(_) => Outcome::Trapped,
+            // This setting promises not to repeat an attempt that was cut off.
+            None if dead_on.contains(&Outcome::Lost) => Outcome::Lost,
+            None => Outcome::Requeued,
+        };
+        let crashes = Crashes(crashes.0.saturating_add(1));
+        let error = self.error(outcome, &lease, crashes);
+        let digest = guilty.and_then(|suspect| suspect.digest);
+        let trial = digest.zip(policies.trial_of(job_type.as_str()).cloned()).map(|(digest, rules)| {
+            Box::new(TrialAttempt { job_type: job_type.clone(), digest, scheduled_at, rules, dead_on: dead_on.clone() })
+        });
+        let receipt = Receipt {
+            lease,
+            job_type,
+            scheduled_at,
+            attempt: attempts.saturating_add(1),
+            duration: now.since(started_at.unwrap_or(now)),
+            fuel: None,
+            peak_memory: None,
+            digest,
+            lines: Vec::new(),
+            drops_steps: false,
+            trial,
+            group_hold: None,
+            trace_parent: None,
+        };
+        Some(Verdict { receipt, error, crashes, outcome })
+    }
+
+    fn error(&self, outcome: Outcome, lease: &Lease, Crashes(crashes): Crashes) -> String {
+        let (signal, worker) = (self.signal_name(), &lease.worker);
+        match outcome {
+            Outcome::Trapped => format!(
+                "this job crashed the daemon ({signal}): it was running during {crashes} crashes, the last time alone\n\
+                 No handler should be able to do that. Please report it as a bug in jobq."
+            ),
+            Outcome::Lost => format!("lost: worker `{worker}` crashed ({signal}), and `dead_on` lists `lost`"),
+            _ => format!("the daemon crashed ({signal}), so this attempt on `{worker}` doesn't count"),
+        }
+    }
+
+    fn signal_name(&self) -> &'static str {
+        match Signal::from_named_raw(self.signal) {
+            Some(Signal::ABORT) => "SIGABRT",
+            Some(Signal::SEGV) => "SIGSEGV",
+            Some(Signal::BUS) => "SIGBUS",
+            Some(Signal::ILL) => "SIGILL",
+            Some(Signal::FPE) => "SIGFPE",
+            _ => "unknown signal",
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! When to start jobs that are suspected of crashing the daemon.
+//!
+//! A pool runs one suspect at a time. A crash only proves guilt if nothing else was running, so the pool first lets its
+//! other attempts finish, and then gives the suspect a [head start](jobq_queue::Crashes::head_start). The head start
+//! also limits the wait, so neither a long neighbour nor a long suspect stalls the pool.
+
+use std::mem;
+use std::time::{Duration, Instant};
+
+use jobq_queue::Claimed;
+
+/// The suspects that a pool has claimed.
+#[derive(Debug, Default)]
+pub(crate) struct Isolation {
+    /// Suspects that wait for their turn, each with the time of its claim. They hold a lease but no slot.
+    waiting: Vec<(Claimed, Instant)>,
+    phase: Phase,
+}
+
+#[derive(Debug, Default)]
+enum Phase {
+    /// It is no suspect's turn.
+    #[default]
+    Idle,
+    /// This suspect waits for the pool's attempts to finish.
+    Clearing { job: Box<Claimed>, until: Instant },
+    /// A suspect has the pool to itself.
+    Alone { until: Instant },
+    /// A suspect runs beside jobs that aren't suspects.
+    Shared,
+}
+
+impl Isolation {
+    /// Adds a suspect that was claimed at `now`.
+    pub(crate) fn add(&mut self, job: Claimed, now: Instant) {
+        self.waiting.push((job, now));
+    }
+
+    /// Returns the suspect to start now, if any. Call [`ended`](Self::ended) after its attempt.
+    ///
+    /// `running` counts the pool's attempts, and `has_slot` says whether a job could start beside them.
+    pub(crate) fn poll(
+        &mut self,
+        running: usize,
+        has_slot: impl Fn(&Claimed) -> bool,
+        now: Instant,
+    ) -> Option<Claimed> {
+        if matches!(self.phase, Phase::Idle) {
+            // Fewest crashes first, so that a long job that is hit again and again doesn't delay the culprits' turns.
+            let startable = self.waiting.iter().enumerate().filter(|(_, (job, _))| has_slot(job));
+            let (index, _) = startable.min_by_key(|(_, (job, _))| job.crashes)?;
+            let (job, _) = self.waiting.remove(index);
+            self.phase = Phase::Clearing { until: now + job.crashes.head_start(), job: Box::new(job) };
+        }
+        let (phase, start) = match mem::take(&mut self.phase) {
+            Phase::Clearing { job, .. } if !has_slot(&job) => {
+                self.add(*job, now);
+                (Phase::Idle, None)
+            }
+            Phase::Clearing { job, .. } if running == 0 => {
+                (Phase::Alone { until: now + job.crashes.head_start() }, Some(*job))
+            }
+            Phase::Clearing { job, until } if now >= until => (Phase::Shared, Some(*job)),
+            Phase::Alone { until } if now >= until => (Phase::Shared, None),
+            phase => (phase, None),
+        };
+        self.phase = phase;
+        start
+    }
+
+    /// The attempt of the suspect that [`poll`](Self::poll) returned is over.
+    pub(crate) fn ended(&mut self) {
+        self.phase = Phase::Idle;
+    }
+
+    /// Whether other jobs must be neither claimed nor started.
+    pub(crate) fn blocks_others(&self) -> bool {
+        matches!(self.phase, Phase::Clearing { .. } | Phase::Alone { .. })
+    }
+
+    /// Whether no suspect is waiting or running.
+    pub(crate) fn is_empty(&self) -> bool {
+        matches!(self.phase, Phase::Idle) && self.waiting.is_empty()
+    }
+
+    /// Between two turns, removes the suspects that were claimed at least `max_wait` ago.
+    ///
+    /// They have to be claimed again, so that current pauses and rate limits apply. Unclaiming them during a turn would
+    /// only bring them back with the next claim.
+    pub(crate) fn take_overdue(&mut self, max_wait: Duration, now: Instant) -> Vec<Claimed> {
+        if !matches!(self.phase, Phase::Idle) {
+            return Vec::new();
+        }
+        self.waiting.extract_if(.., |(_, since)| now >= *since + max_wait).map(|(job, _)| job).collect()
+    }
+
+    /// Removes all suspects that haven't started, for a shutdown.
+    pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Claimed> {
+        let next = if let Phase::Clearing { job, .. } = mem::take(&mut self.phase) { Some(*job) } else { None };
+        self.waiting.drain(..).map(|(job, _)| job).chain(next)
+    }
+
+    /// When [`poll`](Self::poll) or [`take_overdue`](Self::take_overdue) has something to do without another event.
+    pub(crate) fn wake_at(&self, max_wait: Duration) -> Option<Instant> {
+        match self.phase {
+            Phase::Idle => self.waiting.first().map(|(_, since)| *since + max_wait),
+            Phase::Clearing { until, .. } | Phase::Alone { until } => Some(until),
+            Phase::Shared => None,
+        }
+    }
+}
