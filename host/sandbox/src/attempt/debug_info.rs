@@ -1,48 +1,56 @@
 //! File and line of a guest's code, from the debug information (DWARF) in its file.
 //!
 //! wasmtime can look them up too, but it reads everything again for each frame, on a thread that runs other guests.
-//! This module reads it once per trap, on a separate thread and with limits, because the file may be hostile.
+//! This module scans only the line tables, once per trap, so the cost is linear in their size. Following the references in
+//! `.debug_info`, as addr2line does, would let a hostile file have the same table parsed and stored a million times.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::path::Path;
 
-use addr2line::Context;
-use gimli::{Dwarf, EndianSlice, LittleEndian};
+use gimli::{ColumnType, DebugLineOffset, Dwarf, EndianSlice, LineProgramHeader, LineRow, LittleEndian, SectionId};
 use parking_lot::Mutex;
-use wasmparser::{Name, NameSectionReader, Parser, Payload};
+use wasmparser::{Name, NameSectionReader, Parser, Payload, TypeRef};
 
-/// Larger debug information is ignored. An optimised Rust handler has 0.3 MiB, an unoptimised one 4 MiB.
+/// The line tables, and the strings that they can refer to.
+const SECTIONS: [&str; 3] = [".debug_line", ".debug_line_str", ".debug_str"];
+
+/// Debug information is ignored if those sections are larger than this together.
 const MAX_BYTES: usize = 32 << 20;
 
-/// Larger line tables are ignored. Each byte may become a row of 24 bytes in the host's memory.
+/// It is also ignored if the line tables are larger than this.
 const MAX_LINES: usize = 2 << 20;
 
-/// How long the lookup of one trace may take; the remaining frames have no lines.
-const LOOKUP_TIMEOUT: Duration = Duration::from_millis(200);
+/// The maximum length of a file or directory name, in bytes.
+const MAX_NAME: usize = 4 << 10;
+
+type Bytes<'a> = EndianSlice<'a, LittleEndian>;
 
 /// The debug information of the first module of a component that has any.
 pub(crate) struct DebugInfo {
     /// The name of the module, as frames refer to it.
     module: Option<String>,
-    /// The offset of its code section, which DWARF addresses are relative to.
-    code: u64,
+    /// The DWARF address of each function, by index. Imports have none.
+    functions: Vec<Option<usize>>,
     sections: BTreeMap<String, Vec<u8>>,
     /// Limits the memory in use when many guests trap at once.
     one_at_a_time: Mutex<()>,
 }
 
-/// The position of a frame in its file.
+/// The position of a frame. It is relative to the function, because [`instrument`](crate::instrument) moves functions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Address {
     pub(crate) module: Option<String>,
-    pub(crate) offset: Option<u64>,
+    pub(crate) function: u32,
+    pub(crate) offset: Option<usize>,
 }
 
 /// A module while its component is being parsed.
 #[derive(Default)]
 struct Module {
     name: Option<String>,
-    code: u64,
+    /// The offset of its code section, which DWARF addresses are relative to.
+    code: usize,
+    functions: Vec<Option<usize>>,
     sections: BTreeMap<String, Vec<u8>>,
 }
 
@@ -53,8 +61,19 @@ impl DebugInfo {
         for payload in Parser::new(0).parse_all(component) {
             match payload.ok()? {
                 Payload::Version { .. } => open.push(Module::default()),
-                Payload::CodeSectionStart { range, .. } => open.last_mut()?.code = range.start as u64,
-                Payload::CustomSection(section) if section.name().starts_with(".debug_") => {
+                Payload::CodeSectionStart { range, .. } => open.last_mut()?.code = range.start,
+                Payload::ImportSection(imports) => {
+                    let functions = imports
+                        .into_imports()
+                        .map_while(Result::ok)
+                        .filter(|import| matches!(import.ty, TypeRef::Func(_)));
+                    open.last_mut()?.functions.extend(functions.map(|_| None));
+                }
+                Payload::CodeSectionEntry(body) => {
+                    let module = open.last_mut()?;
+                    module.functions.push(Some(body.range().start - module.code));
+                }
+                Payload::CustomSection(section) if SECTIONS.contains(&section.name()) => {
                     open.last_mut()?.sections.insert(section.name().to_owned(), section.data().to_vec());
                 }
                 Payload::CustomSection(section) if section.name() == "name" => {
@@ -78,25 +97,43 @@ impl DebugInfo {
 
     /// The source location of each address, such as `src/lib.rs:12:5`, if known. Empty if `is_wanted` is false by the time
     /// this lookup gets its turn.
-    ///
-    /// Only the line tables are read. The function tree would also show inlined functions, but a hostile file can nest
-    /// them without end.
     pub(crate) fn locations(&self, addresses: &[Address], is_wanted: impl Fn() -> bool) -> Vec<Option<String>> {
         let _alone = self.one_at_a_time.lock();
         if !is_wanted() {
             return Vec::new();
         }
-        let started = Instant::now();
-        let section = |id: gimli::SectionId| {
-            let bytes = self.sections.get(id.name()).map_or(&[][..], Vec::as_slice);
-            Ok::<_, gimli::Error>(EndianSlice::new(bytes, LittleEndian))
+        let in_code = |address: &Address| {
+            let start = self.functions.get(address.function as usize)?.filter(|_| address.module == self.module)?;
+            Some((start + address.offset?) as u64)
         };
-        let Ok(context) = Dwarf::load(section).and_then(Context::from_dwarf) else { return Vec::new() };
-        let known = |address: &Address| {
-            let offset = address.offset.filter(|_| address.module == self.module)?;
-            (started.elapsed() < LOOKUP_TIMEOUT).then(|| look_up(&context, offset.checked_sub(self.code)?))?
-        };
-        addresses.iter().map(known).collect()
+        let mut found = addresses.iter().filter_map(in_code).map(|address| (address, None)).collect();
+        // Whatever precedes a malformed table is still useful.
+        _ = self.scan(&mut found);
+        addresses
+            .iter()
+            .map(|address| found.get(&in_code(address)?)?.clone().filter(|location| !location.is_empty()))
+            .collect()
+    }
+
+    /// Fills in the location of each address in `found`. It is empty if the row has no line.
+    fn scan(&self, found: &mut BTreeMap<u64, Option<String>>) -> gimli::Result<()> {
+        let section = |id: SectionId| Bytes::new(self.sections.get(id.name()).map_or(&[], Vec::as_slice), LittleEndian);
+        let dwarf = Dwarf::load(|id| gimli::Result::Ok(section(id)))?;
+        let mut offset = 0;
+        while offset < section(SectionId::DebugLine).len() {
+            let program = dwarf.debug_line.program(DebugLineOffset(offset), 4, None, None)?;
+            offset += usize::from(program.header().format().initial_length_size()) + program.header().unit_length();
+            let (mut rows, mut previous) = (program.rows(), None::<LineRow>);
+            while let Some((header, row)) = rows.next_row()? {
+                if let Some(start) = previous.filter(|start| start.address() < row.address()) {
+                    for (_, location) in found.range_mut(start.address()..row.address()) {
+                        location.get_or_insert_with(|| describe(&dwarf, header, &start).unwrap_or_default());
+                    }
+                }
+                previous = (!row.end_sequence()).then_some(*row);
+            }
+        }
+        Ok(())
     }
 }
 
@@ -107,13 +144,20 @@ impl Module {
         if bytes > MAX_BYTES || lines > MAX_LINES {
             return None;
         }
-        let Self { name, code, sections } = self;
-        Some(DebugInfo { module: name, code, sections, one_at_a_time: Mutex::new(()) })
+        let Self { name, functions, sections, .. } = self;
+        Some(DebugInfo { module: name, functions, sections, one_at_a_time: Mutex::new(()) })
     }
 }
 
-fn look_up(context: &Context<EndianSlice<'_, LittleEndian>>, address: u64) -> Option<String> {
-    let location = context.find_location(address).ok()??;
-    let (file, line) = (location.file?, location.line?);
-    Some(location.column.map_or(format!("{file}:{line}"), |column| format!("{file}:{line}:{column}")))
+fn describe<'a>(dwarf: &Dwarf<Bytes<'a>>, header: &LineProgramHeader<Bytes<'a>>, row: &LineRow) -> Option<String> {
+    let text = |value| {
+        dwarf.attr_line_string(value).ok().filter(|text| text.len() <= MAX_NAME).map(|text| text.to_string_lossy())
+    };
+    let (file, line) = (row.file(header)?, row.line()?);
+    let directory = file.directory(header).and_then(text).unwrap_or_default();
+    let path = Path::new(&*directory).join(&*text(file.path_name())?);
+    Some(match row.column() {
+        ColumnType::Column(column) => format!("{}:{line}:{column}", path.display()),
+        ColumnType::LeftEdge => format!("{}:{line}", path.display()),
+    })
 }

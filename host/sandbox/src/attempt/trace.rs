@@ -90,7 +90,8 @@ async fn locations(addresses: Vec<Address>, debug_info: Arc<DebugInfo>) -> Vec<O
 fn addresses(backtrace: &WasmBacktrace) -> Vec<Address> {
     let address = |frame: &FrameInfo| Address {
         module: frame.module().name().map(str::to_owned),
-        offset: frame.module_offset().map(|offset| offset as u64),
+        function: frame.func_index(),
+        offset: frame.func_offset(),
     };
     backtrace.frames().iter().map(address).collect()
 }
