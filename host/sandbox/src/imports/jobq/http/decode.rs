@@ -12,6 +12,9 @@ const STEP: usize = 64 << 10;
 /// Bytes of the input that the brotli decoder buffers.
 const BUFFER: usize = 4 << 10;
 
+/// The first byte of a brotli stream that may ask for a 1 GiB window. RFC 7932 doesn't allow it, but the decoder does.
+const LARGE_WINDOW: u8 = 0x11;
+
 /// Why a body can't be decoded.
 pub(super) enum DecodeError {
     /// It is larger than the limit.
@@ -29,8 +32,9 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
         return Ok(Vec::new());
     }
     let (name, mut decoder): (_, Box<dyn Read + Send>) = match encoding.as_str() {
-        "gzip" | "x-gzip" => ("gzip", Box::new(flate2::read::MultiGzDecoder::new(io::Cursor::new(body)))),
-        "br" => ("brotli", Box::new(brotli_decompressor::Decompressor::new(io::Cursor::new(body), BUFFER))),
+        "gzip" | "x-gzip" => ("gzip", Box::new(flate2::read::MultiGzDecoder::new(Paced::new(body)))),
+        "br" if body[0] == LARGE_WINDOW => return Err(DecodeError::Malformed("brotli")),
+        "br" => ("brotli", Box::new(brotli_decompressor::Decompressor::new(Paced::new(body), BUFFER))),
         _ => return Ok(body.into()),
     };
     let mut decoded = Vec::new();
@@ -40,6 +44,7 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
             Ok(0) => break,
             Ok(read) if decoded.len() + read > max => return Err(DecodeError::TooLarge),
             Ok(read) => decoded.extend_from_slice(&buffer[..read]),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             Err(_) => return Err(DecodeError::Malformed(name)),
         }
         tokio::task::yield_now().await;
@@ -47,4 +52,71 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
     headers.remove(CONTENT_ENCODING);
     headers.remove(CONTENT_LENGTH);
     Ok(decoded)
+}
+
+/// Interrupts a decoder after each piece of input. Otherwise, input that decodes to nothing would be one long call.
+struct Paced {
+    rest: Bytes,
+    is_paused: bool,
+}
+
+impl Paced {
+    fn new(rest: Bytes) -> Self {
+        Self { rest, is_paused: false }
+    }
+}
+
+impl Read for Paced {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if std::mem::take(&mut self.is_paused) {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
+        let piece = self.rest.split_to(buffer.len().min(BUFFER).min(self.rest.len()));
+        buffer[..piece.len()].copy_from_slice(&piece);
+        self.is_paused = !self.rest.is_empty();
+        Ok(piece.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+    use std::pin::pin;
+    use std::task::{Context, Poll, Waker};
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::*;
+
+    /// Returns the decoded body, and how often decoding yielded.
+    fn run(encoding: &str, body: Vec<u8>) -> (Option<Vec<u8>>, usize) {
+        let mut headers = HeaderMap::from_iter([(CONTENT_ENCODING, encoding.parse().unwrap())]);
+        let mut decoding = pin!(decode(&mut headers, body.into(), 1 << 20));
+        let poll = |yields| match decoding.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(result) => Some((result.ok(), yields)),
+            Poll::Pending => None,
+        };
+        (0..).find_map(poll).unwrap()
+    }
+
+    fn gzip(data: &[u8]) -> Vec<u8> {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(data).unwrap();
+        encoder.finish().unwrap()
+    }
+
+    #[test]
+    fn empty_gzip_members_do_not_block_the_thread() {
+        let data: Vec<u8> = (0..50_000_u32).flat_map(|n| n.wrapping_mul(n).to_le_bytes()).collect();
+        let empty = gzip(b"").repeat(5_000);
+        assert!(run("gzip", empty.clone()).1 > 20);
+        assert_eq!(run("gzip", [empty, gzip(&data)].concat()).0, Some(data));
+    }
+
+    #[test]
+    fn large_window_brotli_is_refused() {
+        assert_eq!(run("br", vec![0x06]).0, Some(Vec::new()));
+        assert_eq!(run("br", vec![LARGE_WINDOW, 0xde]).0, None);
+    }
 }
