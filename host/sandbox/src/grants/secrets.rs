@@ -12,9 +12,15 @@ pub const MIN_SECRET_LEN: usize = 8;
 /// Bytes of the longest secret.
 pub const MAX_SECRET_LEN: usize = 8 << 10;
 
-/// The most verbose levels at which a program may log these libraries, as directives for tracing's `Targets`. At lower
-/// levels they log the arguments of a guest's calls, including secrets.
-pub const LOG_BOUNDS: [&str; 2] = ["wasmtime_wasi=info", "wasmtime_wasi_http=info"];
+/// Directives for tracing's `Targets` that a program must apply on top of its own log filter.
+///
+/// These libraries log on a guest's behalf. The guest could flood the log, and their lines can contain its secrets.
+pub const LOG_BOUNDS: [&str; 3] = ["wasmtime_wasi=off", "wiggle=off", "h2=off"];
+
+/// The punctuation that common URL encoders leave as it is: none, PHP's `urlencode`, RFC 3986, Python's `quote`, HTML
+/// forms, `encodeURIComponent`, Go's `PathEscape` and `encodeURI`.
+const UNESCAPED_IN_URLS: [&str; 8] =
+    ["", "-_.", "-_.~", "-_.~/", "-_.*", "-_.~!*'()", "-_.~$&+=:@", "-_.~!*'();,/?:@&=+$#"];
 
 /// A value that `Debug` doesn't show.
 #[derive(Clone, PartialEq, Eq)]
@@ -137,6 +143,7 @@ fn longest_prefix_at_end(form: &[u8], text: &[u8]) -> usize {
 }
 
 /// The value itself, each of its lines (stderr is kept by line), and each of these in all its JSON spellings.
+/// The value is also matched when it is percent-encoded.
 fn forms_of(name: &str, value: &str) -> Vec<Form> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
@@ -151,9 +158,19 @@ fn forms_of(name: &str, value: &str) -> Vec<Form> {
         // Lower case as the host of a URL.
         texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
     }
+    for unescaped in UNESCAPED_IN_URLS {
+        let upper = in_url(value, unescaped, |byte| format!("%{byte:02X}"));
+        let lower = in_url(value, unescaped, |byte| format!("%{byte:02x}"));
+        texts.extend([upper.replace("%20", "+"), lower.replace("%20", "+"), upper, lower]);
+    }
     texts.sort();
     texts.dedup();
     texts.into_iter().map(|text| Form { text, name: name.to_owned() }).collect()
+}
+
+fn in_url(text: &str, unescaped: &str, escape: impl Fn(u8) -> String) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || unescaped.as_bytes().contains(&byte);
+    text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { escape(byte) }).collect()
 }
 
 fn in_json(text: &str) -> String {
@@ -256,5 +273,20 @@ mod tests {
         let none = Secrets::default();
         assert!(none.is_empty() && [].into_iter().collect::<Secrets>().is_empty());
         assert_eq!(none.redact("text".into()), "text");
+    }
+
+    #[test]
+    fn percent_encoded_secrets_are_redacted() {
+        let secrets: Secrets = [("KEY".to_owned(), Secret::new("Ab/c+d=e f~*é"))].into_iter().collect();
+        for (encoder, encoded) in [
+            ("quote", "Ab/c%2Bd%3De%20f~%2A%C3%A9"),
+            ("quote_plus", "Ab%2Fc%2Bd%3De+f~%2A%C3%A9"),
+            ("encodeURIComponent", "Ab%2Fc%2Bd%3De%20f~*%C3%A9"),
+            ("encodeURI", "Ab/c+d=e%20f~*%C3%A9"),
+            ("URLSearchParams", "Ab%2Fc%2Bd%3De+f%7E*%C3%A9"),
+            ("lower case", "Ab%2fc%2bd%3de+f~%2a%c3%a9"),
+        ] {
+            assert_eq!(secrets.redact(format!("?key={encoded}&x")), "?key=[secret KEY]&x", "{encoder}");
+        }
     }
 }
