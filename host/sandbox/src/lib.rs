@@ -3,9 +3,9 @@
 //! Each attempt gets a fresh instance, with [`Limits`] on time, fuel, memory and output, and access to nothing but its
 //! [`Grants`]. This crate is independent of the queue.
 //!
-//! Start with [`Sandbox`]. To run a `.wasm` file, convert it with [`componentize`], compile it for [`Sandbox::engine`],
-//! and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`] and returns an
-//! [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
+//! Start with [`Sandbox`]. To run a `.wasm` file, convert it with [`componentize`] and [`instrument`], compile it for
+//! [`Sandbox::engine`], and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`] and
+//! returns an [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
 //!
 //! [`plugins`] loads a whole directory, with caching and hot reloading.
 
@@ -27,14 +27,17 @@ pub use self::attempt_handle::{AttemptHandle, Line, Source};
 pub use self::engine::code_settings::CodeSettings;
 pub use self::engine::crash_handler::{install_crash_handler, on_crash};
 pub use self::engine::{EngineError, Sandbox, SandboxOptions, wasmtime_version};
+pub use self::grants::header::{SecretHeader, SecretHeaderError};
 pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError};
 pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 pub use self::grants::tcp::{TcpGrant, TcpGrantError};
 pub use self::grants::{DirGrant, Grants};
 pub use self::imports::network::{NetworkOptions, Resolver, SystemResolver};
+pub use self::limits::disk::DiskReserve;
 pub use self::limits::{Limits, Metering};
 pub use self::load::componentize::componentize;
 pub use self::load::error::LoadError;
+pub use self::load::instrument::instrument;
 pub use self::load::metadata::{Form, Metadata, Tool};
 pub use self::load::plugin::{Interface, Plugin};
 pub use self::services::Services;

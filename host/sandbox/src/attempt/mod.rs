@@ -1,7 +1,9 @@
 //! One run of a guest, from instantiation to its outcome.
 
 pub(crate) mod call;
+mod checkpoint;
 pub(crate) mod debug_info;
+mod dirs;
 pub(crate) mod outcome;
 pub(crate) mod run;
 pub(crate) mod state;

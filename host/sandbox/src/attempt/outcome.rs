@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use thiserror::Error;
+use wasmtime::component::ResourceTableError;
 use wasmtime::{Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 
@@ -12,7 +13,8 @@ use super::call::Kind;
 use super::trace;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
 use crate::grants::secrets::Secrets;
-use crate::limits::memory::Memory;
+use crate::limits::memory::{HostMemoryExceeded, Memory};
+use crate::limits::write::WriteRefused;
 use crate::limits::{Limits, host_shortage};
 use crate::output::{Output, Stdout};
 
@@ -25,7 +27,7 @@ pub struct AttemptReport {
     pub duration: Duration,
     /// Fuel used; `None` if it isn't counted, or if the guest was interrupted while it computed, which leaves it unknown.
     pub fuel: Option<u64>,
-    /// Peak of all memories and tables together, in bytes.
+    /// The peak of what counts against [`Limits::memory`], in bytes.
     pub peak_memory: u64,
 }
 
@@ -116,7 +118,7 @@ impl Interrupt {
         match self {
             Self::Stopped => GuestOutcome::Stopped,
             Self::Deadline => GuestOutcome::TimedOut(
-                "opening the directories granted by `dirs` took longer than the time limit".into(),
+                "opening the directories granted by `dirs` took longer than `timeout`; the file system may be unresponsive".into(),
             ),
         }
     }
@@ -131,6 +133,8 @@ impl Interrupt {
 pub(crate) struct EndedAttempt<'a> {
     pub(crate) kind: Kind,
     pub(crate) limits: &'a Limits,
+    /// The number of handles that the guest could hold.
+    pub(crate) handles: usize,
     pub(crate) memory: &'a Memory,
     pub(crate) output: &'a Output,
     /// The stack at the moment it ended, one line a frame.
@@ -203,6 +207,9 @@ impl EndedAttempt<'_> {
                 (Kind::Handler, status) => self.handler_exited(status),
             };
         }
+        if let Some(outcome) = self.host_limit(error) {
+            return outcome;
+        }
         if host_shortage::stopped_guest(error) {
             return GuestOutcome::HostShortage(format!("the host had no room for the guest: {error:#}"));
         }
@@ -223,18 +230,35 @@ impl EndedAttempt<'_> {
         }
     }
 
+    /// Returns the outcome if the guest reached a limit on host resources.
+    fn host_limit(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
+        let (cause, frames) = (error.root_cause(), self.frames);
+        if error.is::<HostMemoryExceeded>() {
+            Some(GuestOutcome::OutOfMemory(format!("{cause}{frames}")))
+        } else if error.is::<WriteRefused>() {
+            Some(GuestOutcome::failed(format!("{cause}{frames}")))
+        } else if matches!(error.downcast_ref(), Some(ResourceTableError::Full)) {
+            Some(GuestOutcome::Trapped(format!(
+                "it reached the fixed limit of {} open handles; close files, streams and timers after use{frames}",
+                self.handles
+            )))
+        } else {
+            None
+        }
+    }
+
     fn timed_out(&self) -> GuestOutcome {
         let limit = jobq_duration::format(self.limits.timeout);
         let location = match self.frames {
             "" => " while it waited in a call to the host".into(),
             frames => format!(":{frames}"),
         };
-        GuestOutcome::TimedOut(format!("it reached its time limit of {limit}{location}"))
+        GuestOutcome::TimedOut(format!("it reached its time limit of {limit} (`timeout`){location}"))
     }
 
     fn out_of_fuel(&self) -> GuestOutcome {
         let limit = self.limits.fuel.unwrap_or(u64::MAX);
-        GuestOutcome::OutOfFuel(format!("it used up its fuel of {limit}:{}", self.frames))
+        GuestOutcome::OutOfFuel(format!("it used up its fuel of {limit} (`fuel`):{}", self.frames))
     }
 
     /// A handler that called `exit` instead of returning.

@@ -4,15 +4,17 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use wasmtime::{Store, StoreContextMut, UpdateDeadline};
+use wasmtime::Store;
+use wasmtime_wasi::WasiView as _;
 
 use super::call::Call;
 use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn, Interrupt};
 use super::state::{Host, Times};
-use super::{trace, wasi};
+use super::{checkpoint, dirs, trace, wasi};
 use crate::attempt_handle::AttemptHandle;
 use crate::engine::Sandbox;
 use crate::grants::{DirGrant, Grants};
+use crate::imports::files::gate::FileGate;
 use crate::imports::http::max_request;
 use crate::imports::preview1;
 use crate::limits::{Limits, Metering};
@@ -56,17 +58,25 @@ impl Sandbox {
         let (enqueued_at, scheduled_at) = (call.enqueued_at, call.scheduled_at);
         let times = Times { enqueued_at, scheduled_at, started_at: SystemTime::now() };
         let trace_parent = call.trace_parent.clone();
-        let (wasi, job) = wasi::builder(plugin.kind(), call, grants, &output);
+        let (mut wasi, job) = wasi::builder(plugin.kind(), call, grants, &output);
+        let mut files = FileGate::default();
+        if !grants.dirs.is_empty() {
+            let opening = Box::pin(dirs::open_granted(self, wasi, gate.job_type(), &grants.dirs, limits));
+            (wasi, files) = match until(deadline, output.handle(), opening).await {
+                Ok(Ok(opened)) => opened,
+                Ok(Err(outcome)) => return AttemptReport::not_started(outcome),
+                Err(interrupt) => return AttemptReport::not_started(interrupt.while_opening_dirs()),
+            };
+        }
         let root = self.root_of(plugin, grants);
-        let opening = pin!(wasi::open_dirs(wasi, &grants.dirs, root.as_ref()));
-        let wasi = match until(deadline, output.handle(), opening).await {
-            Ok(Ok(wasi)) => wasi,
-            Ok(Err(outcome)) => return AttemptReport::not_started(outcome),
-            Err(interrupt) => return AttemptReport::not_started(interrupt.while_opening_dirs()),
-        };
-        let network = Arc::clone(&self.network);
+        if let Some(Err(outcome)) = root.as_ref().map(|root| dirs::open(&mut wasi, root)) {
+            return AttemptReport::not_started(outcome);
+        }
+        let mut wasi = wasi.build_p1();
+        wasi.ctx().table.set_max_capacity(self.handles);
+        let (network, ticks) = (Arc::clone(&self.network), self.ticker.subscribe());
         let mut host =
-            Host::new(wasi, self.handles, network, limits, grants, Arc::clone(&output), gate, steps, times, deadline);
+            Host::new(wasi, files, network, limits, grants, Arc::clone(&output), gate, steps, times, deadline, ticks);
         host.http.continue_trace(trace_parent.as_deref());
         if plugin.is_core_module() {
             preview1::add_dirs(&mut host.denials, &grants.dirs, root.is_some());
@@ -82,7 +92,7 @@ impl Sandbox {
             Ok(_) => String::new(),
             Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
-        report(plugin, limits, duration, &store, &output, result, &frames)
+        report(plugin, limits, duration, &store, self.handles, result, &frames)
     }
 
     /// The empty root directory of a program that is a core module, if no other is granted.
@@ -120,8 +130,7 @@ fn store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
         // Only fails on an engine that counts no fuel; the guest would then end at once as out of fuel.
         _ = store.set_fuel(limits.fuel.unwrap_or(u64::MAX));
     }
-    store.set_epoch_deadline(1);
-    store.epoch_deadline_callback(on_tick);
+    checkpoint::install(&mut store);
     store
 }
 
@@ -133,21 +142,8 @@ fn max_copy(plugin: &Plugin, limits: &Limits) -> usize {
         return limits.memory;
     }
     let largest = [follow_ups::MAX_BYTES, limits.max_result, max_request(limits).saturating_mul(2)];
-    largest.into_iter().fold(0, usize::max).saturating_add(EXTRA_COPY)
-}
-
-/// Called at every tick that a guest computes through: interrupts it, or yields to other tasks.
-fn on_tick(store: StoreContextMut<'_, Host>) -> wasmtime::Result<UpdateDeadline> {
-    let host = store.data();
-    host.output.handle().tick();
-    if host.output.handle().is_stopped() {
-        return Err(Interrupt::Stopped.into());
-    }
-    if Instant::now() >= host.deadline {
-        return Err(Interrupt::Deadline.into());
-    }
-    // The plain `Yield` wakes itself at once and starves the timers and sockets of the runtime.
-    Ok(UpdateDeadline::YieldCustom(1, Box::pin(tokio::task::yield_now())))
+    // The items of a list may overlap in guest memory, so a copy can be far larger than its source.
+    largest.into_iter().fold(0, usize::max).min(limits.memory.saturating_mul(2)).saturating_add(EXTRA_COPY)
 }
 
 fn report(
@@ -155,14 +151,16 @@ fn report(
     limits: &Limits,
     duration: Duration,
     store: &Store<Host>,
-    output: &Output,
+    handles: usize,
     result: wasmtime::Result<GuestReturn>,
     frames: &str,
 ) -> AttemptReport {
     let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
     let host = store.data();
-    let outcome = EndedAttempt { kind: plugin.kind(), limits, memory: &host.memory, output, frames }.outcome(result);
+    let output = &host.output;
+    let outcome =
+        EndedAttempt { kind: plugin.kind(), limits, handles, memory: &host.memory, output, frames }.outcome(result);
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
     if matches!(outcome, GuestOutcome::TimedOut(_)) {

@@ -9,13 +9,16 @@ use wasmtime_wasi::sockets::WasiSocketsCtxView;
 use wasmtime_wasi::{WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
+use crate::engine::ticker::Ticks;
 use crate::grants::{DirGrant, Grants};
-use crate::imports::files::Files;
+use crate::imports::files::descriptor::Files;
+use crate::imports::files::gate::FileGate;
+use crate::imports::host_memory;
 use crate::imports::http::HttpGate;
 use crate::imports::network::Network;
 use crate::imports::sockets::{SocketGate, Sockets};
 use crate::limits::Limits;
-use crate::limits::memory::Memory;
+use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::output::Output;
 use crate::output::denials::Denials;
 use crate::services::follow_ups::FollowUpGate;
@@ -28,6 +31,7 @@ pub(crate) struct Host {
     http_ctx: WasiHttpCtx,
     pub(crate) http: HttpGate,
     pub(crate) sockets: SocketGate,
+    pub(crate) files: FileGate,
     dirs: Vec<DirGrant>,
     pub(crate) denials: Denials,
     pub(crate) memory: Memory,
@@ -38,6 +42,9 @@ pub(crate) struct Host {
     pub(crate) limits: Limits,
     /// When the time limit ends.
     pub(crate) deadline: Instant,
+    pub(super) ticks: Ticks,
+    /// The number of host calls so far. Wraps around.
+    pub(super) calls: u32,
 }
 
 /// Instants of the job and of its attempt, by the system's clock.
@@ -50,8 +57,8 @@ pub(crate) struct Times {
 impl Host {
     #[expect(clippy::too_many_arguments, reason = "each is a part of the state, and there is one caller")]
     pub(crate) fn new(
-        mut wasi: WasiP1Ctx,
-        handles: usize,
+        wasi: WasiP1Ctx,
+        files: FileGate,
         network: Arc<Network>,
         limits: &Limits,
         grants: &Grants,
@@ -60,14 +67,15 @@ impl Host {
         steps: StepGate,
         times: Times,
         deadline: Instant,
+        ticks: Ticks,
     ) -> Self {
-        wasi.ctx().table.set_max_capacity(handles);
         let sockets = SocketGate::new(Arc::clone(&network), grants, limits, gate.job_type(), Arc::clone(&output));
         Self {
             wasi,
             http_ctx: HttpGate::context(),
             sockets,
             http: HttpGate::new(network, grants, limits, deadline, gate.job_type(), Arc::clone(&output)),
+            files,
             dirs: grants.dirs.clone(),
             denials: Denials::new(grants.secrets.clone()),
             memory: Memory::new(limits.memory),
@@ -77,13 +85,20 @@ impl Host {
             times,
             limits: limits.clone(),
             deadline,
+            ticks,
+            calls: 0,
         }
+    }
+
+    /// Counts what the host now holds for the guest against its memory limit.
+    pub(super) fn measure_memory(&mut self) -> Result<(), HostMemoryExceeded> {
+        self.memory.set_host_bytes(host_memory::estimate(self.wasi.ctx().table, self.http.open_requests()))
     }
 
     pub(crate) fn files(&mut self) -> Files<'_> {
         let WasiCtxView { ctx, table } = self.wasi.ctx();
         let inner = WasiFilesystemCtxView { ctx: ctx.filesystem(), table };
-        Files { inner, dirs: &self.dirs, denials: &mut self.denials }
+        Files { inner, gate: &mut self.files, dirs: &self.dirs, denials: &mut self.denials }
     }
 
     pub(crate) fn sockets(&mut self) -> Sockets<'_> {

@@ -2,21 +2,15 @@
 
 use std::sync::Arc;
 
-use wasmtime_wasi::p1::WasiP1Ctx;
+use wasmtime_wasi::WasiCtxBuilder;
 use wasmtime_wasi::p2::pipe::MemoryInputPipe;
-use wasmtime_wasi::{FsPerms, WasiCtxBuilder};
 
 use super::call::{Call, Kind};
-use super::outcome::GuestOutcome;
 use crate::attempt_handle::Source;
 use crate::bindings::jobq::handler::types::Job;
-use crate::grants::{DirGrant, Grants};
-use crate::limits::host_shortage::is_shortage;
+use crate::grants::Grants;
 use crate::output::Output;
 use crate::output::sink::Sink;
-
-/// Random bytes that a guest may ask for at once; they are generated in the host's memory.
-const MAX_RANDOM: u64 = 8 << 20;
 
 /// The environment variables that describe the job to a program.
 const JOB_VARIABLES: [&str; 4] = ["JOBQ_JOB_ID", "JOBQ_JOB_TYPE", "JOBQ_ATTEMPT", "JOBQ_MAX_ATTEMPTS"];
@@ -28,7 +22,7 @@ const TRACE_VARIABLE: &str = "TRACEPARENT";
 /// A handler gets its job as an argument, which is returned; a program gets it through stdin and environment.
 pub(crate) fn builder(kind: Kind, call: Call, grants: &Grants, output: &Arc<Output>) -> (WasiCtxBuilder, Option<Job>) {
     let mut wasi = WasiCtxBuilder::new();
-    wasi.allow_tcp(false).allow_udp(false).max_random_size(MAX_RANDOM);
+    wasi.allow_tcp(false).allow_udp(false);
     wasi.stdout(Sink { output: Arc::clone(output), source: Source::Stdout });
     wasi.stderr(Sink { output: Arc::clone(output), source: Source::Stderr });
     let plain = grants.env.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -58,37 +52,4 @@ fn set_env<'a>(wasi: &mut WasiCtxBuilder, env: impl Iterator<Item = (&'a str, &'
     for (name, value) in env {
         wasi.env(name, value);
     }
-}
-
-/// Opens the granted directories on a blocking thread, because a dead file system can hang; `root` is ours and can't.
-pub(crate) async fn open_dirs(
-    mut wasi: WasiCtxBuilder,
-    dirs: &[DirGrant],
-    root: Option<&DirGrant>,
-) -> Result<WasiP1Ctx, GuestOutcome> {
-    if !dirs.is_empty() {
-        let dirs = dirs.to_vec();
-        let opening = tokio::task::spawn_blocking(move || {
-            dirs.iter().try_for_each(|dir| open(&mut wasi, dir))?;
-            Ok(wasi)
-        });
-        let crashed = |error| GuestOutcome::failed(format!("cannot open the directories granted by `dirs`: {error}"));
-        wasi = opening.await.unwrap_or_else(|error| Err(crashed(error)))?;
-    }
-    if let Some(root) = root {
-        open(&mut wasi, root)?;
-    }
-    Ok(wasi.build_p1())
-}
-
-fn open(wasi: &mut WasiCtxBuilder, dir: &DirGrant) -> Result<(), GuestOutcome> {
-    let permissions = if dir.write { FsPerms::ReadWrite } else { FsPerms::ReadOnly };
-    let opened = wasi.preopened_dir(&dir.host, &dir.guest, permissions);
-    opened.map(drop).map_err(|error| cannot_open(dir, &error))
-}
-
-fn cannot_open(dir: &DirGrant, error: &wasmtime::Error) -> GuestOutcome {
-    let dir = dir.host.display();
-    let message = format!("cannot open the directory `{dir}` granted by `dirs` in jobq.toml: {error:#}");
-    if is_shortage(error.as_ref()) { GuestOutcome::HostShortage(message) } else { GuestOutcome::failed(message) }
 }

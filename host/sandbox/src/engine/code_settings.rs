@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel, WasmBacktraceDetails};
 
-/// Which components [`componentize`](crate::componentize) makes of core modules. Compiled code is cached by the digest of the
-/// file, so the cache must know when they change.
-const COMPONENTIZE: u32 = 3;
+/// The version of [`componentize`](crate::componentize) and [`instrument`](crate::instrument). Compiled code is cached by the
+/// digest of the original file, so increment this when their output changes.
+const COMPONENTIZE: u32 = 4;
 
 /// What code is compiled for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

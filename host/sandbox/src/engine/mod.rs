@@ -6,6 +6,7 @@ pub(crate) mod empty_dir;
 pub(crate) mod ticker;
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
@@ -20,6 +21,8 @@ use self::ticker::Ticker;
 use crate::attempt::state::Host;
 use crate::imports::network::{Network, NetworkOptions};
 use crate::limits::Metering;
+use crate::limits::disk::Disks;
+use crate::limits::file_threads::FilePools;
 use crate::limits::memory::TABLE_ELEMENTS;
 use crate::{imports, limits};
 
@@ -62,6 +65,8 @@ pub struct Sandbox {
     /// Handles that one guest may hold.
     pub(crate) handles: usize,
     pub(crate) network: Arc<Network>,
+    pub(crate) file_pools: FilePools,
+    pub(crate) disks: Arc<Disks>,
     /// The root directory of programs that are core modules; `None` if no directory can be created.
     pub(crate) root: Option<EmptyDir>,
     fuel: OnceLock<EnginePool>,
@@ -95,6 +100,8 @@ impl Sandbox {
             ticker: Ticker::start().map_err(EngineError::Ticker)?,
             handles: limits::handles_per_guest(slots),
             network: Arc::new(Network::new(NetworkOptions::default())),
+            file_pools: FilePools::default(),
+            disks: Arc::default(),
             root: EmptyDir::create().inspect_err(|error| tracing::debug!("no empty directory: {error}")).ok(),
             fuel: OnceLock::new(),
             time: OnceLock::new(),
@@ -106,6 +113,13 @@ impl Sandbox {
     #[must_use]
     pub fn with_network(self, options: NetworkOptions) -> Self {
         Self { network: Arc::new(Network::new(options)), ..self }
+    }
+
+    /// Sets the address at which jobq's own API accepts requests without a token, or `None` if it doesn't.
+    ///
+    /// New HTTP requests and TCP connections to it are denied regardless of grants, also in attempts that are running.
+    pub fn set_unauthenticated_api(&self, address: Option<SocketAddr>) {
+        *self.network.unauthenticated_api.lock() = address;
     }
 
     /// The options it was created with.

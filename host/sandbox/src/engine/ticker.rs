@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
@@ -24,6 +24,7 @@ pub(crate) struct Ticker {
 #[derive(Default)]
 struct Shared {
     engines: Mutex<Vec<EngineWeak>>,
+    ticks: AtomicU64,
     running: AtomicUsize,
     asleep: AtomicBool,
     closed: AtomicBool,
@@ -31,6 +32,20 @@ struct Shared {
 
 /// Keeps the ticker running until it is dropped.
 pub(crate) struct Ticking<'a>(&'a Shared);
+
+/// Tells one guest whether its time slice is over, without reading a clock.
+pub(crate) struct Ticks {
+    shared: Arc<Shared>,
+    seen: u64,
+}
+
+impl Ticks {
+    /// Returns whether there has been a tick since the last call.
+    pub(crate) fn advance(&mut self) -> bool {
+        let now = self.shared.ticks.load(Ordering::Relaxed);
+        std::mem::replace(&mut self.seen, now) != now
+    }
+}
 
 impl Ticker {
     pub(crate) fn start() -> io::Result<Self> {
@@ -40,6 +55,10 @@ impl Ticker {
             move || tick(&shared)
         })?;
         Ok(Self { shared, thread: thread.thread().clone() })
+    }
+
+    pub(crate) fn subscribe(&self) -> Ticks {
+        Ticks { shared: Arc::clone(&self.shared), seen: self.shared.ticks.load(Ordering::Relaxed) }
     }
 
     pub(crate) fn add(&self, engine: &Engine) {
@@ -74,6 +93,7 @@ fn tick(shared: &Shared) {
     let mut idle = 0;
     while !shared.closed.load(Ordering::SeqCst) {
         thread::sleep(TICK);
+        shared.ticks.fetch_add(1, Ordering::Relaxed);
         for engine in shared.engines.lock().iter() {
             if let Some(engine) = engine.upgrade() {
                 engine.increment_epoch();

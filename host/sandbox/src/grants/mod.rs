@@ -1,12 +1,16 @@
 //! What a guest may use besides its job. Everything else is denied.
 
+pub(crate) mod address;
+pub(crate) mod header;
 pub(crate) mod origin;
 pub(crate) mod secrets;
 pub(crate) mod tcp;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use self::header::SecretHeader;
 use self::origin::HttpGrant;
 use self::secrets::Secrets;
 use self::tcp::TcpGrant;
@@ -22,16 +26,30 @@ pub struct Grants {
     pub dirs: Vec<DirGrant>,
     /// Where it may send HTTP requests.
     pub http: Vec<HttpGrant>,
+    /// Headers that the host adds to those requests.
+    pub headers: Vec<SecretHeader>,
     /// What it may connect to over TCP.
     pub tcp: Vec<TcpGrant>,
     /// Job types it may enqueue as follow-ups.
     pub enqueue: BTreeSet<String>,
 }
 
+impl Grants {
+    /// Returns whether an HTTP or TCP grant leads to `listener`. Names other than `localhost` aren't resolved.
+    pub fn names_listener(&self, listener: SocketAddr) -> bool {
+        let mut peers =
+            self.http.iter().filter_map(HttpGrant::peer).chain(self.tcp.iter().map(|peer| (&peer.host, peer.port)));
+        peers.any(|(host, port)| {
+            host.fixed_addresses().into_iter().flatten().any(|ip| address::reaches((ip, port).into(), listener))
+        })
+    }
+}
+
 /// A directory of the host that a guest sees.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirGrant {
-    /// The directory on the host. It is opened anew for each attempt.
+    /// The directory on the host. It is resolved for each attempt, following symbolic links, so the path must not
+    /// pass through a directory that any guest can write to. The daemon checks this when it loads its settings.
     pub host: PathBuf,
     /// Where the guest sees it, an absolute path.
     pub guest: String,

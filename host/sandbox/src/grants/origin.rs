@@ -6,6 +6,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use http::Uri;
 use thiserror::Error;
 
+use super::address::reserved;
+
 /// The longest DNS name.
 const MAX_NAME_LEN: usize = 253;
 
@@ -86,6 +88,14 @@ impl Host {
             return Err(OriginError::Number);
         }
         Ok(Self::Name(name))
+    }
+
+    /// Returns the addresses of this host if they are known without a lookup.
+    pub(crate) fn fixed_addresses(&self) -> Option<Vec<IpAddr>> {
+        match self {
+            Self::Address(address) => Some(vec![*address]),
+            Self::Name(_) => self.is_localhost().then(|| vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]),
+        }
     }
 
     /// Whether this is the machine of the daemon.
@@ -176,7 +186,7 @@ pub(crate) fn parse_port(text: &str) -> Result<u16, OriginError> {
     text.parse().ok().filter(|port| digits && *port > 0).ok_or(OriginError::Port)
 }
 
-/// A granted origin, or every host below a domain. Scheme and port must match exactly.
+/// A granted origin, every host below a domain, or every public host. Scheme and port must match exactly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpGrant {
     scheme: Scheme,
@@ -189,10 +199,12 @@ enum Hosts {
     One(Host),
     /// A domain with a leading dot: `.example.com` doesn't include `example.com` itself.
     Below(String),
+    /// Any host with a public address.
+    Public,
 }
 
 impl HttpGrant {
-    /// Parses `scheme://host[:port]`. The host may start with `*.`.
+    /// Parses `scheme://host[:port]`. The host may start with `*.`, or be `*` for any public host.
     ///
     /// # Errors
     /// When it is anything else.
@@ -204,6 +216,7 @@ impl HttpGrant {
         }
         let (host, port) = split(authority);
         let hosts = match host.strip_prefix("*.").map(Host::parse) {
+            None if host == "*" => Hosts::Public,
             None => Hosts::One(Host::parse(host)?),
             Some(Ok(Host::Name(domain))) => Hosts::Below(format!(".{domain}")),
             Some(Ok(Host::Address(_))) => return Err(OriginError::Host),
@@ -225,8 +238,18 @@ impl HttpGrant {
     pub fn includes(&self, other: &Self) -> bool {
         match &other.hosts {
             Hosts::One(host) => self.allows(&Origin { scheme: other.scheme, host: host.clone(), port: other.port }),
-            Hosts::Below(_) => self == other,
+            Hosts::Below(_) | Hosts::Public => self == other,
         }
+    }
+
+    /// Returns whether the host is `*`.
+    pub fn is_any_public_host(&self) -> bool {
+        self.hosts == Hosts::Public
+    }
+
+    /// Returns the host and port, or `None` for a wildcard.
+    pub(super) fn peer(&self) -> Option<(&Host, u16)> {
+        if let Hosts::One(host) = &self.hosts { Some((host, self.port)) } else { None }
     }
 
     /// Whether a request may go to `origin`.
@@ -238,18 +261,21 @@ impl HttpGrant {
                     name.strip_suffix(domain).is_some_and(|sub| !sub.is_empty())
                 }
                 (Hosts::Below(_), Host::Address(_)) => false,
+                // Other names are checked when they are resolved.
+                (Hosts::Public, Host::Name(name)) => name.rsplit('.').next() != Some("localhost"),
+                (Hosts::Public, Host::Address(address)) => reserved(*address).is_none(),
             }
     }
 }
 
 impl fmt::Display for HttpGrant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scheme = self.scheme;
-        match &self.hosts {
-            Hosts::One(host) => Origin { scheme, host: host.clone(), port: self.port }.fmt(f),
-            Hosts::Below(domain) if self.port == scheme.port() => write!(f, "{}://*{domain}", scheme.name()),
-            Hosts::Below(domain) => write!(f, "{}://*{domain}:{}", scheme.name(), self.port),
-        }
+        let host = match &self.hosts {
+            Hosts::One(host) => host.clone(),
+            Hosts::Below(domain) => Host::Name(format!("*{domain}")),
+            Hosts::Public => Host::Name("*".to_owned()),
+        };
+        Origin { scheme: self.scheme, host, port: self.port }.fmt(f)
     }
 }
 

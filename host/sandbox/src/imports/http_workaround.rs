@@ -7,7 +7,8 @@ use wasmtime_wasi_http::p2::bindings::http::types::ErrorCode;
 use wasmtime_wasi_http::p2::types::{HostFutureIncomingResponse, HostOutgoingRequest};
 use wasmtime_wasi_http::{Error, RequestOptions, WasiHttpView};
 
-use super::http::Failure;
+use super::host_memory::request_line;
+use super::http::{Failure, MAX_PART};
 use crate::attempt::state::Host;
 
 type Sent = Result<Resource<HostFutureIncomingResponse>, ErrorCode>;
@@ -26,7 +27,13 @@ fn handle(
 ) -> wasmtime::Result<(Sent,)> {
     let mut http = store.data_mut().http();
     let options_handle = options.as_ref().map(Resource::rep);
-    let sent = http.handle(request, options);
+    // A request in flight is counted at a fixed size.
+    let sent = if request_line(http.table.get(&request)?) > 2 * MAX_PART {
+        http.table.delete(request)?;
+        Err(ErrorCode::HttpRequestUriTooLong.into())
+    } else {
+        http.handle(request, options)
+    };
     if let Some(handle) = options_handle {
         http.table.delete(Resource::<RequestOptions>::new_own(handle))?;
     }

@@ -1,20 +1,25 @@
 //! The functions a guest can call: our own interfaces (`jobq`), and WASI, one file for each package that we change.
 //!
 //! Everything is linked for every guest. A function that isn't granted fails when it is called.
+//! [`bounds`] lists every function and what limits it.
 
+pub(crate) mod bounds;
 pub(crate) mod files;
+pub(crate) mod host_memory;
 pub(crate) mod http;
 mod http_workaround;
 mod jobq;
 pub(crate) mod network;
 mod open_connections;
 pub(crate) mod preview1;
+mod random;
 pub(crate) mod sockets;
 
 use wasmtime::Engine;
 use wasmtime::component::{HasSelf, Linker};
 use wasmtime_wasi::p2::bindings::filesystem::{preopens, types as filesystem};
 
+use self::files::descriptor::HasFiles;
 use crate::attempt::state::Host;
 use crate::bindings::JobHandler;
 use crate::bindings::jobq::handler::types;
@@ -25,8 +30,9 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     wasmtime_wasi::p2::add_to_linker_async(&mut linker)?;
     // These replace some of the functions above, with our grants and a record of what is denied.
     linker.allow_shadowing(true);
-    preopens::add_to_linker::<_, files::HasFiles>(&mut linker, Host::files)?;
-    filesystem::add_to_linker::<_, files::HasFiles>(&mut linker, Host::files)?;
+    preopens::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
+    filesystem::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
+    random::add_to_linker(&mut linker)?;
     sockets::add_to_linker(&mut linker, Host::sockets)?;
     wasmtime_wasi_http::p2::add_only_http_to_linker_async(&mut linker)?;
     http_workaround::add_to_linker(&mut linker)?;

@@ -26,6 +26,10 @@ impl OpenConnections {
         })
     }
 
+    pub(super) fn count(&self) -> usize {
+        self.0.lock().len()
+    }
+
     /// Their targets and `waiting`, each once, as a list; `None` if there is none.
     pub(super) fn names(&self, waiting: Option<String>) -> Option<String> {
         let mut names: Vec<String> = self.0.lock().iter().cloned().chain(waiting).collect();

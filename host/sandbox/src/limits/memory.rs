@@ -1,6 +1,7 @@
-//! The memory limit of one attempt: all its memories and tables together, in bytes.
+//! The memory limit of one attempt: its memories and tables, and what the host holds on its behalf.
 
 use bytesize::ByteSize;
+use thiserror::Error;
 use wasmtime::ResourceLimiter;
 
 use super::host_shortage::is_shortage;
@@ -11,6 +12,21 @@ pub(crate) const TABLE_ELEMENTS: usize = 20_000;
 /// Bytes of a table element.
 const ELEMENT: usize = size_of::<usize>();
 
+/// Host memory that doesn't count, so that a guest at its limit can still use a few streams.
+const HOST_ALLOWANCE: usize = 4 << 20;
+
+/// The guest's handles hold more host memory than its limit leaves room for.
+#[derive(Debug, Error)]
+#[error(
+    "it held {guest} and kept another {host} in open streams, listings and HTTP messages, more than `memory` allows \
+     ({limit}); close them after use"
+)]
+pub(crate) struct HostMemoryExceeded {
+    guest: ByteSize,
+    host: ByteSize,
+    limit: ByteSize,
+}
+
 /// Adds up what a guest holds, and refuses growth beyond the limit.
 ///
 /// A growth that is allowed here and then fails stays counted. wasmtime also reports failures of growths that it never
@@ -19,6 +35,8 @@ const ELEMENT: usize = size_of::<usize>();
 pub(crate) struct Memory {
     limit: usize,
     held: usize,
+    /// The part of `held` that is host memory.
+    in_host: usize,
     peak: usize,
     refused: Option<Refused>,
     /// The first growth within the limit that the system refused.
@@ -34,7 +52,20 @@ enum Refused {
 
 impl Memory {
     pub(crate) fn new(limit: usize) -> Self {
-        Self { limit, held: 0, peak: 0, refused: None, refused_by_host: None }
+        Self { limit, held: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
+    }
+
+    /// Updates the amount of host memory that is held for the guest.
+    pub(crate) fn set_host_bytes(&mut self, bytes: usize) -> Result<(), HostMemoryExceeded> {
+        let guest = self.held - self.in_host;
+        self.in_host = bytes.saturating_sub(HOST_ALLOWANCE);
+        self.held = guest + self.in_host;
+        self.peak = self.peak.max(self.held);
+        if self.held > self.limit {
+            let [guest, host, limit] = [guest, bytes, self.limit].map(|bytes| ByteSize::b(bytes as u64));
+            return Err(HostMemoryExceeded { guest, host, limit });
+        }
+        Ok(())
     }
 
     /// The most that was held at once.
@@ -47,7 +78,7 @@ impl Memory {
         Some(match self.refused? {
             Refused::Bytes { held, wanted } => {
                 let [limit, held, wanted] = [self.limit, held, wanted].map(|bytes| ByteSize::b(bytes as u64));
-                format!("it held {held} of its memory limit of {limit} and asked for {wanted} more")
+                format!("it held {held} of its memory limit of {limit} and asked for {wanted} more (`memory`)")
             }
             Refused::Table { elements } => {
                 format!("it asked for a table of {elements} elements, more than the maximum of {TABLE_ELEMENTS}")

@@ -1,11 +1,16 @@
 //! The limits of one attempt.
 
+pub(crate) mod disk;
+pub(crate) mod file_threads;
 pub(crate) mod host_shortage;
 pub(crate) mod memory;
+pub(crate) mod write;
 
 use std::time::Duration;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use self::disk::DiskReserve;
 
 /// Handles that one guest may hold at most; no ordinary guest needs more.
 const MAX_HANDLES: usize = 1_000;
@@ -32,7 +37,7 @@ pub struct Limits {
     pub timeout: Duration,
     /// Fuel (about one per instruction); `None` doesn't count any. Default 1,000,000,000,000.
     pub fuel: Option<u64>,
-    /// Bytes of all memories and tables together. Default 128 MiB.
+    /// Bytes of all memories and tables, plus what the host holds for the guest's handles beyond 4 MiB. Default 128 MiB.
     pub memory: usize,
     /// Bytes of the result. Default 1 MiB.
     pub max_result: usize,
@@ -42,6 +47,10 @@ pub struct Limits {
     pub max_response: usize,
     /// Bytes that the TCP connections of the attempt may transfer together, in both directions. Default 1 GiB.
     pub max_transfer: usize,
+    /// Bytes that the attempt may write to files. Each new file, directory or link counts as 4 KiB. Default 1 GiB.
+    pub max_write: usize,
+    /// The space that writes must leave free on the file systems of the writable grants.
+    pub disk_reserve: DiskReserve,
 }
 
 impl Limits {
@@ -64,6 +73,8 @@ impl Default for Limits {
             max_log: 256 << 10,
             max_response: 16 << 20,
             max_transfer: 1 << 30,
+            max_write: 1 << 30,
+            disk_reserve: DiskReserve::Auto,
         }
     }
 }

@@ -8,13 +8,14 @@ use wasmtime_wasi::p2::bindings::CommandPre;
 
 use super::core_program;
 use super::error::LoadError;
-use super::plugin::{Entry, Linked, Plugin};
+use super::plugin::{Entry, Interface, Linked, Plugin};
 use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::state::Host;
 use crate::bindings;
 use crate::bindings::JobHandlerPre;
 use crate::bindings::jobq::handler::types::{Job, JobError};
 use crate::engine::Sandbox;
+use crate::imports::bounds;
 use crate::imports::preview1::PREVIEW1;
 use crate::limits::Metering;
 
@@ -54,8 +55,20 @@ impl Sandbox {
         };
         let (engine, slots) = (pool.engine.clone(), Arc::clone(&pool.slots));
         let debug_info = DebugInfo::of(wasm).map(Arc::new);
-        Ok(Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, debug_info }))
+        let plugin = Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, debug_info });
+        check_bounded(&plugin)?;
+        Ok(plugin)
     }
+}
+
+/// Refuses functions that are linked but missing from [`bounds`], such as those that a wasmtime upgrade adds.
+fn check_bounded(plugin: &Plugin) -> Result<(), LoadError> {
+    for Interface { name, functions } in plugin.interfaces() {
+        if let Some(function) = functions.iter().find(|function| !bounds::is_listed(&name, function)) {
+            return Err(LoadError::UnknownImport { what: format!("`{function}` of `{name}`") });
+        }
+    }
+    Ok(())
 }
 
 /// The entry point of a component, and the names of its imports.

@@ -3,6 +3,7 @@
 pub(crate) mod componentize;
 pub(crate) mod core_program;
 pub(crate) mod error;
+pub(crate) mod instrument;
 pub(crate) mod link;
 pub(crate) mod metadata;
 pub(crate) mod plugin;

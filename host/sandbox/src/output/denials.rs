@@ -23,6 +23,8 @@ pub(crate) struct Denials {
     ungranted: Vec<String>,
     /// Paths that can't be changed, each with the name of its read-only directory.
     read_only: Vec<(String, String)>,
+    /// Paths of FIFOs, sockets and devices.
+    special_files: Vec<String>,
     /// The errors the guest got for follow-up jobs that its type may not enqueue.
     follow_ups: Vec<String>,
 }
@@ -69,6 +71,12 @@ impl Denials {
         }
     }
 
+    /// `path` is a FIFO, socket or device. Opening or reading one can block forever.
+    pub(crate) fn deny_special_file(&mut self, path: &str) {
+        let path = self.joined(".", path);
+        remember(&mut self.special_files, path);
+    }
+
     /// A follow-up job was denied.
     pub(crate) fn deny_follow_up(&mut self, reason: &str) {
         remember(&mut self.follow_ups, reason.to_owned());
@@ -92,6 +100,11 @@ impl Denials {
             output.warn(format!(
                 "denied a change of {path}: {guest} is read-only; it needs `write = true` in its entry of `dirs` under \
                  `{table}` in jobq.toml"
+            ));
+        }
+        for path in &self.special_files {
+            output.warn(format!(
+                "denied {path}: it is a FIFO, socket or device; only regular files and directories can be opened"
             ));
         }
         let (modules, others): (Vec<_>, Vec<_>) =

@@ -15,6 +15,9 @@ const MAX_JOBS: usize = 1_000;
 /// Bytes of all follow-ups of one attempt together: their payloads, types, keys and options.
 pub(crate) const MAX_BYTES: usize = 16 << 20;
 
+/// The maximum length of one follow-up's options, in bytes. Parsing them can't be interrupted.
+const MAX_OPTIONS: usize = 128 << 10;
+
 /// A job that a guest enqueues. It must be created together with the completion of the guest's attempt, or not at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FollowUp {
@@ -87,6 +90,10 @@ impl FollowUpGate {
         if self.bytes + bytes > MAX_BYTES {
             let limit = bytesize::ByteSize::b(MAX_BYTES as u64);
             return Err(FollowUpError::Denied(format!("the follow-up jobs of one attempt may have {limit} in total")));
+        }
+        if job.options.len() > MAX_OPTIONS {
+            let limit = bytesize::ByteSize::b(MAX_OPTIONS as u64);
+            return Err(FollowUpError::Invalid(format!("the options of a follow-up job may have at most {limit}")));
         }
         if let Some(name) = texts().find_map(|text| self.secrets.found_in(text)) {
             return Err(FollowUpError::Denied(format!(

@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use async_trait::async_trait;
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line,
-    LoadError, MemorySteps, Metering, Plugin, Sandbox, SandboxOptions, Services, Source, componentize,
+    LoadError, MemorySteps, Metering, Plugin, Sandbox, SandboxOptions, Services, Source, componentize, instrument,
 };
 use wasmtime::component::Component;
 use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
@@ -74,8 +74,9 @@ pub(crate) fn module_doing(fields: &str, body: &str) -> String {
 /// Loads a guest as the daemon does.
 pub(super) fn load(wasm: &[u8], metering: Metering) -> Result<Plugin, LoadError> {
     let wasm = componentize(wasm)?;
-    let component =
-        Component::from_binary(SANDBOX.engine(metering)?, &wasm).map_err(|error| LoadError::from_compile(&error))?;
+    let engine = SANDBOX.engine(metering)?;
+    let component = instrument(&wasm).map_err(Into::into).and_then(|wasm| Component::from_binary(engine, &wasm));
+    let component = component.map_err(|error| LoadError::from_compile(&error))?;
     SANDBOX.link(&component, &wasm, metering)
 }
 

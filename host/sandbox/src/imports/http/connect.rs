@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use tokio::net::TcpStream;
@@ -15,7 +15,7 @@ use super::errors::{Failure, SendError};
 use super::policy::HttpPolicy;
 use super::proxy;
 use crate::grants::origin::{Host, HttpProxy, Origin, Scheme};
-use crate::imports::network::{HTTP2, Network, Protocol, TlsFailure, interleaved};
+use crate::imports::network::{HTTP2, Network, OWN_ADDRESS, Protocol, TlsFailure, interleaved};
 
 /// How long one address is tried before the next one is tried in parallel.
 const STAGGER: Duration = Duration::from_millis(250);
@@ -29,7 +29,7 @@ pub(super) async fn connect(
 ) -> Result<Opened, SendError> {
     let proxy = network.options.proxy.as_ref().filter(|_| !origin.host.is_this_machine());
     let (tcp, address) = match proxy {
-        Some(proxy) => (to_proxy(proxy, origin, network, end).await?, None),
+        Some(proxy) => (to_proxy(proxy, origin, policy, network, end).await?, None),
         None => direct(origin, policy, network, end).await?,
     };
     match origin.scheme {
@@ -48,25 +48,40 @@ async fn direct(
     network: &Network,
     end: Instant,
 ) -> Result<(TcpStream, Option<IpAddr>), SendError> {
-    let addresses = match &origin.host {
-        Host::Address(address) => vec![*address],
-        host if host.is_localhost() => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
-        Host::Name(name) => {
-            let found = permitted(name, origin, policy, network, end).await?;
-            let tcp = open(&found, origin.port, origin, end).await?;
-            let address = tcp.peer_addr().ok().map(|peer| peer.ip());
-            return Ok((tcp, address));
-        }
-    };
-    Ok((open(&addresses, origin.port, origin, end).await?, None))
+    if let Some(addresses) = origin.host.fixed_addresses() {
+        return Ok((open(&addresses, origin.port, origin, end).await?, None));
+    }
+    let found = permitted(&origin.host.to_string(), origin, policy, network, end).await?;
+    check_not_own_api(origin, &found, policy, network)?;
+    let tcp = open(&found, origin.port, origin, end).await?;
+    let address = tcp.peer_addr().ok().map(|peer| peer.ip());
+    Ok((tcp, address))
+}
+
+pub(super) fn check_not_own_api(
+    origin: &Origin,
+    addresses: &[IpAddr],
+    policy: &HttpPolicy,
+    network: &Network,
+) -> Result<(), SendError> {
+    if addresses.iter().any(|address| network.is_own_api(SocketAddr::new(*address, origin.port))) {
+        return Err(policy.deny(Failure::Denied, origin, OWN_ADDRESS));
+    }
+    Ok(())
 }
 
 /// A connection to the proxy, which resolves the name of `origin`; with TLS, a tunnel through it.
-async fn to_proxy(proxy: &HttpProxy, origin: &Origin, network: &Network, end: Instant) -> Result<TcpStream, SendError> {
+async fn to_proxy(
+    proxy: &HttpProxy,
+    origin: &Origin,
+    policy: &HttpPolicy,
+    network: &Network,
+    end: Instant,
+) -> Result<TcpStream, SendError> {
     let target = format!("the proxy {proxy}");
     let addresses = match &proxy.0.host {
         Host::Address(address) => vec![*address],
-        Host::Name(name) => interleaved(resolved(name, network, end).await?),
+        Host::Name(name) => interleaved(resolved(name, policy, network, end).await?),
     };
     let mut tcp = open(&addresses, proxy.0.port, &target, end).await?;
     if origin.scheme == Scheme::Https {
@@ -83,8 +98,8 @@ async fn open(addresses: &[IpAddr], port: u16, target: impl Display, end: Instan
     Ok(tcp)
 }
 
-async fn resolved(name: &str, network: &Network, end: Instant) -> Result<Vec<IpAddr>, SendError> {
-    let found = timeout_at(end, network.options.resolver.resolve(name)).await;
+async fn resolved(name: &str, policy: &HttpPolicy, network: &Network, end: Instant) -> Result<Vec<IpAddr>, SendError> {
+    let found = timeout_at(end, network.resolve(&policy.job_type, name)).await;
     let found = found.map_err(|_| SendError::new(Failure::DnsTimeout, format!("cannot resolve {name} in time")))?;
     let found = found.map_err(|error| SendError::new(Failure::Dns, format!("cannot resolve {name}: {error}")))?;
     if found.is_empty() {
@@ -101,7 +116,7 @@ async fn permitted(
     network: &Network,
     end: Instant,
 ) -> Result<Vec<IpAddr>, SendError> {
-    let found = resolved(name, network, end).await?;
+    let found = resolved(name, policy, network, end).await?;
     let (good, bad): (Vec<_>, Vec<_>) = found.into_iter().partition(|address| policy.permits(origin, *address));
     match (&good[..], bad.first()) {
         ([], Some(address)) => Err(policy.refuse_reserved(origin, *address)),

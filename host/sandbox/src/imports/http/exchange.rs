@@ -74,7 +74,8 @@ async fn await_response(
     network: &Network,
 ) -> Result<(Response<Incoming>, Lease), SendError> {
     let key = Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone() };
-    if let Some(mut lease) = network.pool.take(&key, |address| policy.permits(origin, address)).await {
+    let permitted = |address| policy.permits(origin, address) && !network.is_own_api((address, origin.port).into());
+    if let Some(mut lease) = network.pool.take(&key, permitted).await {
         let copy = copy_of(&request);
         match head(&mut lease, request, origin, timeouts.first_byte).await? {
             Ok(response) => return Ok((response, lease)),

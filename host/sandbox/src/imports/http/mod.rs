@@ -35,6 +35,7 @@ use self::request_body::RequestBody;
 pub(crate) use self::response_body::ResponseBody;
 use super::network::Network;
 use crate::grants::Grants;
+use crate::grants::header::SecretHeader;
 use crate::grants::origin::{Origin, OriginError};
 use crate::grants::secrets::Secrets;
 use crate::limits::Limits;
@@ -52,6 +53,9 @@ const MAX_REQUESTS: usize = 1_000;
 /// Connections that one attempt may have open at once. A connection stays open until the guest has read the response.
 const MAX_OPEN: usize = 64;
 
+/// The maximum length of a method, in bytes.
+const MAX_METHOD: usize = 64;
+
 /// Bytes of an address that are logged.
 const MAX_ADDRESS: usize = 200;
 
@@ -68,6 +72,7 @@ pub(crate) struct HttpGate {
     policy: Arc<HttpPolicy>,
     network: Arc<Network>,
     secrets: Secrets,
+    headers: Vec<SecretHeader>,
     max_request: usize,
     sent: usize,
     /// Where the running call of `send` waits. It stays when the attempt ends during the call.
@@ -77,6 +82,10 @@ pub(crate) struct HttpGate {
     /// The header of requests that have none of their own.
     trace_parent: Option<HeaderValue>,
 }
+
+/// A request extension that marks a request as the result of a redirect from another origin.
+#[derive(Clone, Copy)]
+pub(crate) struct CrossOrigin;
 
 /// A request on its way.
 pub(crate) type Sending = Pin<Box<dyn Future<Output = Result<Response<ResponseBody>, SendError>> + Send>>;
@@ -100,6 +109,7 @@ impl HttpGate {
             policy: Arc::new(policy),
             network,
             secrets,
+            headers: grants.headers.clone(),
             max_request,
             sent: 0,
             waiting: None,
@@ -117,6 +127,10 @@ impl HttpGate {
         let mut context = WasiHttpCtx::new();
         context.set_field_size_limit(MAX_PART);
         context
+    }
+
+    pub(crate) fn open_requests(&self) -> usize {
+        self.policy.open.count()
     }
 
     /// Logs the open requests of an attempt that has timed out: it may have waited for them.
@@ -171,6 +185,7 @@ impl HttpGate {
             request.headers_mut().entry(TRACE_PARENT).or_insert_with(|| trace_parent.clone());
         }
         let origin = self.admit(&request)?;
+        self.add_secret_headers(&mut request, &origin)?;
         let Some(slot) = self.policy.open.add(&origin, MAX_OPEN) else {
             let reason = format!(
                 "one attempt may have {MAX_OPEN} connections open at once, including those whose response has not been read"
@@ -187,6 +202,12 @@ impl HttpGate {
         if !self.policy.allows(&origin) {
             return Err(self.policy.refuse(&origin));
         }
+        if let Some(addresses) = origin.host.fixed_addresses() {
+            connect::check_not_own_api(&origin, &addresses, &self.policy, &self.network)?;
+        }
+        if request.method().as_str().len() > MAX_METHOD {
+            return Err(SendError::new(Failure::Method, format!("the method is longer than {MAX_METHOD} bytes")));
+        }
         if *request.method() == Method::CONNECT {
             return Err(SendError::new(Failure::Method, "the method CONNECT opens tunnels, which are not supported"));
         }
@@ -196,6 +217,21 @@ impl HttpGate {
             return Err(self.policy.deny(Failure::Denied, "any origin", &reason));
         }
         Ok(origin)
+    }
+
+    fn add_secret_headers(&self, request: &mut Request<RequestBody>, origin: &Origin) -> Result<(), SendError> {
+        // Otherwise, another server could choose what the credentials are used for.
+        if request.extensions().get::<CrossOrigin>().is_some() {
+            return Ok(());
+        }
+        for header in self.headers.iter().filter(|header| header.origin.allows(origin)) {
+            // TRACK is the name of TRACE in IIS.
+            if ["TRACE", "TRACK"].iter().any(|echo| request.method().as_str().eq_ignore_ascii_case(echo)) {
+                return Err(self.policy.deny(Failure::Denied, origin, "TRACE would reveal the `headers` of its grant"));
+            }
+            request.headers_mut().insert(header.name.clone(), header.value.clone());
+        }
+        Ok(())
     }
 
     fn refuse(&self, request: &Request<RequestBody>, error: OriginError) -> SendError {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::errors::{Failure, SendError};
+use crate::grants::address::reserved;
 use crate::grants::origin::{Host, HttpGrant, Origin};
-use crate::imports::network::reserved;
 use crate::imports::open_connections::OpenConnections;
 use crate::output::Output;
 use crate::output::denials::table_of;
@@ -42,8 +42,14 @@ impl HttpPolicy {
     }
 
     /// Whether the name of `origin` may lead to `address`: it is public, or granted itself.
+    ///
+    /// A name that only `*` allows can be anyone's, so it must be public even if the address is granted too.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
-        reserved(address).is_none() || self.allows(&at(origin, address))
+        reserved(address).is_none() || (self.names(origin) && self.allows(&at(origin, address)))
+    }
+
+    fn names(&self, origin: &Origin) -> bool {
+        self.granted.iter().any(|grant| !grant.is_any_public_host() && grant.allows(origin))
     }
 
     /// Logs the line of the settings that would allow `origin`.
@@ -55,7 +61,12 @@ impl HttpPolicy {
     pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
         let (what, address) = (reserved(address).unwrap_or_default(), at(origin, address));
         let (host, line) = (&address.host, self.setting_with(&address));
-        let reason = format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}");
+        let reason = if self.names(origin) {
+            format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
+        } else {
+            // The guest chooses these names, so the address would tell it about the internal network.
+            format!("its name resolves to {what}, and `*` grants only public hosts")
+        };
         self.deny(Failure::Reserved, origin, &reason)
     }
 

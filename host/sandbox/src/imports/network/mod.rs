@@ -1,24 +1,30 @@
 //! The network as all attempts share it: the resolver, the addresses that names may lead to, TLS, and the pool of HTTP
 //! connections.
 
-mod address;
 mod resolve;
 mod tls;
 
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use tokio_rustls::client::TlsStream;
 
-pub(super) use self::address::reserved;
+use self::resolve::Lookups;
 pub(super) use self::resolve::interleaved;
 pub use self::resolve::{Resolver, SystemResolver};
 use self::tls::TlsConfigs;
 pub(super) use self::tls::{HTTP2, Protocol, TlsFailure};
 use super::http::pool::Pool;
+use crate::grants::address::reaches;
 use crate::grants::origin::{Host, HttpProxy};
+
+/// Why a connection to the daemon itself is denied.
+pub(super) const OWN_ADDRESS: &str = "it is the daemon's own address, which gives full control while no tokens are set; create one with `jobq token new NAME`";
 
 /// How guests reach the network.
 #[derive(Clone)]
@@ -48,13 +54,31 @@ impl NetworkOptions {
 pub(crate) struct Network {
     pub(super) options: NetworkOptions,
     pub(super) pool: Arc<Pool>,
+    lookups: Lookups,
+    pub(crate) unauthenticated_api: Mutex<Option<SocketAddr>>,
     /// Loaded for the first TLS connection, because the system's store has hundreds of certificates.
     tls: OnceCell<TlsConfigs>,
 }
 
 impl Network {
     pub(crate) fn new(options: NetworkOptions) -> Self {
-        Self { options, pool: Arc::default(), tls: OnceCell::new() }
+        Self {
+            options,
+            pool: Arc::default(),
+            lookups: Lookups::default(),
+            unauthenticated_api: Mutex::default(),
+            tls: OnceCell::new(),
+        }
+    }
+
+    /// Resolves `name` within the share of `job_type`.
+    pub(super) async fn resolve(&self, job_type: &str, name: &str) -> io::Result<Vec<IpAddr>> {
+        self.lookups.resolve(Arc::clone(&self.options.resolver), job_type, name.to_owned()).await
+    }
+
+    /// Returns whether `address` leads to jobq's own API while that needs no token.
+    pub(super) fn is_own_api(&self, address: SocketAddr) -> bool {
+        self.unauthenticated_api.lock().is_some_and(|listener| reaches(address, listener))
     }
 
     /// Starts TLS with `host` before `end`; its certificate must be for that name or address.

@@ -1,13 +1,16 @@
 //! Resolves names.
 
+use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, ToSocketAddrs};
+use std::sync::Arc;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-/// Names resolved at once. A lookup occupies a blocking thread and can't be stopped, and files need those threads too.
-static LOOKUPS: Semaphore = Semaphore::const_new(32);
+/// The maximum number of concurrent lookups per job type. A lookup occupies a thread and can't be cancelled.
+const MAX_LOOKUPS: usize = 16;
 
 /// Addresses of one name that are tried.
 const MAX_ADDRESSES: usize = 8;
@@ -29,13 +32,34 @@ pub struct SystemResolver;
 #[async_trait]
 impl Resolver for SystemResolver {
     async fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let permit = LOOKUPS.acquire().await.map_err(io::Error::other)?;
         let name = name.to_owned();
         let lookup_task = tokio::task::spawn_blocking(move || {
-            let _permit = permit;
             Ok((name.as_str(), 0).to_socket_addrs()?.map(|found| found.ip()).collect())
         });
         lookup_task.await.unwrap_or_else(|error| Err(io::Error::other(error)))
+    }
+}
+
+/// Limits the lookups of each job type, so that a slow name server delays only the types that use it.
+#[derive(Default)]
+pub(super) struct Lookups(Mutex<HashMap<String, Arc<Semaphore>>>);
+
+impl Lookups {
+    pub(super) async fn resolve(
+        &self,
+        resolver: Arc<dyn Resolver>,
+        job_type: &str,
+        name: String,
+    ) -> io::Result<Vec<IpAddr>> {
+        let new = || Arc::new(Semaphore::new(MAX_LOOKUPS));
+        let permits = Arc::clone(self.0.lock().entry(job_type.to_owned()).or_insert_with(new));
+        let permit = permits.acquire_owned().await.map_err(io::Error::other)?;
+        // The task keeps the permit even if the guest stops waiting.
+        let lookup = tokio::spawn(async move {
+            let _permit = permit;
+            resolver.resolve(&name).await
+        });
+        lookup.await?
     }
 }
 

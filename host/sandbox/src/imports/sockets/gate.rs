@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytesize::ByteSize;
-use tokio::sync::Semaphore;
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
 use super::policy::TcpPolicy;
 use crate::grants::Grants;
 use crate::grants::tcp::TcpGrant;
-use crate::imports::network::Network;
+use crate::imports::network::{Network, OWN_ADDRESS};
 use crate::imports::open_connections::{OpenConnection, OpenConnections};
 use crate::limits::Limits;
 use crate::output::Output;
@@ -35,8 +34,6 @@ pub(crate) struct SocketGate {
 pub(super) struct Shared {
     pub(super) network: Arc<Network>,
     pub(super) warnings: Warnings,
-    /// Held by a lookup until the resolver has returned, also if the guest has given it up.
-    pub(super) lookup: Arc<Semaphore>,
     max_transfer: usize,
     transferred: AtomicUsize,
 }
@@ -52,7 +49,6 @@ impl SocketGate {
         let shared = Shared {
             network,
             warnings: Warnings::new(output),
-            lookup: Arc::new(Semaphore::new(1)),
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
         };
@@ -76,6 +72,9 @@ impl SocketGate {
     /// The grant for a connection to `address`, which counts from now on.
     pub(super) fn admit(&mut self, address: SocketAddr) -> Result<(TcpGrant, OpenConnection), ErrorCode> {
         let peer = self.policy.peer(address).map_err(|reason| self.deny(&reason))?;
+        if self.shared.network.is_own_api(address) {
+            return Err(self.deny(&format!("denied a connection to {peer}: {OWN_ADDRESS}")));
+        }
         let too_many = |limit: String| {
             self.shared.warnings.add(format!("denied a connection to {peer}: one attempt may {limit}"));
             ErrorCode::NewSocketLimit

@@ -2,7 +2,7 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
@@ -29,13 +29,15 @@ enum Lookup {
 }
 
 impl Lookup {
-    fn start(name: Host, shared: Arc<Shared>) -> Self {
-        if name.is_localhost() {
-            return Self::Ended(name, Ok(vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]));
+    fn start(name: Host, job_type: String, shared: Arc<Shared>) -> Self {
+        if let Some(addresses) = name.fixed_addresses() {
+            return Self::Ended(name, Ok(addresses));
         }
         let text = name.to_string();
         let resolving = async move {
-            timeout(TIMEOUT, resolve(text, shared)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+            timeout(TIMEOUT, shared.network.resolve(&job_type, &text))
+                .await
+                .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
         };
         Self::Running(name, Box::pin(resolving))
     }
@@ -65,16 +67,6 @@ impl Lookup {
             Self::Running(..) | Self::Ended(..) => Err(ErrorCode::WouldBlock),
         }
     }
-}
-
-/// One lookup at a time: it occupies a thread that other guests need, even after this one has given it up.
-async fn resolve(name: String, shared: Arc<Shared>) -> io::Result<Vec<IpAddr>> {
-    let permit = Arc::clone(&shared.lookup).acquire_owned().await.map_err(io::Error::other)?;
-    let resolving = tokio::spawn(async move {
-        let _permit = permit;
-        shared.network.options.resolver.resolve(&name).await
-    });
-    resolving.await.map_err(io::Error::other)?
 }
 
 fn permitted(name: &Host, found: &io::Result<Vec<IpAddr>>, gate: &mut SocketGate) -> Result<Vec<IpAddr>, ErrorCode> {
@@ -116,7 +108,7 @@ impl ip_name_lookup::Host for Sockets<'_> {
             // Python's smtplib asks for the host's own name, `(none)`, and only expects that nobody knows it.
             let name = Host::parse(&name).map_err(|_| ErrorCode::NameUnresolvable)?;
             self.gate.policy.check_name(&name).map_err(|reason| self.gate.deny(&reason))?;
-            Lookup::start(name, Arc::clone(&self.gate.shared))
+            Lookup::start(name, self.gate.policy.job_type.clone(), Arc::clone(&self.gate.shared))
         };
         Ok(Resource::new_own(self.inner.table.push(lookup)?.rep()))
     }

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use crate::grants::address::reserved;
 use crate::grants::origin::Host;
 use crate::grants::tcp::TcpGrant;
-use crate::imports::network::reserved;
 use crate::output::denials::table_of;
 
 /// Addresses that are remembered. A guest may look up a name again and again.
@@ -13,7 +13,7 @@ const MAX_FOUND: usize = 256;
 /// The grants of one attempt, and where their names have led so far. Errors are lines for its log.
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
-    job_type: String,
+    pub(super) job_type: String,
     /// The permitted addresses of granted names, the latest last.
     found: Vec<(Host, IpAddr)>,
 }

@@ -261,7 +261,7 @@ impl Compiled {
     /// # Errors
     /// When it is invalid.
     pub(super) fn new(engine: &Engine, component: &[u8]) -> wasmtime::Result<Self> {
-        engine.precompile_component(component).map(Self::InMemory)
+        engine.precompile_component(&crate::instrument(component)?).map(Self::InMemory)
     }
 
     /// Reads stored code; `None` if it doesn't match its sum.

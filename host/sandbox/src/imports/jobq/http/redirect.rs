@@ -41,6 +41,7 @@ pub(super) fn follow(
         OF_BODY.iter().for_each(|name| _ = request.headers.remove(name));
     }
     if !is_same_origin(&request.url, &to) {
+        request.is_cross_origin = true;
         let secret: Vec<HeaderName> =
             request.headers.iter().filter(|(_, value)| is_secret(value)).map(|(name, _)| name.clone()).collect();
         CREDENTIALS.iter().chain(&secret).for_each(|name| _ = request.headers.remove(name));

@@ -6,29 +6,14 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
 
 use super::url;
 use crate::bindings::jobq::handler::http::{HttpError, Request};
-use crate::imports::http::MAX_PART;
+use crate::grants::header::CONNECTION_HEADERS;
+use crate::imports::http::{CrossOrigin, MAX_PART};
 
 /// Headers of one request.
 const MAX_HEADERS: usize = 200;
 
 /// Bytes of a header name that are quoted in an error.
 const SHOWN: usize = 100;
-
-/// Headers about the connection, which belongs to the host.
-const FORBIDDEN: [&str; 12] = [
-    "connection",
-    "expect",
-    "http2-settings",
-    "keep-alive",
-    "proxy-authenticate",
-    "proxy-authorization",
-    "proxy-connection",
-    "te",
-    "trailer",
-    "transfer-encoding",
-    "upgrade",
-    ":authority",
-];
 
 /// A request that can be sent.
 #[derive(Clone, Debug)]
@@ -39,6 +24,8 @@ pub(super) struct Prepared {
     pub(super) body: Option<Bytes>,
     /// Whether the guest expects the body without its encoding.
     pub(super) decodes: bool,
+    /// Whether any redirect so far has changed the origin.
+    pub(super) is_cross_origin: bool,
 }
 
 impl Prepared {
@@ -72,7 +59,7 @@ impl Prepared {
         if decodes {
             headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"));
         }
-        Ok(Self { method, url, headers, body: body.map(Bytes::from), decodes })
+        Ok(Self { method, url, headers, body: body.map(Bytes::from), decodes, is_cross_origin: false })
     }
 
     /// The request to send.
@@ -81,6 +68,9 @@ impl Prepared {
         *request.method_mut() = self.method.clone();
         *request.uri_mut() = self.url.clone();
         *request.headers_mut() = self.headers.clone();
+        if self.is_cross_origin {
+            request.extensions_mut().insert(CrossOrigin);
+        }
         // Servers may refuse these methods without a length.
         let has_meaning = [Method::POST, Method::PUT, Method::PATCH].contains(&self.method);
         if self.body.is_some() || has_meaning {
@@ -103,7 +93,7 @@ fn checked(list: Vec<(String, String)>) -> Result<HeaderMap, String> {
     for (name, value) in list {
         let shown = || name[..name.floor_char_boundary(SHOWN)].escape_default();
         let lower = name.to_ascii_lowercase();
-        if FORBIDDEN.contains(&lower.as_str()) {
+        if CONNECTION_HEADERS.contains(&lower.as_str()) {
             return Err(format!("the header `{lower}` can't be set, because the host manages connections"));
         }
         let Ok(name) = HeaderName::try_from(&name) else {

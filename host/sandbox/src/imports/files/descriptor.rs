@@ -1,4 +1,4 @@
-//! `wasi:filesystem`: the granted directories, served by wasmtime-wasi, and an empty root directory.
+//! The descriptors of `wasi:filesystem`: the granted directories, their contents, and an empty root directory.
 //!
 //! For a path in no granted directory, a guest's library returns "no such file" without asking the host. With a root
 //! directory, the host gets these calls: it returns the same error and records the path for the log. The root is only a
@@ -13,21 +13,29 @@ use wasmtime_wasi::p2::bindings::filesystem::types::{
 };
 use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
+use super::gate::FileGate;
+use super::listing::Listing;
+use super::streams::{FileReader, FileWriter};
 use crate::grants::DirGrant;
+use crate::limits::write::Charge;
 use crate::output::denials::Denials;
 
 /// The handle of the root. The table of handles never reaches it.
 const ROOT: u32 = u32::MAX;
 
+/// The maximum length of a path, in bytes.
+const MAX_PATH: usize = 64 << 10;
+
 /// The file system of one guest.
 pub(crate) struct Files<'a> {
     pub(crate) inner: WasiFilesystemCtxView<'a>,
+    pub(crate) gate: &'a mut FileGate,
     pub(crate) dirs: &'a [DirGrant],
     pub(crate) denials: &'a mut Denials,
 }
 
 /// Gives the linker access to [`Files`].
-pub(super) struct HasFiles;
+pub(crate) struct HasFiles;
 
 impl HasData for HasFiles {
     type Data<'a> = Files<'a>;
@@ -43,6 +51,9 @@ impl Files<'_> {
 
     /// Fails, and records a denial, if `fd` is the root: `path` is in no granted directory.
     fn granted(&mut self, fd: &Fd, path: &str) -> FsResult<()> {
+        if path.len() > MAX_PATH {
+            return Err(ErrorCode::NameTooLong.into());
+        }
         if is_root(fd) {
             self.denials.deny_path(path);
             return Err(ErrorCode::NoEntry.into());
@@ -58,6 +69,35 @@ impl Files<'_> {
         }
         result
     }
+
+    /// Returns the size of the file at `path`, or `None` if there is none. Refuses special files.
+    async fn size_before_open(&mut self, dir: u32, flags: PathFlags, path: &str) -> FsResult<Option<u64>> {
+        let stat = self.gate.threads.scope(self.inner.stat_at(Resource::new_borrow(dir), flags, path.to_owned())).await;
+        let Ok(DescriptorStat { type_, size, .. }) = stat else { return Ok(None) };
+        if !matches!(type_, DescriptorType::RegularFile | DescriptorType::Directory | DescriptorType::SymbolicLink) {
+            self.denials.deny_special_file(path);
+            return Err(ErrorCode::NotPermitted.into());
+        }
+        Ok(Some(size))
+    }
+
+    /// Opens a stream that writes at `offset`, or appends if it is `None`.
+    fn writer(&mut self, fd: Fd, offset: Option<Filesize>) -> FsResult<Resource<DynOutputStream>> {
+        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        let meter = self.gate.meter(fd.rep());
+        let stream = match offset {
+            Some(offset) => self.inner.write_via_stream(fd, offset),
+            None => self.inner.append_via_stream(fd),
+        };
+        let (inner, meter) = (self.inner.table.delete(stream?)?, meter.ok_or(ErrorCode::NotPermitted)?);
+        let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, offset, charge: None };
+        Ok(self.inner.table.push::<DynOutputStream>(Box::new(writer))?)
+    }
+}
+
+/// Refunds the charge for a directory entry that wasn't created.
+fn settle<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
+    result.inspect_err(|_| charge.into_iter().for_each(Charge::refund))
 }
 
 fn is_root(fd: &Fd) -> bool {
@@ -91,63 +131,69 @@ impl Host for Files<'_> {
 impl HostDescriptor for Files<'_> {
     async fn advise(&mut self, fd: Fd, offset: Filesize, len: Filesize, advice: Advice) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::BadDescriptor)?;
-        self.inner.advise(fd, offset, len, advice).await
+        self.gate.threads.scope(self.inner.advise(fd, offset, len, advice)).await
     }
 
     async fn sync_data(&mut self, fd: Fd) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
-        self.inner.sync_data(fd).await
+        self.gate.threads.scope(self.inner.sync_data(fd)).await
     }
 
     async fn get_flags(&mut self, fd: Fd) -> FsResult<DescriptorFlags> {
         if is_root(&fd) {
             return Ok(DescriptorFlags::READ);
         }
-        self.inner.get_flags(fd).await
+        self.gate.threads.scope(self.inner.get_flags(fd)).await
     }
 
     async fn get_type(&mut self, fd: Fd) -> FsResult<DescriptorType> {
         if is_root(&fd) {
             return Ok(DescriptorType::Directory);
         }
-        self.inner.get_type(fd).await
+        self.gate.threads.scope(self.inner.get_type(fd)).await
     }
 
     async fn set_size(&mut self, fd: Fd, size: Filesize) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.set_size(fd, size).await
+        self.gate.meter(fd.rep()).map(|meter| meter.resize(size)).transpose().map_err(FsError::trap)?;
+        self.gate.threads.scope(self.inner.set_size(fd, size)).await
     }
 
     async fn set_times(&mut self, fd: Fd, accessed: NewTimestamp, modified: NewTimestamp) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
-        self.inner.set_times(fd, accessed, modified).await
+        self.gate.threads.scope(self.inner.set_times(fd, accessed, modified)).await
     }
 
     async fn read(&mut self, fd: Fd, len: Filesize, offset: Filesize) -> FsResult<(Vec<u8>, bool)> {
         self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.read(fd, len, offset).await
+        self.gate.threads.scope(self.inner.read(fd, len, offset)).await
     }
 
     async fn write(&mut self, fd: Fd, bytes: Vec<u8>, offset: Filesize) -> FsResult<Filesize> {
         self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.write(fd, bytes, offset).await
+        let charge = self.gate.meter(fd.rep()).map(|meter| meter.write(Some(offset), bytes.len() as u64));
+        let _charge = charge.transpose().map_err(FsError::trap)?;
+        self.gate.threads.scope(self.inner.write(fd, bytes, offset)).await
     }
 
     async fn read_directory(&mut self, fd: Fd) -> FsResult<Resource<DirectoryEntryStream>> {
         self.granted(&fd, ".")?;
-        self.inner.read_directory(fd).await
+        let stream = self.gate.threads.scope(self.inner.read_directory(fd)).await?;
+        let listing = Listing::from(self.inner.table.delete(stream)?);
+        Ok(Resource::new_own(self.inner.table.push(listing)?.rep()))
     }
 
     async fn sync(&mut self, fd: Fd) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
-        self.inner.sync(fd).await
+        self.gate.threads.scope(self.inner.sync(fd)).await
     }
 
     async fn create_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
         self.granted(&fd, &path)?;
         let rep = fd.rep();
-        let created = self.inner.create_directory_at(fd, path.clone()).await;
-        self.noted(rep, &path, created)
+        let charge = self.gate.create().map_err(FsError::trap)?;
+        let created = self.gate.threads.scope(self.inner.create_directory_at(fd, path.clone())).await;
+        self.noted(rep, &path, settle(charge, created))
     }
 
     async fn stat(&mut self, fd: Fd) -> FsResult<DescriptorStat> {
@@ -161,12 +207,12 @@ impl HostDescriptor for Files<'_> {
                 status_change_timestamp: None,
             });
         }
-        self.inner.stat(fd).await
+        self.gate.threads.scope(self.inner.stat(fd)).await
     }
 
     async fn stat_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<DescriptorStat> {
         self.granted(&fd, &path)?;
-        self.inner.stat_at(fd, flags, path).await
+        self.gate.threads.scope(self.inner.stat_at(fd, flags, path)).await
     }
 
     async fn set_times_at(
@@ -179,7 +225,7 @@ impl HostDescriptor for Files<'_> {
     ) -> FsResult<()> {
         self.granted(&fd, &path)?;
         let rep = fd.rep();
-        let set = self.inner.set_times_at(fd, flags, path.clone(), accessed, modified).await;
+        let set = self.gate.threads.scope(self.inner.set_times_at(fd, flags, path.clone(), accessed, modified)).await;
         self.noted(rep, &path, set)
     }
 
@@ -187,8 +233,9 @@ impl HostDescriptor for Files<'_> {
         self.granted(&fd, &old)?;
         self.granted(&new_fd, &new)?;
         let rep = new_fd.rep();
-        let linked = self.inner.link_at(fd, flags, old, new_fd, new.clone()).await;
-        self.noted(rep, &new, linked)
+        let charge = self.gate.create().map_err(FsError::trap)?;
+        let linked = self.gate.threads.scope(self.inner.link_at(fd, flags, old, new_fd, new.clone())).await;
+        self.noted(rep, &new, settle(charge, linked))
     }
 
     async fn open_at(
@@ -203,19 +250,24 @@ impl HostDescriptor for Files<'_> {
         let changes = how.intersects(OpenFlags::CREATE | OpenFlags::TRUNCATE)
             || flags.intersects(DescriptorFlags::WRITE | DescriptorFlags::MUTATE_DIRECTORY);
         let rep = fd.rep();
-        let opened = self.inner.open_at(fd, path_flags, path.clone(), how, flags).await;
+        let size = self.size_before_open(rep, path_flags, &path).await?;
+        let creates = size.is_none() && how.contains(OpenFlags::CREATE);
+        let charge = if creates { self.gate.create().map_err(FsError::trap)? } else { None };
+        let opened = self.gate.threads.scope(self.inner.open_at(fd, path_flags, path.clone(), how, flags)).await;
+        let size = size.filter(|_| !how.contains(OpenFlags::TRUNCATE)).unwrap_or(0);
+        let opened = settle(charge, opened).inspect(|file| self.gate.opened(file.rep(), size));
         if changes { self.noted(rep, &path, opened) } else { opened }
     }
 
     async fn readlink_at(&mut self, fd: Fd, path: String) -> FsResult<String> {
         self.granted(&fd, &path)?;
-        self.inner.readlink_at(fd, path).await
+        self.gate.threads.scope(self.inner.readlink_at(fd, path)).await
     }
 
     async fn remove_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
         self.granted(&fd, &path)?;
         let rep = fd.rep();
-        let removed = self.inner.remove_directory_at(fd, path.clone()).await;
+        let removed = self.gate.threads.scope(self.inner.remove_directory_at(fd, path.clone())).await;
         self.noted(rep, &path, removed)
     }
 
@@ -223,7 +275,7 @@ impl HostDescriptor for Files<'_> {
         self.granted(&fd, &old)?;
         self.granted(&new_fd, &new)?;
         let (rep, new_rep) = (fd.rep(), new_fd.rep());
-        let renamed = self.inner.rename_at(fd, old.clone(), new_fd, new.clone()).await;
+        let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
         let renamed = self.noted(rep, &old, renamed);
         self.noted(new_rep, &new, renamed)
     }
@@ -231,49 +283,50 @@ impl HostDescriptor for Files<'_> {
     async fn symlink_at(&mut self, fd: Fd, target: String, path: String) -> FsResult<()> {
         self.granted(&fd, &path)?;
         let rep = fd.rep();
-        let linked = self.inner.symlink_at(fd, target, path.clone()).await;
-        self.noted(rep, &path, linked)
+        let charge = self.gate.create().map_err(FsError::trap)?;
+        let linked = self.gate.threads.scope(self.inner.symlink_at(fd, target, path.clone())).await;
+        self.noted(rep, &path, settle(charge, linked))
     }
 
     async fn unlink_file_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
         self.granted(&fd, &path)?;
         let rep = fd.rep();
-        let unlinked = self.inner.unlink_file_at(fd, path.clone()).await;
+        let unlinked = self.gate.threads.scope(self.inner.unlink_file_at(fd, path.clone())).await;
         self.noted(rep, &path, unlinked)
     }
 
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
         self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.read_via_stream(fd, offset)
+        let stream = self.inner.read_via_stream(fd, offset)?;
+        let reader = FileReader { inner: self.inner.table.delete(stream)?, threads: self.gate.threads.clone() };
+        Ok(self.inner.table.push::<DynInputStream>(Box::new(reader))?)
     }
 
     fn write_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynOutputStream>> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.write_via_stream(fd, offset)
+        self.writer(fd, Some(offset))
     }
 
     fn append_via_stream(&mut self, fd: Fd) -> FsResult<Resource<DynOutputStream>> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
-        self.inner.append_via_stream(fd)
+        self.writer(fd, None)
     }
 
     async fn is_same_object(&mut self, a: Fd, b: Fd) -> wasmtime::Result<bool> {
         if is_root(&a) || is_root(&b) {
             return Ok(is_root(&a) && is_root(&b));
         }
-        self.inner.is_same_object(a, b).await
+        self.gate.threads.scope(self.inner.is_same_object(a, b)).await
     }
 
     async fn metadata_hash(&mut self, fd: Fd) -> FsResult<MetadataHashValue> {
         if is_root(&fd) {
             return Ok(MetadataHashValue { lower: 0, upper: 0 });
         }
-        self.inner.metadata_hash(fd).await
+        self.gate.threads.scope(self.inner.metadata_hash(fd)).await
     }
 
     async fn metadata_hash_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<MetadataHashValue> {
         self.granted(&fd, &path)?;
-        self.inner.metadata_hash_at(fd, flags, path).await
+        self.gate.threads.scope(self.inner.metadata_hash_at(fd, flags, path)).await
     }
 
     fn drop(&mut self, fd: Fd) -> wasmtime::Result<()> {
@@ -281,6 +334,7 @@ impl HostDescriptor for Files<'_> {
             return Ok(());
         }
         self.denials.remove_dir(fd.rep());
+        self.gate.closed(fd.rep());
         HostDescriptor::drop(&mut self.inner, fd)
     }
 }
@@ -290,10 +344,11 @@ impl HostDirectoryEntryStream for Files<'_> {
         &mut self,
         stream: Resource<DirectoryEntryStream>,
     ) -> FsResult<Option<DirectoryEntry>> {
-        self.inner.read_directory_entry(stream).await
+        self.inner.table.get_mut(&Resource::<Listing>::new_borrow(stream.rep()))?.entries.next().transpose()
     }
 
     fn drop(&mut self, stream: Resource<DirectoryEntryStream>) -> wasmtime::Result<()> {
-        HostDirectoryEntryStream::drop(&mut self.inner, stream)
+        self.inner.table.delete(Resource::<Listing>::new_own(stream.rep()))?;
+        Ok(())
     }
 }

@@ -1,9 +1,16 @@
-//! Which IP addresses are public. A name may only lead to these.
+//! Classifies IP addresses: which are public, and which lead to a local listener.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+/// Returns whether a connection to `target` may reach a socket that is bound to `listener`.
+pub(crate) fn reaches(target: SocketAddr, listener: SocketAddr) -> bool {
+    let (to, bound) = (target.ip().to_canonical(), listener.ip().to_canonical());
+    // Linux treats a connection to the unspecified address as one to loopback.
+    target.port() == listener.port() && (to == bound || to.is_unspecified() || bound.is_unspecified())
+}
 
 /// What an address is reserved for; `None` if it is public.
-pub(in crate::imports) fn reserved(address: IpAddr) -> Option<&'static str> {
+pub(crate) fn reserved(address: IpAddr) -> Option<&'static str> {
     match address {
         IpAddr::V4(v4) => reserved_v4(v4),
         IpAddr::V6(v6) => reserved_v6(v6),

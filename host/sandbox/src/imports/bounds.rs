@@ -1,0 +1,24 @@
+//! The allowlist of imports. `bounds.txt` names every function that a guest can call, and what limits its cost.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+/// The listed functions, as `(interface, resource, function)`. The resource is empty for a free function.
+static LISTED: LazyLock<BTreeSet<(&str, &str, &str)>> = LazyLock::new(|| {
+    let entries = include_str!("bounds.txt").lines().filter(|line| !line.starts_with('#'));
+    let entries = entries.filter_map(|line| line.split_once(" = ")).flat_map(|(owner, functions)| {
+        let (interface, resource) = owner.split_once(' ').unwrap_or((owner, ""));
+        functions.split(' ').map(move |function| (interface, resource, function))
+    });
+    entries.collect()
+});
+
+/// Takes names as a guest imports them, such as `wasi:io/poll@0.2.6` and `[method]pollable.ready`.
+pub(crate) fn is_listed(interface: &str, function: &str) -> bool {
+    let interface = interface.split_once('@').map_or(interface, |(name, _version)| name);
+    let (resource, function) = match function.split_once(']') {
+        Some((_kind, name)) => name.split_once('.').unwrap_or((name, "constructor")),
+        None => ("", function),
+    };
+    LISTED.contains(&(interface, resource, function))
+}

@@ -1,0 +1,20 @@
+//! A directory listing that knows how much memory it holds. wasmtime-wasi's own doesn't say.
+
+use wasmtime_wasi::p2::FsResult;
+use wasmtime_wasi::p2::bindings::filesystem::types::{DirectoryEntry, DirectoryEntryStream};
+
+/// The size of an entry without its name, including allocator overhead.
+const ENTRY: usize = 64;
+
+pub(crate) struct Listing {
+    pub(super) entries: std::vec::IntoIter<FsResult<DirectoryEntry>>,
+    pub(crate) bytes: usize,
+}
+
+impl From<DirectoryEntryStream> for Listing {
+    fn from(stream: DirectoryEntryStream) -> Self {
+        let entries: Vec<_> = stream.into_iter().collect();
+        let names: usize = entries.iter().flatten().map(|entry| entry.name.len()).sum();
+        Self { bytes: entries.len() * ENTRY + names, entries: entries.into_iter() }
+    }
+}

@@ -1,0 +1,6 @@
+//! `wasi:filesystem`: wasmtime-wasi's implementation, wrapped in an attempt's limits.
+
+pub(crate) mod descriptor;
+pub(crate) mod gate;
+pub(super) mod listing;
+mod streams;

@@ -1,0 +1,70 @@
+//! Estimates the host memory behind a guest's handles.
+
+use std::any::Any;
+
+use http::HeaderMap;
+use wasmtime::component::ResourceTable;
+use wasmtime_wasi::p2::{DynInputStream, DynOutputStream};
+use wasmtime_wasi_http::FieldMap;
+use wasmtime_wasi_http::p2::bindings::http::types::Method;
+use wasmtime_wasi_http::p2::body::{HostFutureTrailers, HostIncomingBody};
+use wasmtime_wasi_http::p2::types::{
+    HostFutureIncomingResponse, HostIncomingResponse, HostOutgoingRequest, HostOutgoingResponse,
+};
+
+use super::files::listing::Listing;
+
+/// The estimate for any handle, without its buffers.
+const HANDLE: usize = 1 << 10;
+
+/// A stream buffers at most one chunk of this size.
+const CHUNK: usize = 64 << 10;
+
+/// An unsent body holds two chunks and its trailers.
+const BODY: usize = 4 * CHUNK;
+
+/// One slot of a header map.
+const HEADER: usize = 128;
+
+/// An HTTP request in flight: its head, its buffers and its HTTP/2 window.
+const OPEN_REQUEST: usize = 512 << 10;
+
+/// Returns the bytes held for the handles in `table` and for `open_requests`. Buffers are assumed to be full.
+pub(crate) fn estimate(table: &mut ResourceTable, open_requests: usize) -> usize {
+    table.iter_mut().map(|resource| HANDLE + buffers(resource)).sum::<usize>() + open_requests * OPEN_REQUEST
+}
+
+fn buffers(resource: &dyn Any) -> usize {
+    if resource.is::<DynInputStream>()
+        || resource.is::<DynOutputStream>()
+        || resource.is::<HostIncomingBody>()
+        || resource.is::<HostFutureTrailers>()
+    {
+        CHUNK
+    } else if let Some(listing) = resource.downcast_ref::<Listing>() {
+        listing.bytes
+    } else if let Some(fields) = resource.downcast_ref::<FieldMap>() {
+        headers(fields)
+    } else if let Some(request) = resource.downcast_ref::<HostOutgoingRequest>() {
+        request_line(request) + headers(&request.headers) + request.body.as_ref().map_or(0, |_| BODY)
+    } else if let Some(response) = resource.downcast_ref::<HostOutgoingResponse>() {
+        headers(&response.headers) + response.body.as_ref().map_or(0, |_| BODY)
+    } else if let Some(response) = resource.downcast_ref::<HostIncomingResponse>() {
+        headers(&response.headers)
+    } else if let Some(response) = resource.downcast_ref::<HostFutureIncomingResponse>() {
+        if matches!(response, HostFutureIncomingResponse::Consumed) { 0 } else { CHUNK }
+    } else {
+        0
+    }
+}
+
+fn headers(map: &HeaderMap) -> usize {
+    let text: usize = map.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+    map.capacity().max(map.len()) * HEADER + text
+}
+
+/// Returns the combined length of the method, authority and path, which wasmtime-wasi-http doesn't limit.
+pub(super) fn request_line(request: &HostOutgoingRequest) -> usize {
+    let method = if let Method::Other(method) = &request.method { method.len() } else { 0 };
+    method + request.authority.iter().chain(&request.path_with_query).map(String::len).sum::<usize>()
+}

@@ -1,0 +1,207 @@
+//! The checks before, and the bookkeeping after, a preview 1 file system call.
+
+use wasmtime_wasi::p1::types::{Ciovec, Errno, Error, Filetype, Lookupflags, Oflags, Rights};
+use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
+use wiggle::{GuestMemory, GuestPtr};
+
+use crate::attempt::state::Host;
+use crate::limits::write::{Charge, WriteRefused};
+
+/// The combined length of the paths in one call, in bytes. They are copied into host memory.
+const MAX_PATHS: u32 = 64 << 10;
+
+/// The number of leading empty buffers at which a read or write fails. This is `IOV_MAX` on Linux.
+const MAX_BUFFERS: u32 = 1024;
+
+/// What a call does, as far as limits and denials are concerned.
+#[derive(Clone, Copy)]
+pub(super) enum Effect {
+    None,
+    /// Modifies or removes a directory entry.
+    Change,
+    /// Adds a directory entry.
+    Create,
+    Open {
+        follow: Lookupflags,
+        how: Oflags,
+        rights: Rights,
+        out: GuestPtr<u32>,
+    },
+    Read {
+        buffers: u32,
+        count: u32,
+    },
+    /// Writes at `offset`, or at the descriptor's position if it is `None`.
+    Write {
+        fd: u32,
+        buffers: u32,
+        count: u32,
+        offset: Option<u64>,
+    },
+    Resize {
+        fd: u32,
+        size: u64,
+    },
+    Renumber {
+        from: u32,
+        to: u32,
+    },
+    Close {
+        fd: u32,
+    },
+}
+
+impl Effect {
+    pub(super) fn open(follow: u32, how: u32, rights: u64, out: u32) -> Self {
+        Self::Open {
+            follow: Lookupflags::from_bits_truncate(follow),
+            how: Oflags::from_bits_truncate(how as u16),
+            rights: Rights::from_bits_truncate(rights),
+            out: GuestPtr::new(out),
+        }
+    }
+
+    fn needs_write_access(self) -> bool {
+        match self {
+            Self::Open { how, rights, .. } => {
+                how.intersects(Oflags::CREAT | Oflags::TRUNC) || rights.contains(Rights::FD_WRITE)
+            }
+            effect => matches!(effect, Self::Change | Self::Create),
+        }
+    }
+}
+
+/// A path argument, relative to the descriptor `dir`.
+#[derive(Clone, Copy)]
+pub(super) struct Path {
+    dir: u32,
+    text: GuestPtr<str>,
+}
+
+impl From<(u32, u32, u32)> for Path {
+    fn from((dir, address, len): (u32, u32, u32)) -> Self {
+        Self { dir, text: GuestPtr::new((address, len)) }
+    }
+}
+
+impl Path {
+    fn to_string_lossy(self, memory: &GuestMemory<'_>) -> String {
+        memory
+            .as_cow(self.text.as_bytes())
+            .map_or_else(|_| String::new(), |bytes| String::from_utf8_lossy(&bytes).into_owned())
+    }
+}
+
+/// A call in progress.
+pub(super) struct FileCall<'a> {
+    effect: Effect,
+    paths: &'a [Path],
+    charge: Option<Charge>,
+    /// The size of the file that is being opened, if it exists.
+    size: Option<u64>,
+}
+
+impl<'a> FileCall<'a> {
+    pub(super) fn new(effect: Effect, paths: &'a [Path]) -> Self {
+        Self { effect, paths, charge: None, size: None }
+    }
+
+    /// Returns an errno or a trap if the call must not be made.
+    pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
+        for path in self.paths {
+            if path.text.len() > MAX_PATHS {
+                return Err(Errno::Nametoolong.into());
+            }
+            if host.denials.is_root(path.dir) {
+                host.denials.deny_path(&path.to_string_lossy(memory));
+                return Err(Errno::Noent.into());
+            }
+            if let Effect::Open { follow, .. } = self.effect {
+                self.size = size_before_open(host, memory, *path, follow).await?;
+            }
+        }
+        self.charge = self.charge(host, memory)?;
+        let max_copy = if self.paths.is_empty() { host.limits.memory } else { MAX_PATHS as usize };
+        host.preview1().set_hostcall_fuel(max_copy);
+        Ok(())
+    }
+
+    fn charge(&self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<Option<Charge>, Error> {
+        let charge = match self.effect {
+            Effect::Create => host.files.create(),
+            Effect::Open { how, .. } if how.contains(Oflags::CREAT) && self.size.is_none() => host.files.create(),
+            Effect::Resize { fd, size } => host.files.meter(fd).map(|meter| meter.resize(size)).transpose(),
+            Effect::Read { buffers, count } => return first_buffer_len(memory, buffers, count).map(|_| None),
+            Effect::Write { fd, buffers, count, offset } => {
+                let len = first_buffer_len(memory, buffers, count)?;
+                let Some(meter) = host.files.meter(fd) else { return Ok(None) };
+                let offset = offset.or_else(|| host.preview1().fd_tell(memory, fd.into()).ok());
+                meter.write(offset, len.into()).map(Some)
+            }
+            _ => Ok(None),
+        };
+        charge.map_err(|refused: WriteRefused| Error::trap(refused.into()))
+    }
+
+    pub(super) fn end(self, host: &mut Host, memory: &mut GuestMemory<'_>, errno: i32) -> wasmtime::Result<()> {
+        if errno == Errno::Perm as i32 && self.effect.needs_write_access() {
+            self.paths.iter().for_each(|path| host.denials.deny_change(path.dir, &path.to_string_lossy(memory)));
+        }
+        match self.effect {
+            Effect::Create | Effect::Open { .. } if errno != 0 => self.charge.into_iter().for_each(Charge::refund),
+            _ if errno != 0 => {}
+            Effect::Open { how, out, .. } => {
+                let size = self.size.filter(|_| !how.contains(Oflags::TRUNC));
+                host.files.opened(memory.read(out)?, size.unwrap_or(0));
+            }
+            // In append mode the position jumps to the end of the file, which isn't a hole.
+            Effect::Write { fd, offset: None, .. } => {
+                if let Some(meter) =
+                    host.files.meter(fd).filter(|_| self.charge.is_some_and(|charge| !charge.is_free()))
+                {
+                    meter.extend_to(host.preview1().fd_tell(memory, fd.into()).unwrap_or(0));
+                }
+            }
+            Effect::Renumber { from, to } => {
+                host.denials.remove_dir(from);
+                host.denials.remove_dir(to);
+                host.files.renumbered(from, to);
+            }
+            Effect::Close { fd } => {
+                host.denials.remove_dir(fd);
+                host.files.closed(fd);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Returns the size of the file at `path`, or `None` if there is none. Refuses special files.
+async fn size_before_open(
+    host: &mut Host,
+    memory: &mut GuestMemory<'_>,
+    path: Path,
+    follow: Lookupflags,
+) -> Result<Option<u64>, Error> {
+    host.preview1().set_hostcall_fuel(MAX_PATHS as usize);
+    let Ok(stat) = host.preview1().path_filestat_get(memory, path.dir.into(), follow, path.text).await else {
+        return Ok(None);
+    };
+    if !matches!(stat.filetype, Filetype::RegularFile | Filetype::Directory | Filetype::SymbolicLink) {
+        host.denials.deny_special_file(&path.to_string_lossy(memory));
+        return Err(Errno::Perm.into());
+    }
+    Ok(Some(stat.size))
+}
+
+/// Returns the length of the first non-empty buffer, which is the only one that wasmtime-wasi reads or writes.
+fn first_buffer_len(memory: &GuestMemory<'_>, buffers: u32, count: u32) -> Result<u32, Error> {
+    for index in 0..count.min(MAX_BUFFERS) {
+        let len = memory.read(GuestPtr::<Ciovec>::new(buffers).add(index)?)?.buf_len;
+        if len > 0 {
+            return Ok(len);
+        }
+    }
+    if count > MAX_BUFFERS { Err(Errno::Inval.into()) } else { Ok(0) }
+}

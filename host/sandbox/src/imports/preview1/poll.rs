@@ -1,0 +1,38 @@
+//! `poll_oneoff`, with one file system call in progress at a time.
+//!
+//! wasmtime-wasi starts a read for every subscribed file at once, and abandons the rest when the first is ready.
+
+use wasmtime_wasi::p1::types::{Errno, Error, Event, Subscription, SubscriptionU};
+use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
+use wiggle::{GuestMemory, GuestPtr};
+
+use crate::attempt::state::Host;
+
+/// The maximum number of subscriptions in one call.
+const MAX_SUBSCRIPTIONS: u32 = 1024;
+
+/// A program has only files and standard streams, which are always ready. Clocks matter only if it polls neither.
+pub(super) async fn poll_oneoff(
+    host: &mut Host,
+    memory: &mut GuestMemory<'_>,
+    (subscriptions, events, count, out): (u32, u32, u32, u32),
+) -> Result<(), Error> {
+    if count > MAX_SUBSCRIPTIONS {
+        return Err(Errno::Inval.into());
+    }
+    let (subscriptions, events) = (GuestPtr::<Subscription>::new(subscriptions), GuestPtr::<Event>::new(events));
+    let threads = host.files.threads.clone();
+    let wasi = host.preview1();
+    wasi.set_hostcall_fuel(usize::MAX);
+    let mut ready = 0;
+    for index in 0..count {
+        let subscription = subscriptions.add(index)?;
+        if !matches!(memory.read(subscription)?.u, SubscriptionU::Clock(_)) {
+            ready += threads.scope(wasi.poll_oneoff(memory, subscription, events.add(ready)?, 1)).await?;
+        }
+    }
+    if ready == 0 {
+        ready = wasi.poll_oneoff(memory, subscriptions, events, count).await?;
+    }
+    Ok(memory.write(GuestPtr::new(out), ready)?)
+}

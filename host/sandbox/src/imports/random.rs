@@ -1,0 +1,26 @@
+//! Random bytes from the operating system.
+//!
+//! wasmtime-wasi generates them one at a time, which makes a large request a long call that can't be interrupted.
+
+use wasmtime::StoreContextMut;
+use wasmtime::component::Linker;
+
+/// The maximum number of bytes per call.
+const MAX_BYTES: u64 = 8 << 20;
+
+/// Replaces wasmtime-wasi's functions. `linker` must allow shadowing.
+pub(super) fn add_to_linker<T>(linker: &mut Linker<T>) -> wasmtime::Result<()> {
+    let get = |_: StoreContextMut<'_, T>, (len,): (u64,)| Ok((bytes(len)?,));
+    linker.instance("wasi:random/random@0.2.12")?.func_wrap("get-random-bytes", get)?;
+    linker.instance("wasi:random/insecure@0.2.12")?.func_wrap("get-insecure-random-bytes", get)
+}
+
+pub(super) fn bytes(len: u64) -> wasmtime::Result<Vec<u8>> {
+    wasmtime::ensure!(
+        len <= MAX_BYTES,
+        "it asked for {len} random bytes, more than the fixed limit of {MAX_BYTES} per call"
+    );
+    let mut bytes = vec![0; usize::try_from(len)?];
+    getrandom::fill(&mut bytes)?;
+    Ok(bytes)
+}

@@ -1,0 +1,124 @@
+//! Tracks the free space of the file systems that guests write to.
+//!
+//! Measuring can block, so writes are checked against an estimate: the last measurement minus the writes since.
+
+use std::collections::HashMap;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use rustix::fs::{StatVfs, fstatvfs};
+
+/// Free space is measured again after this many bytes.
+const MEASURE_EVERY: u64 = 1 << 20;
+
+/// A file system with fewer free inodes counts as full.
+const RESERVED_INODES: u64 = 1024;
+
+/// The disk space that guests must leave free, so that the database can still grow.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DiskReserve {
+    /// 256 MiB, or a quarter of the file system if that is less.
+    #[default]
+    Auto,
+    /// This many bytes.
+    Bytes(u64),
+}
+
+impl DiskReserve {
+    /// Returns the reserve in bytes for a file system of `capacity` bytes.
+    pub fn bytes(self, capacity: u64) -> u64 {
+        match self {
+            Self::Auto => (capacity / 4).min(256 << 20),
+            Self::Bytes(bytes) => bytes,
+        }
+    }
+}
+
+/// The file systems in use, by device. Attempts share them, so concurrent writes can't each take the same free space.
+#[derive(Default)]
+pub(crate) struct Disks(Mutex<HashMap<u64, Weak<Disk>>>);
+
+impl Disks {
+    /// Measures the file system of `dir`, which blocks. Returns `None` if it reports no size, as some FUSE mounts do.
+    pub(crate) fn open(&self, dir: &Path) -> io::Result<Option<Arc<Disk>>> {
+        let dir = File::open(dir)?;
+        let capacity = fstatvfs(&dir).map_or(0, |stats| stats.f_blocks.saturating_mul(stats.f_frsize));
+        if capacity == 0 {
+            return Ok(None);
+        }
+        let device = dir.metadata()?.dev();
+        let new = Arc::new(Disk { dir, capacity, estimate: Mutex::default() });
+        let disk = {
+            let mut disks = self.0.lock();
+            let known = disks.entry(device).or_default();
+            let disk = known.upgrade().unwrap_or_else(|| Arc::clone(&new));
+            *known = Arc::downgrade(&disk);
+            disk
+        };
+        disk.measure()?;
+        Ok(Some(disk))
+    }
+}
+
+/// One file system.
+pub(crate) struct Disk {
+    dir: File,
+    pub(super) capacity: u64,
+    estimate: Mutex<Estimate>,
+}
+
+/// Running totals, in bytes.
+#[derive(Default)]
+struct Estimate {
+    started: u64,
+    finished: u64,
+    /// The value of `started` at which the file system would be full.
+    full_at: u64,
+}
+
+/// Space that is set aside for a write. Drop it when the write has finished.
+pub(crate) struct DiskSpace {
+    disk: Arc<Disk>,
+    bytes: u64,
+}
+
+impl Disk {
+    /// Sets `bytes` aside, unless fewer than `reserve` would remain. May start a measurement with `spawn_blocking`.
+    pub(super) fn take(self: &Arc<Self>, bytes: u64, reserve: u64) -> Option<DiskSpace> {
+        let mut estimate = self.estimate.lock();
+        if bytes.saturating_add(reserve) > estimate.full_at.saturating_sub(estimate.started) {
+            return None;
+        }
+        let is_stale = estimate.started % MEASURE_EVERY + bytes >= MEASURE_EVERY;
+        estimate.started += bytes;
+        drop(estimate);
+        if is_stale {
+            let disk = Arc::clone(self);
+            // If it fails, the previous estimate stays.
+            tokio::task::spawn_blocking(move || disk.measure());
+        }
+        Some(DiskSpace { disk: Arc::clone(self), bytes })
+    }
+
+    fn measure(&self) -> io::Result<()> {
+        let finished = self.estimate.lock().finished;
+        let free = free_bytes(&fstatvfs(&self.dir)?);
+        self.estimate.lock().full_at = finished.saturating_add(free);
+        Ok(())
+    }
+}
+
+impl Drop for DiskSpace {
+    fn drop(&mut self) {
+        self.disk.estimate.lock().finished += self.bytes;
+    }
+}
+
+fn free_bytes(stats: &StatVfs) -> u64 {
+    let has_inodes = stats.f_favail >= RESERVED_INODES.min(stats.f_files / 4);
+    if has_inodes { stats.f_bavail.saturating_mul(stats.f_frsize) } else { 0 }
+}

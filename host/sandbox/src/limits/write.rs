@@ -1,0 +1,129 @@
+//! Enforces `max_write` and `disk_reserve` for one attempt.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use bytesize::ByteSize;
+use thiserror::Error;
+
+use super::disk::{Disk, DiskReserve, DiskSpace};
+use super::file_threads::FileThreads;
+
+/// The cost of a new file, directory or link, and the disk space that the smallest write may take.
+const BLOCK: u64 = 4 << 10;
+
+/// Ends the attempt. If the guest got an error code instead, it could ignore it and complete with a truncated file.
+#[derive(Debug, Error)]
+pub(crate) enum WriteRefused {
+    #[error("it wrote more than `max_write` allows ({0}); each new file, directory or link counts as 4 KiB")]
+    MaxWrite(ByteSize),
+    #[error("a write would leave less free disk space than `disk_reserve` ({0}); free some space or lower the setting")]
+    DiskReserve(ByteSize),
+}
+
+/// What an attempt may still write. Deleting a file doesn't refund it.
+pub(crate) struct WriteBudget {
+    max_write: u64,
+    remaining: AtomicU64,
+    reserve: DiskReserve,
+    /// The file systems of the writable grants. Every write counts against each of them.
+    disks: Vec<Arc<Disk>>,
+    threads: FileThreads,
+}
+
+/// The cost of one operation. Hold it until the operation has finished.
+pub(crate) struct Charge {
+    budget: Arc<WriteBudget>,
+    bytes: u64,
+    _space: Vec<DiskSpace>,
+}
+
+impl WriteBudget {
+    pub(crate) fn new(max_write: u64, reserve: DiskReserve, mut disks: Vec<Arc<Disk>>, threads: FileThreads) -> Self {
+        disks.sort_by_key(Arc::as_ptr);
+        disks.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        Self { max_write, remaining: AtomicU64::new(max_write), reserve, disks, threads }
+    }
+
+    /// Charges for a new directory entry.
+    pub(crate) fn create(self: &Arc<Self>) -> Result<Charge, WriteRefused> {
+        self.charge(BLOCK, 0)
+    }
+
+    /// Charges for `data` bytes and a `hole`, which takes no space yet but would let later one-byte writes allocate blocks.
+    fn charge(self: &Arc<Self>, data: u64, hole: u64) -> Result<Charge, WriteRefused> {
+        let bytes = data.saturating_add(hole);
+        let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
+        spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
+        let _entered = self.threads.enter();
+        let space = self.disks.iter().filter(|_| data > 0).map(|disk| {
+            let reserve = self.reserve.bytes(disk.capacity);
+            disk.take(data.max(BLOCK), reserve).ok_or(WriteRefused::DiskReserve(ByteSize::b(reserve)))
+        });
+        Ok(Charge { budget: Arc::clone(self), bytes, _space: space.collect::<Result<_, _>>()? })
+    }
+}
+
+impl Charge {
+    pub(crate) fn is_free(&self) -> bool {
+        self.bytes == 0
+    }
+
+    /// Cancels the charge for an operation that failed.
+    pub(crate) fn refund(self) {
+        self.budget.remaining.fetch_add(self.bytes, Relaxed);
+    }
+}
+
+/// Charges for the writes to one open file.
+pub(crate) struct FileMeter {
+    budget: Arc<WriteBudget>,
+    /// The size of the file, as far as this descriptor knows.
+    size: AtomicU64,
+}
+
+impl FileMeter {
+    pub(crate) fn new(budget: Arc<WriteBudget>, size: u64) -> Self {
+        Self { budget, size: AtomicU64::new(size) }
+    }
+
+    /// Charges for writing `len` bytes at `offset`, or at the end if it is `None`.
+    pub(crate) fn write(&self, offset: Option<u64>, len: u64) -> Result<Charge, WriteRefused> {
+        let size = self.size.load(Relaxed);
+        let offset = offset.filter(|_| len > 0).unwrap_or(size);
+        self.extend_to(offset.saturating_add(len));
+        self.budget.charge(len, offset.saturating_sub(size))
+    }
+
+    /// Charges for truncating or extending the file to `size` bytes.
+    pub(crate) fn resize(&self, size: u64) -> Result<Charge, WriteRefused> {
+        self.budget.charge(0, size.saturating_sub(self.size.swap(size, Relaxed)))
+    }
+
+    /// Records that the file has at least `size` bytes.
+    pub(crate) fn extend_to(&self, size: u64) {
+        self.size.fetch_max(size, Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn data_holes_and_entries_are_charged_up_to_the_exact_limit() {
+        let budget = Arc::new(WriteBudget::new(10_000, DiskReserve::Auto, Vec::new(), FileThreads::default()));
+        let file = FileMeter::new(Arc::clone(&budget), 1 << 40);
+        let cost = |charge: Result<Charge, WriteRefused>| charge.unwrap().bytes;
+        assert_eq!(cost(file.write(None, 10)), 10);
+        assert_eq!(cost(file.write(Some(5), 10)), 10);
+        assert_eq!(cost(file.resize(0)), 0);
+        assert_eq!(cost(file.write(Some(u64::MAX), 0)), 0);
+        assert_eq!(cost(file.write(Some(970), 10)), 980);
+        assert_eq!(cost(file.resize(1_980)), 1_000);
+        budget.create().unwrap().refund();
+        assert_eq!(cost(file.write(None, 8_000)), 8_000);
+        assert!(matches!(file.write(None, 1), Err(WriteRefused::MaxWrite(_))));
+    }
+}

@@ -1,0 +1,182 @@
+//! Adds interruption points to guest code before it is compiled.
+//!
+//! wasmtime checks the epoch at function entries and loop headers, but not on return. A guest could recurse 10,000 frames
+//! deep and run a long straight line of code in each frame on the way back, holding its thread for minutes. An empty loop
+//! on every long path that follows a call prevents this. Most functions need none.
+
+use wasm_encoder::Encode;
+use wasmparser::{FunctionBody, Operator, Parser, Payload, Result};
+
+/// The number of instructions that may run after a call returns before the epoch is checked.
+const MAX_UNCHECKED: usize = 500;
+
+/// The instructions `loop` and `end`.
+const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
+
+/// Adds interruption points to a component from [`componentize`](crate::componentize). Compile the result.
+///
+/// # Errors
+///
+/// Fails if `wasm` is malformed.
+pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
+    let mut output = Nested::default();
+    let mut remaining_bodies = 0;
+    for payload in Parser::new(0).parse_all(wasm) {
+        let payload = payload?;
+        match (&payload, payload.as_section()) {
+            (Payload::Version { range, .. }, _) => output.current.extend(&wasm[range.clone()]),
+            (Payload::ModuleSection { .. } | Payload::ComponentSection { .. }, Some((id, _))) => output.open(id),
+            (Payload::End(_), _) => output.close(),
+            (Payload::CodeSectionStart { count: count @ 1.., .. }, Some((id, _))) => {
+                output.open(id);
+                count.encode(&mut output.current);
+                remaining_bodies = *count;
+            }
+            (Payload::CodeSectionEntry(body), _) => {
+                with_checks(body)?.encode(&mut output.current);
+                remaining_bodies -= 1;
+                if remaining_bodies == 0 {
+                    output.close();
+                }
+            }
+            (_, Some((id, range))) => {
+                output.current.push(id);
+                // Out of range only in a truncated file, which the next payload reports.
+                wasm.get(range).unwrap_or_default().encode(&mut output.current);
+            }
+            (_, None) => {}
+        }
+    }
+    Ok(output.current)
+}
+
+/// A buffer for sections whose length isn't known until they end.
+#[derive(Default)]
+struct Nested {
+    current: Vec<u8>,
+    parents: Vec<Vec<u8>>,
+}
+
+impl Nested {
+    fn open(&mut self, id: u8) {
+        self.current.push(id);
+        self.parents.push(std::mem::take(&mut self.current));
+    }
+
+    fn close(&mut self) {
+        if let Some(parent) = self.parents.pop() {
+            std::mem::replace(&mut self.current, parent).encode(&mut self.current);
+        }
+    }
+}
+
+fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
+    let (bytes, mut reader) = (body.as_bytes(), body.get_operators_reader()?);
+    let (mut flow, mut output, mut copied) = (Flow::default(), Vec::with_capacity(bytes.len()), 0);
+    while bytes.len() > MAX_UNCHECKED && !reader.eof() {
+        if flow.unchecked.take_if(|count| *count >= MAX_UNCHECKED).is_some() {
+            let position = reader.original_position() - body.range().start;
+            output.extend(&bytes[copied..position]);
+            output.extend(EMPTY_LOOP);
+            copied = position;
+        }
+        flow.step(&reader.read()?)?;
+    }
+    output.extend(&bytes[copied..]);
+    Ok(output)
+}
+
+/// The length of the longest path from a call to some point, without a check. `None` if there is no such path.
+type Unchecked = Option<usize>;
+
+/// Follows a function's control flow. One pass is enough, because every backward branch leads to a loop header.
+#[derive(Default)]
+struct Flow {
+    unchecked: Unchecked,
+    blocks: Vec<Block>,
+}
+
+#[derive(Default)]
+struct Block {
+    /// The paths that skip the first arm of an `if`.
+    to_else: Unchecked,
+    /// The paths that branch to this block.
+    to_end: Unchecked,
+}
+
+impl Flow {
+    fn step(&mut self, operator: &Operator<'_>) -> Result<()> {
+        self.unchecked = self.unchecked.map(|count| count + 1);
+        match *operator {
+            Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. } => {
+                self.unchecked = Some(0)
+            }
+            Operator::Block { .. } | Operator::TryTable { .. } => self.blocks.push(Block::default()),
+            Operator::If { .. } => self.blocks.push(Block { to_else: self.unchecked, to_end: None }),
+            Operator::Loop { .. } => {
+                self.blocks.push(Block::default());
+                self.unchecked = None;
+            }
+            Operator::Else => {
+                self.branch(0);
+                self.unchecked = self.blocks.last_mut().and_then(|block| block.to_else.take());
+            }
+            Operator::End => {
+                let block = self.blocks.pop().unwrap_or_default();
+                self.unchecked = self.unchecked.max(block.to_else).max(block.to_end);
+            }
+            Operator::BrIf { relative_depth }
+            | Operator::BrOnNull { relative_depth }
+            | Operator::BrOnNonNull { relative_depth }
+            | Operator::BrOnCast { relative_depth, .. }
+            | Operator::BrOnCastFail { relative_depth, .. } => self.branch(relative_depth),
+            Operator::Br { relative_depth } => {
+                self.branch(relative_depth);
+                self.unchecked = None;
+            }
+            Operator::BrTable { ref targets } => {
+                for target in targets.targets().chain([Ok(targets.default())]) {
+                    self.branch(target?);
+                }
+                self.unchecked = None;
+            }
+            Operator::Return | Operator::Unreachable => self.unchecked = None,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn branch(&mut self, depth: u32) {
+        if let Some(block) = self.blocks.iter_mut().nth_back(depth as usize) {
+            block.to_end = block.to_end.max(self.unchecked);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_is_added_to_each_long_path_after_a_call() {
+        let component = |body: &str| {
+            let body = body.replace("WORK", &"nop ".repeat(300)).replace("X", "(i32.const 0)");
+            wat::parse_str(format!("(component (component (core module (func {body}) (func)) (core module)))")).unwrap()
+        };
+        for (body, checks) in [
+            ("WORK WORK", 0),
+            ("call 0 WORK call 0 WORK (loop) WORK", 0),
+            ("call 0 (if X (then WORK) (else WORK))", 0),
+            ("call 0 WORK WORK WORK WORK", 1),
+            ("call 0 WORK (if X (then (loop))) WORK", 1),
+            ("call 0 WORK (if X (then) (else (loop))) WORK", 1),
+            ("call 0 WORK (block (br_if 0 X) call 0) WORK", 1),
+            ("call 0 WORK (block (block (br 1)) (loop)) WORK", 1),
+            ("call 0 WORK (block (block (br_table 1 0 X)) WORK) WORK", 2),
+        ] {
+            let (before, after) = (component(body), instrument(&component(body)).unwrap());
+            wasmparser::validate(&after).unwrap();
+            assert_eq!(after.len(), before.len() + checks * EMPTY_LOOP.len(), "{body}");
+        }
+    }
+}
