@@ -9,6 +9,7 @@
 
 mod attempt;
 mod external;
+mod follow_up_limits;
 mod handlers;
 pub mod job_options;
 mod machine;
@@ -32,7 +33,7 @@ pub use self::machine::dispatch::default_share;
 pub use self::machine::steps::StepReuse;
 pub use self::maintenance::trials::quarantine;
 pub use self::options::{
-    HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions, auto_concurrency,
+    FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions, auto_concurrency,
 };
 pub use self::pool::final_flush::final_flush;
 pub use self::pool::{Pool, Setup, Waker};

@@ -182,6 +182,8 @@ pub struct JobTypeOptions {
     pub limits: Limits,
     /// The files, environment and network it may access.
     pub grants: Grants,
+    /// Limits on the jobs that its plugin enqueues.
+    pub follow_ups: FollowUpLimits,
     /// When a failed job runs again, and when it is dead.
     pub policy: RetryPolicy,
     /// The priority of jobs enqueued without one. Default 0.
@@ -211,6 +213,7 @@ impl Default for JobTypeOptions {
             is_external: false,
             limits: Limits::default(),
             grants: Grants::default(),
+            follow_ups: FollowUpLimits::default(),
             policy: RetryPolicy::default(),
             priority: 0,
             max_timeout: Duration::from_secs(3600),
@@ -229,5 +232,24 @@ impl JobTypeOptions {
     /// The time limit of an attempt: that of the type, or the job's own one, up to [`max_timeout`](Self::max_timeout).
     pub(crate) fn timeout(&self, own: Option<Duration>) -> Duration {
         own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
+    }
+}
+
+/// Limits on the follow-up jobs that a plugin enqueues. They don't apply to native handlers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FollowUpLimits {
+    /// The highest priority, unless the follow-up's type has a higher one. Default 100.
+    pub max_priority: Priority,
+    /// The most attempts, unless the follow-up's type has more. Default 25.
+    pub max_attempts: u32,
+    /// Follow-ups are denied while about this many jobs of their type are waiting. Default 100,000.
+    ///
+    /// This applies only on or below a cycle of `enqueue` grants. A job may always enqueue one successor of its own type.
+    pub max_pending: u64,
+}
+
+impl Default for FollowUpLimits {
+    fn default() -> Self {
+        Self { max_priority: 100, max_attempts: 25, max_pending: 100_000 }
     }
 }

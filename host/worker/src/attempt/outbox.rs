@@ -4,16 +4,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Due, Id, JobType, Key, Lease, NewJob, OnHeldKey, Payload, Status, Store, TraceParent};
+use jobq_queue::{Claimed, Due, Id, JobType, Key, Lease, NewJob, OnHeldKey, Payload, Status, TraceParent};
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps};
 use parking_lot::Mutex;
 
 use crate::JobTypes;
 use crate::job_options::JobOptions;
+use crate::state::PoolState;
+
+/// The maximum number of dependencies of one attempt's follow-ups, which are all written in one transaction.
+const MAX_DEPENDENCIES: usize = 10_000;
 
 /// The follow-up jobs of one attempt.
 pub(crate) struct Outbox {
-    store: Arc<dyn Store>,
+    pool: Arc<PoolState>,
+    /// The type of the running job, if its handler is a plugin. Native handlers are trusted.
+    plugin_type: Option<JobType>,
     job_types: Arc<JobTypes>,
     lease: Lease,
     /// The trace of the running job, which its follow-ups continue.
@@ -24,9 +30,10 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     /// For the running job `job`.
-    pub(crate) fn new(store: Arc<dyn Store>, job_types: Arc<JobTypes>, job: &Claimed) -> Self {
+    pub(crate) fn new(pool: Arc<PoolState>, job_types: Arc<JobTypes>, job: &Claimed, is_plugin: bool) -> Self {
         let (lease, trace_parent) = (job.lease.clone(), job.trace_parent.clone());
-        Self { store, job_types, lease, trace_parent, jobs: Mutex::default() }
+        let plugin_type = is_plugin.then(|| job.job_type.clone());
+        Self { pool, plugin_type, job_types, lease, trace_parent, jobs: Mutex::default() }
     }
 
     /// Takes the jobs enqueued so far.
@@ -34,11 +41,39 @@ impl Outbox {
         std::mem::take(&mut *self.jobs.lock()).into_iter().map(|(_, job)| job).collect()
     }
 
+    async fn check_limits(&self, parent: &JobType, job: &NewJob) -> Result<(), FollowUpError> {
+        self.job_types.check_follow_up(parent.as_str(), job)?;
+        let (siblings, dependencies) =
+            self.jobs.lock().iter().fold((0, job.after.len()), |(siblings, dependencies), (_, other)| {
+                (siblings + u64::from(other.job_type == job.job_type), dependencies + other.after.len())
+            });
+        if dependencies > MAX_DEPENDENCIES {
+            return Err(FollowUpError::Denied(format!(
+                "the follow-up jobs of one attempt may have {MAX_DEPENDENCIES} dependencies in total"
+            )));
+        }
+        let (capacity, store) = (&self.pool.capacity, &*self.pool.store);
+        let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
+        // Half, so that a guest that fills the disk up to the reserve doesn't stop the follow-ups of others.
+        if capacity.disk(store).await.is_some_and(|(free, total)| free < reserve.bytes(total) / 2) {
+            return Err(FollowUpError::Denied(
+                "less than half of `disk_reserve` is free on the database's disk; free some space".into(),
+            ));
+        }
+        // A successor takes the running job's place, so the backlog doesn't grow.
+        let is_successor = job.job_type == *parent && siblings == 0;
+        if is_successor || !self.job_types.is_recursive(parent.as_str()) {
+            return Ok(());
+        }
+        let pending = capacity.pending(store, job.job_type.as_str()).await;
+        self.job_types.check_backlog(parent.as_str(), job.job_type.as_str(), pending + siblings)
+    }
+
     /// Refuses a job that waits for one that doesn't exist. Otherwise the whole attempt would fail at its end.
     async fn check_parents(&self, job: &NewJob) -> Result<(), FollowUpError> {
         for parent in job.after.iter().map(|dependency| &dependency.parent) {
             let is_follow_up = self.jobs.lock().iter().any(|(id, _)| id == parent);
-            if !is_follow_up && matches!(self.store.find(parent).await, Ok(None)) {
+            if !is_follow_up && matches!(self.pool.store.find(parent).await, Ok(None)) {
                 return Err(FollowUpError::Invalid(format!("there is no job `{parent}` to wait for")));
             }
         }
@@ -52,13 +87,13 @@ impl Outbox {
         if let Some((id, _)) = self.jobs.lock().iter().find(|(_, other)| other.shares_key_with(job)) {
             return Some(id.clone());
         }
-        let holder = self.store.holder(&job.job_type, key.as_str(), Some(self.lease.clone())).await;
-        holder.inspect_err(|error| tracing::warn!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
+        let holder = self.pool.store.holder(&job.job_type, key.as_str(), Some(self.lease.clone())).await;
+        holder.inspect_err(|error| tracing::debug!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
     }
 
     /// Whether a job runs, so that one with the same key can't replace it, but waits behind it.
     async fn is_running(&self, id: &Id) -> bool {
-        matches!(self.store.find(id).await, Ok(Some(job)) if job.status == Status::Running)
+        matches!(self.pool.store.find(id).await, Ok(Some(job)) if job.status == Status::Running)
     }
 }
 
@@ -104,6 +139,9 @@ impl FollowUps for Outbox {
     async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
         let mut job = self.job_types.follow_up(job)?;
         job.trace_parent = job.trace_parent.or_else(|| self.trace_parent.clone());
+        if let Some(parent) = &self.plugin_type {
+            self.check_limits(parent, &job).await?;
+        }
         self.check_parents(&job).await?;
         let holder = self.holder(&job).await;
         let outcome = match (holder, job.on_held_key) {

@@ -67,6 +67,11 @@ impl PluginHandlers {
     pub fn new(sandbox: Arc<Sandbox>, registry: Arc<Registry>) -> Self {
         Self { sandbox, registry }
     }
+
+    /// Returns the sandbox that attempts run in.
+    pub fn sandbox(&self) -> &Arc<Sandbox> {
+        &self.sandbox
+    }
 }
 
 impl Handlers for PluginHandlers {

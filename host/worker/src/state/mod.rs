@@ -1,5 +1,6 @@
 //! The state that the tasks of a pool share.
 
+mod capacity;
 pub(crate) mod counted_versions;
 pub(crate) mod cpu_runtime;
 pub(crate) mod demand;
@@ -18,6 +19,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::capacity::Capacity;
 use self::counted_versions::CountedVersions;
 use self::cpu_runtime::CpuRuntime;
 use self::demand::Demand;
@@ -37,6 +39,7 @@ pub(crate) struct PoolState {
     pub(crate) events: Arc<JobEvents>,
     pub(crate) attempts: TaskTracker,
     pub(crate) in_flight: Arc<InFlight>,
+    pub(crate) capacity: Capacity,
     pub(crate) cpu_runtime: CpuRuntime,
     pub(crate) counted_versions: CountedVersions,
     /// When external workers last asked for jobs.
@@ -101,6 +104,7 @@ impl PoolState {
             events: Arc::default(),
             attempts: TaskTracker::new(),
             in_flight: Arc::default(),
+            capacity: Capacity::default(),
             cpu_runtime: CpuRuntime::default(),
             counted_versions: CountedVersions::default(),
             demand: Demand::default(),

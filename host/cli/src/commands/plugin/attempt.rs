@@ -130,7 +130,11 @@ impl Setup<'_> {
             trace_parent: None,
         };
         let handle = Arc::new(AttemptHandle::default());
-        let collected = Arc::new(Collected { rules: Arc::clone(&self.rules), jobs: Mutex::default() });
+        let collected = Arc::new(Collected {
+            parent: self.job_type.clone(),
+            rules: Arc::clone(&self.rules),
+            jobs: Mutex::default(),
+        });
         let (plugin, grants) = (self.version.plugin(), &self.rule().grants);
         let mut services = Services::without_steps(collected.clone());
         if let Some(steps) = steps {
@@ -377,6 +381,7 @@ const fn source(source: Source) -> &'static str {
 
 /// Checks follow-ups by the daemon's rules and collects them.
 struct Collected {
+    parent: JobType,
     rules: Arc<JobTypes>,
     jobs: Mutex<Vec<NewJob>>,
 }
@@ -392,6 +397,7 @@ impl Collected {
 impl FollowUps for Collected {
     async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
         let job = self.rules.follow_up(job)?;
+        self.rules.check_follow_up(self.parent.as_str(), &job)?;
         let mut jobs = self.jobs.lock();
         if let Some(holder) = jobs.iter_mut().find(|other| other.shares_key_with(&job)) {
             let id = holder.id.clone();

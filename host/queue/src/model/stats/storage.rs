@@ -11,6 +11,8 @@ pub struct Storage {
     pub log: u64,
     /// Bytes that this user may still use on the disk of the database; `None` if that is unknown.
     pub free: Option<u64>,
+    /// The total size of that disk in bytes; `None` if it is unknown.
+    pub capacity: Option<u64>,
     /// How long the write transactions of this process took.
     pub writes: WriteTimes,
     /// How many of them have failed because of the disk or the file.

@@ -131,8 +131,10 @@ impl DbFiles {
     /// Sizes of the files, and bytes that are free beside them.
     pub(crate) fn sizes(&self) -> Storage {
         let size = |file: &OpenedFile| file.path.metadata().map(|file| file.len()).unwrap_or_default();
-        let free = statvfs(&self.database.path).map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
-        Storage { database: size(&self.database), log: size(&self.log), free: free.ok(), ..Storage::default() }
+        let disk = statvfs(&self.database.path).ok();
+        let free = disk.as_ref().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+        let capacity = disk.map(|disk| disk.f_blocks.saturating_mul(disk.f_frsize));
+        Storage { database: size(&self.database), log: size(&self.log), free, capacity, ..Storage::default() }
     }
 
     /// A warning for the operator, if there is one.
