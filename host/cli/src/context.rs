@@ -13,6 +13,7 @@ use jobq_queue::{JobType, OpenError, OpenMode, Store};
 use crate::args::parse;
 use crate::exit::{Code, Failure};
 use crate::print::output::Format;
+use crate::user_cache::users_cache;
 
 /// How long a command waits for another process that holds the database.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -70,13 +71,17 @@ impl Context {
     }
 
     /// The settings with the values of their secrets. Only a daemon needs those.
-    pub(crate) fn load_to_run(&self) -> Result<Settings, config::ConfigError> {
-        self.load()?.with_secrets(|name| std::env::var_os(name))
+    pub(crate) fn load_to_run(&self, exposure: &mut config::Exposure) -> Result<Settings, config::ConfigError> {
+        let settings = self.load()?.with_secrets(|name| std::env::var_os(name))?;
+        exposure.admit(&settings)?;
+        Ok(settings)
     }
 
     /// The settings with the secrets of one type, to run guests of it.
     pub fn load_to_try(&self, job_type: &JobType) -> Result<Settings, config::ConfigError> {
-        self.load()?.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
+        let settings = self.load()?;
+        config::Exposure::new(users_cache()).admit(&settings)?;
+        settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
     }
 
     /// The queue of the settings.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jobq_daemon::config::Settings;
+use jobq_daemon::config::{Exposure, Settings};
 use jobq_daemon::{Daemon, DaemonOptions, open_queue, preflight};
 use jobq_queue::{Monitor, Status};
 use jobq_sandbox::plugins::{Entry, State};
@@ -84,8 +84,8 @@ pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyho
 }
 
 async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
-    let Some(settings) = read(context, &mut signals).await else { return Ok(()) };
-    let settings = settings?;
+    let Some(loaded) = read(context, Exposure::new(users_cache()), &mut signals).await else { return Ok(()) };
+    let (settings, exposure) = loaded?;
     preflight::log_warnings(&settings);
     let store = tokio::select! {
         opened = open_queue(&settings, !args.drain) => opened?,
@@ -98,7 +98,7 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     };
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
     log_ready(&daemon);
-    let end = run_to_end(&mut daemon, args, &mut signals, context).await;
+    let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
 
     let (grace, force) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
     let stopped = daemon.stop(force.clone());
@@ -130,21 +130,30 @@ enum End {
 }
 
 /// Reloads the settings on request until there is a reason to stop.
-async fn run_to_end(daemon: &mut Daemon, args: &Args, signals: &mut Signals, context: &Context) -> End {
+async fn run_to_end(
+    daemon: &mut Daemon,
+    mut exposure: Exposure,
+    args: &Args,
+    signals: &mut Signals,
+    context: &Context,
+) -> End {
     let mut drained = std::pin::pin!(daemon.drained());
     loop {
         tokio::select! {
-            error = daemon.supervise() => return End::QueueGone(error),
-            () = &mut drained, if args.drain => return End::Drained,
-            request = signals.next() => match request {
-                Request::Stop => return End::Stopped,
-                Request::Reload => match read(context, signals).await {
-                    Some(Ok(settings)) => daemon.reload(settings),
-                    Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
-                    None => return End::Stopped,
-                },
-            },
+                    error = daemon.supervise() => return End::QueueGone(error),
+                    () = &mut drained, if args.drain => return End::Drained,
+                    request = signals.next() => match request {
+                        Request::Stop => return End::Stopped,
+                        Request::Reload => match read(context, exposure.clone(), signals).await {
+                            Some(Ok((settings, admitted))) => {
+         exposure = admitted;
+         daemon.reload(settings);
         }
+                            Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
+                            None => return End::Stopped,
+                        },
+                    },
+                }
     }
 }
 
@@ -169,9 +178,14 @@ async fn report_drained(store: &dyn Monitor) {
 }
 
 /// Reads the settings unless a signal asks to stop: a dead file system may block.
-async fn read(context: &Context, signals: &mut Signals) -> Option<anyhow::Result<Settings>> {
+async fn read(
+    context: &Context,
+    mut exposure: Exposure,
+    signals: &mut Signals,
+) -> Option<anyhow::Result<(Settings, Exposure)>> {
     let context = context.clone();
-    let reading = tokio::task::spawn_blocking(move || context.load_to_run());
+    let reading =
+        tokio::task::spawn_blocking(move || context.load_to_run(&mut exposure).map(|settings| (settings, exposure)));
     tokio::select! {
         read = reading => Some(read.context("reading the settings failed").and_then(|settings| Ok(settings?))),
         () = signals.stop() => None,

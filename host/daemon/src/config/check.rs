@@ -131,6 +131,7 @@ impl Reader<'_> {
         self.declared.push(DeclaredTable { name: "hooks", keys: hooks.keys });
         worker.hooks = hooks.all;
         note_unused_limits(&worker, self.findings);
+        note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
         let plugins =
             PluginOptions { dir, fetches, cache_dir, shared_cache_dir: None, types: jobs.sources, metering, admission };
         Settings { file: None, queue, worker, plugins, proxy, server, secrets: jobs.secrets, notes: Vec::new() }
@@ -161,6 +162,24 @@ fn unknown_section(entry: &Entry, declared: &[DeclaredTable]) -> Problem {
         None => {
             let problem = problem.at(&entry.key_span, "no such section");
             problem.with_help(format!("the sections are {}", names.join(", ")))
+        }
+    }
+}
+
+/// Notes the grants that jobq can't enforce, or won't honour.
+fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::Server, findings: &mut Findings) {
+    let unauthenticated_api = server.listen.filter(|_| server.tokens.is_empty());
+    for (name, options) in &job_types.by_type {
+        if let Some(grant) = options.grants.http.iter().find(|grant| has_proxy && grant.is_any_public_host()) {
+            findings.notes.push(format!(
+                "`{name}` is granted {grant}, but `http.proxy` resolves the names, so the proxy must block private addresses"
+            ));
+        }
+        if let Some(address) = unauthenticated_api.filter(|address| options.grants.names_listener(*address)) {
+            findings.notes.push(format!(
+                "`{name}` is granted the daemon's own address, {address}, which is refused while no tokens are set; \
+                 create one with `jobq token new NAME`"
+            ));
         }
     }
 }

@@ -6,12 +6,13 @@
 //! To add a key, declare it under `keys/` and document it in `jobq.toml`. The declaration drives both parsing and the
 //! JSON Schema.
 //!
-//! This module reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).
-//! [`preflight`](crate::preflight) checks the other files that the settings refer to.
+//! Loading reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).
+//! [`Exposure`] and [`preflight`](crate::preflight) check the other files that the settings refer to.
 
 mod backend;
 mod check;
 pub mod credentials;
+mod exposure;
 mod keys;
 mod kind;
 mod problem;
@@ -26,6 +27,7 @@ use std::path::Path;
 
 pub use self::check::check;
 use self::check::check_valid_parts;
+pub use self::exposure::Exposure;
 pub use self::keys::database::Database;
 pub use self::keys::secrets::SecretSource;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};

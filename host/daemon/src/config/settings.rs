@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use jobq_queue::{Durability, JobType, TableName};
-use jobq_sandbox::{HttpProxy, NetworkOptions, Secret, plugins};
+use jobq_sandbox::{EngineError, HttpProxy, NetworkOptions, Sandbox, SandboxOptions, Secret, plugins};
 
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
@@ -57,14 +57,22 @@ impl Settings {
         self.worker.job_types.by_type.contains_key(job_type)
     }
 
-    /// The names of the secrets that a type is given, whether their values have been read or not.
+    /// The names of the secret variables that a type is given, whether their values have been read or not.
     pub fn secret_names(&self, job_type: &str) -> impl Iterator<Item = &str> {
-        self.secrets.iter().filter(move |source| source.job_type().as_str() == job_type).map(SecretSource::name)
+        let variables = self.secrets.iter().filter(|source| source.origin().is_none());
+        variables.filter(move |source| source.job_type().as_str() == job_type).map(SecretSource::name)
     }
 
-    /// How the requests of handlers reach the network.
-    pub fn network(&self) -> NetworkOptions {
-        NetworkOptions::through(self.proxy.clone())
+    /// Creates a sandbox that runs up to `slots` guests at once.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the sandbox can't start its thread.
+    pub fn sandbox(&self, slots: u32) -> Result<Sandbox, EngineError> {
+        let sandbox = Sandbox::new(SandboxOptions { slots, max_memory: self.max_memory() })?;
+        let sandbox = sandbox.with_network(NetworkOptions::through(self.proxy.clone()));
+        sandbox.set_unauthenticated_api(self.server.listen.filter(|_| self.server.tokens.is_empty()));
+        Ok(sandbox)
     }
 
     /// The highest memory limit of all types in bytes, which each slot of the sandbox's pool reserves.
@@ -150,8 +158,17 @@ impl Settings {
         let (mut found, mut findings) = (BTreeMap::<JobType, Vec<(String, Secret)>>::new(), Findings::default());
         for source in &self.secrets {
             let Some(value) = findings.take(source.value(&variable)) else { continue };
-            let secret = (source.name().to_owned(), Secret::new(&value));
-            found.entry(source.job_type().clone()).or_default().push(secret);
+            if let Some(origin) = source.origin() {
+                let header = findings.take(source.header(origin, &value));
+                if let Some(options) = self.worker.job_types.by_type.get_mut(source.job_type()) {
+                    Arc::make_mut(options).grants.headers.extend(header);
+                }
+            } else {
+                found
+                    .entry(source.job_type().clone())
+                    .or_default()
+                    .push((source.name().to_owned(), Secret::new(&value)));
+            }
             source.note_if_open(&mut findings);
         }
         if !findings.problems.is_empty() {

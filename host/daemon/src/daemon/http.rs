@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{OpenMode, Store};
+use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Registry;
 use jobq_worker::Pool;
 use tokio::net::{TcpListener, TcpSocket};
@@ -28,6 +29,7 @@ pub(crate) struct Http {
     /// `None`: it is off.
     address: Option<SocketAddr>,
     plugins: Arc<Registry>,
+    sandbox: Arc<Sandbox>,
     server: Option<Server>,
     /// Why the last try failed, as it was logged.
     obstacle: Option<String>,
@@ -35,8 +37,8 @@ pub(crate) struct Http {
 
 impl Http {
     /// Not started yet.
-    pub(crate) fn at(address: Option<SocketAddr>, plugins: Arc<Registry>) -> Self {
-        Self { address, plugins, server: None, obstacle: None }
+    pub(crate) fn at(address: Option<SocketAddr>, plugins: Arc<Registry>, sandbox: Arc<Sandbox>) -> Self {
+        Self { address, plugins, sandbox, server: None, obstacle: None }
     }
 
     /// Returns when it is time to [`start`](Self::start) again; never if there is no need to.
@@ -56,6 +58,7 @@ impl Http {
                     tracing::info!("the dashboard and the HTTP API are at {} now", server.url());
                 }
                 self.server = Some(server);
+                self.hide_from_guests(settings.server.tokens.is_empty(), settings);
             }
             Err(obstacle) => {
                 if self.obstacle.as_ref() != Some(&obstacle) {
@@ -75,8 +78,21 @@ impl Http {
 
     /// Applies new settings. Returns what it serves now if that has changed without them: a renewed certificate.
     pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
-        let certificate = self.server.as_ref()?.reconfigure(settings.clone())?;
+        // Guests are locked out before the last token goes, and let in after the first one applies.
+        let is_open = settings.server.tokens.is_empty();
+        if is_open {
+            self.hide_from_guests(true, settings);
+        }
+        let certificate = self.server.as_ref().and_then(|server| server.reconfigure(settings.clone()));
+        self.hide_from_guests(is_open, settings);
+        let certificate = certificate?;
         Some(format!("the certificate of the HTTP API (valid until {})", certificate.valid_until))
+    }
+
+    fn hide_from_guests(&self, is_hidden: bool, settings: &Settings) {
+        // If this daemon doesn't serve the configured address, another one with the same settings may.
+        let address = self.server.as_ref().map(Server::address).or(self.address).or(settings.server.listen);
+        self.sandbox.set_unauthenticated_api(address.filter(|_| is_hidden));
     }
 
     /// The daemon is stopping.

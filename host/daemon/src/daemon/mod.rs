@@ -49,6 +49,8 @@ pub struct Daemon {
 impl Daemon {
     /// Starts running the jobs of `store`. Plugins may still be compiling when this returns.
     ///
+    /// The caller must check `settings`, here and on each reload, with [`Exposure`](crate::config::Exposure).
+    ///
     /// # Errors
     /// If the sandbox or the span exporter cannot be set up. An HTTP address that cannot be bound is only logged, and
     /// [`supervise`](Self::supervise) retries it.
@@ -59,6 +61,7 @@ impl Daemon {
         let sync = sync.map(|sync| AbortOnDropHandle::new(tokio::spawn(sync)));
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;
+        let sandbox = handlers.sandbox().clone();
         let pool = Pool::start(Setup {
             store: store.clone(),
             handlers,
@@ -68,7 +71,7 @@ impl Daemon {
             #[cfg(not(feature = "otlp"))]
             tracer: None,
         });
-        let mut http = Http::at(settings.server.listen.filter(|_| options.serves_http), registry.clone());
+        let mut http = Http::at(settings.server.listen.filter(|_| options.serves_http), registry.clone(), sandbox);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
             started_with: settings.clone(),

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{OpenError, OpenMode, Store, StoreError};
+use jobq_sandbox::EngineError;
 use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry};
-use jobq_sandbox::{EngineError, Sandbox, SandboxOptions};
 use jobq_worker::PluginHandlers;
 use thiserror::Error;
 use tokio::task::spawn_blocking;
@@ -71,8 +71,7 @@ pub fn start_plugins(
     plugins: PluginOptions,
     compiler: Compiler,
 ) -> Result<(Arc<PluginHandlers>, Arc<Registry>), StartError> {
-    let options = SandboxOptions { slots: settings.worker.concurrency.get(), max_memory: settings.max_memory() };
-    let sandbox = Arc::new(Sandbox::new(options)?.with_network(settings.network()));
+    let sandbox = Arc::new(settings.sandbox(settings.worker.concurrency.get())?);
     let registry = Registry::start(plugins, sandbox.clone(), compiler)?;
     Ok((Arc::new(PluginHandlers::new(sandbox, registry.clone())), registry))
 }

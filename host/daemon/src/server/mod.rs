@@ -61,6 +61,10 @@ impl Server {
         Ok(Self { app, address, tls, stop, accepting, _announcing: announcing })
     }
 
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.address
+    }
+
     /// Where browsers find the dashboard.
     pub(crate) fn url(&self) -> String {
         let scheme = if self.tls.load().is_some() { "https" } else { "http" };

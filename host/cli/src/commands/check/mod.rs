@@ -122,9 +122,11 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
                 true => Findings { notes: settings.notes.clone(), ..Findings::default() },
                 false => inspect(with_secrets.as_ref().unwrap_or(&settings), &pushed(&settings, context))?,
             };
-            let missing = with_secrets.err().map(|error| error.problems().to_vec()).unwrap_or_default();
-            let are_valid = invalid.is_empty() && missing.is_empty();
-            (Findings { problems: [invalid, found.problems, missing].concat(), ..found }, are_valid)
+            let errors =
+                with_secrets.err().into_iter().chain(config::Exposure::new(users_cache()).admit(&settings).err());
+            let unusable: Vec<_> = errors.flat_map(|error| error.problems().to_vec()).collect();
+            let are_valid = invalid.is_empty() && unusable.is_empty();
+            (Findings { problems: [invalid, found.problems, unusable].concat(), ..found }, are_valid)
         }
         Err(error) => (Findings { problems: error.problems().to_vec(), ..Findings::default() }, false),
     };

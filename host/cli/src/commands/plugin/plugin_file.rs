@@ -56,8 +56,7 @@ impl PluginFile {
 
     /// A sandbox for one guest, with the same options as the daemon's.
     pub(super) fn sandbox(&self) -> Result<Sandbox, EngineError> {
-        let options = jobq_sandbox::SandboxOptions { slots: 1, max_memory: self.settings.max_memory() };
-        Ok(Sandbox::new(options)?.with_network(self.settings.network()))
+        self.settings.sandbox(1)
     }
 
     /// The cache of the project; outside a project, that of the user. A daemon looks in both.

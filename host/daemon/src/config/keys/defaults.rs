@@ -5,7 +5,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use jobq_queue::{AfterTrip, Backoff, Outcome, OutcomePolicy, Priority, TrialRules};
-use jobq_worker::{JobTypeOptions, StepReuse};
+use jobq_sandbox::DiskReserve;
+use jobq_worker::{FollowUpLimits, JobTypeOptions, StepReuse};
 use serde_json::json;
 
 use crate::config::kind::{Kind, duration, fraction, integer, list, size};
@@ -41,6 +42,10 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("max_log", size(0..=MAX_BYTES).help("0 keeps no line"), &mut limits.max_log);
     section.key("max_response", size(1..=MAX_BYTES), &mut limits.max_response);
     section.key("max_transfer", size(1..=MAX_TRANSFER), &mut limits.max_transfer);
+    section.key("max_write", size(0..=MAX_TRANSFER), &mut limits.max_write);
+    let reserve = size(0..=MAX_TRANSFER).map(|bytes| DiskReserve::Bytes(bytes as u64));
+    section.key("disk_reserve", reserve.or_word("auto", DiskReserve::Auto), &mut limits.disk_reserve);
+    section.key("follow_ups", follow_ups(), &mut options.follow_ups);
     section.key("max_attempts", max_attempts(i32::MAX.unsigned_abs()), &mut policy.max_attempts);
     section.key("backoff", backoff(), &mut policy.backoff);
     section.key("retry", by_outcome(), &mut policy.by_outcome);
@@ -65,6 +70,20 @@ fn priority<'k>() -> Kind<'k, Priority> {
 fn max_attempts<'k>(max: u32) -> Kind<'k, u32> {
     let number = integer(1..=i64::from(max), "a number of attempts").help("1 runs a job once, without a retry");
     number.map(|number| u32::try_from(number).unwrap_or(u32::MAX))
+}
+
+fn follow_ups<'k>() -> Kind<'k, FollowUpLimits> {
+    section::table(|section, limits: &mut FollowUpLimits| {
+        section.key("max_priority", priority().doc("The highest priority of a follow-up."), &mut limits.max_priority);
+        let attempts = max_attempts(i32::MAX.unsigned_abs()).doc("The most attempts of a follow-up.");
+        section.key("max_attempts", attempts, &mut limits.max_attempts);
+        let pending = integer(0..=i64::MAX, "a number of jobs").map(i64::unsigned_abs);
+        section.key(
+            "max_pending",
+            pending.doc("The backlog at which recursive fan-out is denied."),
+            &mut limits.max_pending,
+        );
+    })
 }
 
 /// What differs after some outcomes. The table replaces the inherited one.

@@ -3,26 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use jobq_sandbox::{DirGrant, Grants, HttpGrant, TcpGrant};
+use jobq_queue::JobType;
+use jobq_sandbox::{DirGrant, Grants, TcpGrant};
 use serde_json::json;
 
+use super::http_grants;
+use super::secrets::SecretSource;
 use crate::config::kind::{Kind, boolean, job_type, list};
 use crate::config::problem::{Problem, shown};
 use crate::config::section::Section;
 use crate::config::setting::Setting;
 use crate::config::{kind, section};
 
-/// Reads the grants of a `[jobs.NAME]`.
-pub(crate) fn read(section: &mut Section<'_, '_>, base: &Path) -> Grants {
+/// Reads the grants of a `[jobs.NAME]`, and where to find its secret headers.
+pub(crate) fn read(section: &mut Section<'_, '_>, name: &JobType, base: &Path) -> (Grants, Vec<SecretSource>) {
     let mut grants = Grants::default();
     section.key("env", env(), &mut grants.env);
     section.key("dirs", dirs(base), &mut grants.dirs);
-    section.key("http", list("a list such as [\"https://api.example.com\"]", http_origin()), &mut grants.http);
+    let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
     section.key("tcp", tcp_peers(), &mut grants.tcp);
     let follow_ups = list("a list of job types", job_type());
     let names = follow_ups.map(|types| types.iter().map(ToString::to_string).collect());
     section.key("enqueue", names, &mut grants.enqueue);
-    grants
+    (Grants { http, ..grants }, headers)
 }
 
 fn env<'k>() -> Kind<'k, BTreeMap<String, String>> {
@@ -121,18 +124,6 @@ fn guest_path<'k>() -> Kind<'k, String> {
             return Err(problem("is not a plain path"));
         }
         Ok(format!("/{inside}"))
-    })
-}
-
-/// An origin that the type may send requests to: `scheme://host[:port]`, with `*.` allowed in front of the host.
-fn http_origin<'k>() -> Kind<'k, HttpGrant> {
-    Kind::new(json!({ "type": "string", "pattern": "^https?://[^/?#@]+$" }), |setting| {
-        let text = setting.text("a string such as \"https://api.example.com\"")?;
-        HttpGrant::parse(text).map_err(|error| {
-            let what = format!("names `{}`, which is not an origin", shown(text));
-            let expected = "expected scheme://host[:port], \"*.\" allowed in front of the host";
-            setting.problem(&what, expected).with_help(error.to_string())
-        })
     })
 }
 

@@ -32,6 +32,9 @@ const FOR_PLUGINS: &[&str] = &[
     "memory",
     "max_response",
     "max_transfer",
+    "max_write",
+    "disk_reserve",
+    "follow_ups",
     "steps",
     "trial",
     "env",
@@ -87,7 +90,7 @@ impl Jobs {
         let start_within = section.optional("start_within", duration(START_WITHIN, Duration::from_secs(600)));
         let queue_limits = limits::read(&mut section);
         let pinned = section.optional("digest", digest());
-        let grants = grants::read(&mut section, base);
+        let (grants, headers) = grants::read(&mut section, &job_type, base);
         let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env));
         let inherited = defaults::read(&mut section, default);
         if is_external {
@@ -95,7 +98,7 @@ impl Jobs {
         }
         let options = JobTypeOptions { is_external, concurrency, start_within, queue_limits, grants, ..inherited };
         self.keys = section.close();
-        self.secrets.extend(secrets.unwrap_or_default());
+        self.secrets.extend(secrets.into_iter().flatten().chain(headers));
         let admission = pinned.map_or_else(|| admission(&options), Admission::Pinned);
         if !is_external {
             self.sources.insert(entry.key.clone(), Source { file, metering: options.limits.metering(), admission });

@@ -4,6 +4,7 @@ pub(crate) mod database;
 pub(crate) mod defaults;
 pub(crate) mod grants;
 pub(crate) mod hooks;
+mod http_grants;
 pub(crate) mod jobs;
 pub(crate) mod limits;
 pub(crate) mod schedules;

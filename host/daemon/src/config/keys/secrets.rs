@@ -1,4 +1,4 @@
-//! `secrets`: variables of a handler whose values are elsewhere, in the environment of the daemon or in a file.
+//! `secrets` and `headers`: variables and HTTP headers whose values are elsewhere, in the environment of the daemon or in a file.
 //!
 //! The settings only say where each value is. Only commands that run guests read the values, so every other command works
 //! without permission to. No message shows a value, or a line that may contain one.
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use jobq_queue::JobType;
-use jobq_sandbox::{MAX_SECRET_LEN, MIN_SECRET_LEN};
+use jobq_sandbox::{HttpGrant, MAX_SECRET_LEN, MIN_SECRET_LEN, SecretHeader};
 use serde_json::{Value as Json, json};
 
 use crate::config::kind;
@@ -19,14 +19,14 @@ use crate::config::problem::{Findings, Problem, shown};
 use crate::config::setting::Setting;
 use crate::config::source::regular_file::read_regular_file;
 use crate::config::source::span::Span;
-use crate::config::source::tree::{Entry, Shape, Table, Value};
+use crate::config::source::tree::{Entry, Shape, Value};
 
 /// Where to find the value of a secret.
 #[derive(Clone)]
 pub struct SecretSource {
     job_type: JobType,
-    /// The variable that the guest sees.
     name: String,
+    origin: Option<HttpGrant>,
     from: Store,
     span: Span,
 }
@@ -44,9 +44,28 @@ impl SecretSource {
         &self.job_type
     }
 
-    /// The variable that the guest sees.
+    /// The name of the variable or header.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The origin that receives it as a header, or `None` for a variable of the guest.
+    pub fn origin(&self) -> Option<&HttpGrant> {
+        self.origin.as_ref()
+    }
+
+    pub(crate) fn file(&self) -> Option<&Path> {
+        if let Store::File(file) = &self.from { Some(file) } else { None }
+    }
+
+    pub(super) fn is_same_header(&self, other: &Self) -> bool {
+        self.origin == other.origin && self.name.eq_ignore_ascii_case(&other.name)
+    }
+
+    pub(crate) fn header(&self, origin: &HttpGrant, value: &str) -> Result<SecretHeader, Problem> {
+        SecretHeader::new(origin.clone(), &self.name, value).map_err(|error| {
+            self.problem(&format!("cannot be sent to {origin} as a header"), "set here").with_help(error.to_string())
+        })
     }
 }
 
@@ -67,7 +86,8 @@ impl fmt::Debug for SecretSource {
 
 impl PartialEq for SecretSource {
     fn eq(&self, other: &Self) -> bool {
-        (&self.job_type, &self.name, &self.from) == (&other.job_type, &other.name, &other.from)
+        (&self.job_type, &self.name, &self.origin, &self.from)
+            == (&other.job_type, &other.name, &other.origin, &other.from)
     }
 }
 
@@ -83,6 +103,32 @@ pub(crate) fn kind<'k>(
         "additionalProperties": { "oneOf": [source_schema("env"), source_schema("file")] },
     });
     Kind::with_findings(schema, |setting, findings| Some(read(setting, job_type, base, env, findings)))
+}
+
+/// Where to find the headers for `origin`, which is `None` if it is invalid.
+pub(super) fn headers<'k>(
+    job_type: &'k JobType,
+    base: &'k Path,
+    origin: Option<&'k HttpGrant>,
+) -> Kind<'k, Vec<SecretSource>> {
+    let schema =
+        json!({ "type": "object", "additionalProperties": { "oneOf": [source_schema("env"), source_schema("file")] } });
+    Kind::with_findings(schema, move |setting, findings| {
+        let (table, origin) = (findings.take(setting.table("a table"))?, origin?);
+        let header = |entry: &Entry| {
+            let setting = Setting { path: format!("{}.{}", setting.path, shown(&entry.key)), value: &entry.value };
+            let (from, span) = (store(&setting, base)?, entry.value.span.clone());
+            let source = SecretSource {
+                job_type: job_type.clone(),
+                name: entry.key.clone(),
+                origin: Some(origin.clone()),
+                from,
+                span,
+            };
+            source.header(origin, "").map(|_| source)
+        };
+        Some(table.entries.iter().filter_map(|entry| findings.take(header(entry))).collect())
+    })
 }
 
 fn source_schema(key: &str) -> Json {
@@ -141,7 +187,7 @@ fn is_source(value: &Value) -> bool {
 }
 
 /// A secret that is written out in the settings. The message names the line but does not show it.
-fn written_out(path: &str, span: &Span) -> Problem {
+pub(super) fn written_out(path: &str, span: &Span) -> Problem {
     let (line, _) = span.line_and_column();
     Problem::new(format!("{}:{line}: `{path}` does not say where to find the secret", span.source.text.name()))
         .with_help("write { env = \"NAME\" } for a variable of the daemon or { file = \"path\" }; the settings never contain the value itself")
@@ -158,11 +204,12 @@ fn source(setting: &Setting<'_>, entry: &Entry, job_type: &JobType, base: &Path)
     if name.starts_with("JOBQ_") {
         return wrong("is reserved: jobq sets JOBQ_ variables itself", "expected a name such as API_KEY");
     }
-    let from = store(setting, setting.table("{ env = \"NAME\" } or { file = \"path\" }")?, base)?;
-    Ok(SecretSource { job_type: job_type.clone(), name, from, span: setting.value.span.clone() })
+    let from = store(setting, base)?;
+    Ok(SecretSource { job_type: job_type.clone(), name, origin: None, from, span: setting.value.span.clone() })
 }
 
-fn store(setting: &Setting<'_>, table: &Table, base: &Path) -> Result<Store, Problem> {
+fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
+    let table = setting.table("{ env = \"NAME\" } or { file = \"path\" }")?;
     let [entry] = &table.entries[..] else {
         return Err(
             setting.problem("does not say where the secret is", "expected { env = \"NAME\" } or { file = \"path\" }")
@@ -210,7 +257,7 @@ impl SecretSource {
         if value.contains('\0') {
             return Err(self.problem("contains a NUL", "expected text without NUL"));
         }
-        if value.len() < MIN_SECRET_LEN {
+        if self.origin.is_none() && value.len() < MIN_SECRET_LEN {
             let problem = self.problem("is too short", format!("expected at least {MIN_SECRET_LEN} bytes"));
             return Err(
                 problem.with_help("a value this short also occurs in ordinary text, so logs cannot be cleaned of it; `env` takes any value")
@@ -222,8 +269,9 @@ impl SecretSource {
         Ok(value)
     }
 
-    fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
-        Problem::new(format!("the secret `{}` of `{}` {what}", self.name, self.job_type)).at(&self.span, expected)
+    pub(super) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
+        Problem::new(format!("the secret `{}` of `{}` {what}", shown(&self.name), self.job_type))
+            .at(&self.span, expected)
     }
 
     /// Adds a note if every user of this machine can read the file.

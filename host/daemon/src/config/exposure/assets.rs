@@ -1,0 +1,69 @@
+//! The files that jobq itself depends on, and the access that guests may have to each.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::route::Route;
+use crate::config::keys::database::Database;
+use crate::config::keys::secrets::SecretSource;
+use crate::config::settings::Settings;
+
+/// Environment variables that name trusted certificate authorities.
+const TRUST_STORES: [&str; 3] = ["SSL_CERT_FILE", "SSL_CERT_DIR", "PGSSLROOTCERT"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Access {
+    None,
+    Read,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Asset {
+    /// A description such as "the database".
+    pub(super) what: &'static str,
+    pub(super) path: PathBuf,
+    pub(super) route: Route,
+    pub(super) access: Access,
+    /// The setting that moves it, if there is one.
+    pub(super) setting: Option<&'static str>,
+}
+
+/// Returns the assets of a daemon with these settings, the most important first.
+pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset> {
+    let mut assets = Vec::new();
+    let mut add = |what, path: &Path, access, setting| {
+        assets.push(Asset { what, path: path.to_owned(), route: Route::of(path), access, setting });
+    };
+    let file = settings.file.as_deref().unwrap_or(Path::new("jobq.toml"));
+    match &settings.queue.database {
+        Database::File(database) => add("the database", database, Access::None, Some("queue.database")),
+        Database::Postgres(_) => add("the database credentials in", file, Access::None, Some("--config")),
+    }
+    add("the cache of compiled code", &settings.plugins.cache_dir, Access::None, Some("plugins.cache_dir"));
+    if let Some(cache) = shared_cache {
+        add("the cache of compiled code", cache, Access::None, Some("XDG_CACHE_HOME"));
+    }
+    for secret in settings.secrets.iter().filter_map(SecretSource::file) {
+        add("the secret", secret, Access::None, Some("file"));
+    }
+    if let Some(tls) = &settings.server.tls {
+        add("the TLS key", &tls.key, Access::None, Some("server.tls"));
+        add("the TLS certificate", &tls.cert, Access::Read, Some("server.tls"));
+    }
+    add("the daemon's memory and environment in", Path::new("/proc"), Access::None, None);
+    add("the settings", file, Access::Read, Some("--config"));
+    add("the plugins in", &settings.plugins.dir, Access::Read, Some("plugins.dir"));
+    let plugins = fs::read_dir(&settings.plugins.dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    for link in plugins.filter(|path| path.is_symlink() && path.extension().is_some_and(|suffix| suffix == "wasm")) {
+        add("the plugin", &link, Access::Read, None);
+    }
+    if let Ok(executable) = std::env::current_exe() {
+        add("the executable", &executable, Access::Read, None);
+    }
+    for variable in TRUST_STORES {
+        for path in std::env::var_os(variable).iter().flat_map(std::env::split_paths) {
+            add("the trusted certificates in", &path, Access::Read, Some(variable));
+        }
+    }
+    assets
+}
