@@ -7,6 +7,7 @@ extern crate jobq_harness;
 
 mod cli;
 mod daemon;
+mod isolation;
 mod project;
 mod server;
 mod tidy;
@@ -21,6 +22,7 @@ fn main() -> std::process::ExitCode {
         ("daemon::hooks", &[Sqlite, Postgres]),
         ("daemon::pause", &[Sqlite, Postgres]),
         ("daemon::suspects", &[Sqlite, Postgres]),
+        ("isolation::follow_ups", &[Sqlite, Postgres]),
         ("server::events", &[Sqlite, Postgres]),
         ("server::reads", &[Sqlite, Postgres]),
         ("server::scope", &[Sqlite, Postgres]),

@@ -15,45 +15,45 @@ use crate::project::{CommandOutput, Daemon, TestProject};
 const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The settings of a token whose text is its name.
-pub(super) fn token(name: &str, roles: &str) -> String {
+pub(crate) fn token(name: &str, roles: &str) -> String {
     let sha256 = hex::encode(Sha256::digest(name));
     format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
 }
 
 /// Reads the status of the response on a raw socket.
-pub(super) fn status(stream: &mut TcpStream) -> u16 {
+pub(crate) fn status(stream: &mut TcpStream) -> u16 {
     let mut line = [0; "HTTP/1.1 200".len()];
     stream.read_exact(&mut line).unwrap();
     str::from_utf8(&line[9..]).unwrap().parse().unwrap()
 }
 
 /// A project with a running daemon.
-pub(super) struct Served {
-    pub(super) project: TestProject,
-    pub(super) daemon: Daemon,
-    pub(super) address: SocketAddr,
+pub(crate) struct Served {
+    pub(crate) project: TestProject,
+    pub(crate) daemon: Daemon,
+    pub(crate) address: SocketAddr,
 }
 
 /// An answer.
 #[derive(Debug)]
-pub(super) struct Response {
-    pub(super) status: u16,
+pub(crate) struct Response {
+    pub(crate) status: u16,
     headers: http::HeaderMap,
-    pub(super) body: String,
+    pub(crate) body: String,
 }
 
 impl Response {
-    pub(super) fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
     /// The value of a header.
-    pub(super) fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(|value| value.to_str().unwrap())
     }
 
     /// The JSON of a problem, which must have this status and code.
-    pub(super) fn problem(&self, status: u16, code: &str) -> Value {
+    pub(crate) fn problem(&self, status: u16, code: &str) -> Value {
         let problem = self.json();
         assert_eq!((self.status, &problem["code"]), (status, &Value::from(code)), "{self:?}");
         assert_eq!(self.header("content-type"), Some("application/problem+json"));
@@ -63,20 +63,20 @@ impl Response {
 
 impl Served {
     /// Starts a daemon that serves HTTP at a free port.
-    pub(super) fn start(project: TestProject) -> Self {
+    pub(crate) fn start(project: TestProject) -> Self {
         let daemon = project.daemon_with(&[("JOBQ_SERVER__LISTEN", "127.0.0.1:0")]);
         Self::by(project, daemon)
     }
 
     /// By a daemon that has been started.
-    pub(super) fn by(project: TestProject, mut daemon: Daemon) -> Self {
+    pub(crate) fn by(project: TestProject, mut daemon: Daemon) -> Self {
         let ready = daemon.await_line("dashboard at http://");
         let address = ready.rsplit("http://").next().unwrap().trim().parse().unwrap();
         Self { project, daemon, address }
     }
 
     /// With the plugins of the tests as types of the same names.
-    pub(super) fn with(settings: &str, plugins: &[&str]) -> Self {
+    pub(crate) fn with(settings: &str, plugins: &[&str]) -> Self {
         let project = TestProject::new(settings);
         plugins.iter().for_each(|name| _ = project.plugin(name, name));
         let served = Self::start(project);
@@ -85,12 +85,12 @@ impl Served {
     }
 
     /// What `jobq health` says about the daemon.
-    pub(super) fn health(&self) -> CommandOutput {
+    pub(crate) fn health(&self) -> CommandOutput {
         health(&self.project, &self.address.to_string())
     }
 
     /// A raw socket, for clients that misbehave.
-    pub(super) fn connect(&self) -> TcpStream {
+    pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
@@ -110,19 +110,19 @@ impl Served {
     }
 
     /// Sends a request with these headers besides `Host`, which can be replaced.
-    pub(super) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
+    pub(crate) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
         let (head, mut body) = self.request(method, path, headers, body).into_parts();
         Response { status: head.status.as_u16(), headers: head.headers, body: body.read_to_string().unwrap() }
     }
 
     /// Sends JSON with a token.
-    pub(super) fn send_as(&self, token: &str, method: &str, path: &str, body: &str) -> Response {
+    pub(crate) fn send_as(&self, token: &str, method: &str, path: &str, body: &str) -> Response {
         let authorization = format!("Bearer {token}");
         self.send(method, path, &[("Content-Type", "application/json"), ("Authorization", &authorization)], body)
     }
 
     /// Starts a request such as `GET /livez`, whose body lacks its last `missing` bytes.
-    pub(super) fn begin(&self, token: &str, request: &str, body: &str, missing: usize) -> TcpStream {
+    pub(crate) fn begin(&self, token: &str, request: &str, body: &str, missing: usize) -> TcpStream {
         let (mut stream, length) = (self.connect(), body.len() + missing);
         let head = format!("{request} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\n");
         let text = format!("{head}Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}");
@@ -131,7 +131,7 @@ impl Served {
     }
 
     /// Replaces the settings, and waits until the daemon has applied them.
-    pub(super) fn reload(&self, settings: &str) {
+    pub(crate) fn reload(&self, settings: &str) {
         let reloads = || self.daemon.log().matches("settings reloaded").count();
         let before = reloads();
         self.project.configure(settings);
@@ -140,7 +140,7 @@ impl Served {
     }
 
     /// Posts more than the server will read, and returns the raw response. An ordinary client would report the failed write.
-    pub(super) fn post_oversized(&self, path: &str, header_lines: &str, length: usize) -> String {
+    pub(crate) fn post_oversized(&self, path: &str, header_lines: &str, length: usize) -> String {
         let mut stream = self.connect();
         let head = format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{header_lines}");
         _ = stream.write_all(format!("{head}Content-Length: {length}\r\n\r\n{}", " ".repeat(length)).as_bytes());
@@ -150,28 +150,28 @@ impl Served {
     }
 
     /// Asserts that a body of `length` bytes is refused.
-    pub(super) fn assert_too_large(&self, path: &str, length: usize) {
+    pub(crate) fn assert_too_large(&self, path: &str, length: usize) {
         let response = self.post_oversized(path, "Content-Type: application/json\r\n", length);
         assert!(response.starts_with("HTTP/1.1 413") && response.contains(r#""code":"too_large""#), "{response}");
     }
 
     /// The JSON at `path`.
-    pub(super) fn get(&self, path: &str) -> Value {
+    pub(crate) fn get(&self, path: &str) -> Value {
         let response = self.send("GET", path, &[], "");
         assert_eq!(response.status, 200, "{path}: {response:?}");
         response.json()
     }
 
-    pub(super) fn with_json(&self, method: &str, path: &str, body: &str) -> Response {
+    pub(crate) fn with_json(&self, method: &str, path: &str, body: &str) -> Response {
         self.send(method, path, &[("Content-Type", "application/json")], body)
     }
 
-    pub(super) fn post(&self, path: &str, body: &str) -> Response {
+    pub(crate) fn post(&self, path: &str, body: &str) -> Response {
         self.with_json("POST", path, body)
     }
 
     /// Opens a stream of events.
-    pub(super) fn follow(&self, path: &str, headers: &[(&str, &str)]) -> Events {
+    pub(crate) fn follow(&self, path: &str, headers: &[(&str, &str)]) -> Events {
         let response = self.request("GET", path, &[&[("Accept", "text/event-stream")], headers].concat(), "");
         assert_eq!(response.status(), 200, "{response:?}");
         Events(BufReader::new(response.into_body().into_reader()))
@@ -179,13 +179,13 @@ impl Served {
 }
 
 /// What `jobq health` says about a daemon of the project that listens at `address`.
-pub(super) fn health(project: &TestProject, address: &str) -> CommandOutput {
+pub(crate) fn health(project: &TestProject, address: &str) -> CommandOutput {
     let asked = project.command(&["health"]).env("JOBQ_SERVER__LISTEN", address).output().unwrap();
     CommandOutput::from(asked)
 }
 
 /// A stream of events.
-pub(super) struct Events(BufReader<BodyReader<'static>>);
+pub(crate) struct Events(BufReader<BodyReader<'static>>);
 
 impl Events {
     fn read_until(&mut self, is_last: impl Fn(&str) -> bool) -> Vec<String> {
@@ -203,7 +203,7 @@ impl Events {
     }
 
     /// Reads up to the next event of this name that fits, and returns its data and its id.
-    pub(super) fn next(&mut self, name: &str, fits: impl Fn(&Value) -> bool) -> (Value, Option<String>) {
+    pub(crate) fn next(&mut self, name: &str, fits: impl Fn(&Value) -> bool) -> (Value, Option<String>) {
         loop {
             self.read_until(|line| line == format!("event: {name}"));
             let rest = self.read_until(|line| line.is_empty());
@@ -216,13 +216,13 @@ impl Events {
     }
 
     /// Whether the server has closed the stream.
-    pub(super) fn await_end(mut self) {
+    pub(crate) fn await_end(mut self) {
         let mut rest = Vec::new();
         _ = self.0.read_to_end(&mut rest);
     }
 
     /// Reads the rest of a stream, which the server must end properly.
-    pub(super) fn rest(self) -> String {
+    pub(crate) fn rest(self) -> String {
         std::io::read_to_string(self.0).unwrap()
     }
 }

@@ -1,0 +1,192 @@
+//! A daemon that runs hostile guests beside a healthy job type, and the checks that it is unharmed.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::os::unix::net::UnixListener;
+use std::time::{Duration, Instant};
+
+use jobq_harness::{TIMEOUT, eventually};
+use rustix::fs::{CWD, Mode, mkfifoat};
+use serde_json::{Value, json};
+
+use crate::project::TestProject;
+use crate::server::client::Served;
+
+const SETTINGS: &str = r#"
+[queue]
+durability = "normal"
+[worker]
+concurrency = 8
+shutdown_grace = "0s"
+[defaults]
+timeout = "1h"
+memory = "16MiB"
+max_write = "1MiB"
+max_attempts = 1
+trial = { off = true }
+[jobs.hostile]
+dirs = [{ host = "data", guest = "/data", write = true }]
+enqueue = ["unserved"]
+"#;
+
+pub(super) struct Arena {
+    pub(super) served: Served,
+    baseline: Usage,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Usage {
+    heap_mib: usize,
+    peak_mib: usize,
+    threads: usize,
+    descriptors: usize,
+}
+
+impl Usage {
+    fn of(served: &Served) -> Self {
+        let process = format!("/proc/{}", served.daemon.pid());
+        let status = fs::read_to_string(format!("{process}/status")).unwrap();
+        let field = |name: &str| -> usize {
+            let line = status.lines().find_map(|line| line.strip_prefix(name));
+            let line = line.unwrap_or_else(|| panic!("the daemon died:\n{}", served.daemon.log()));
+            line.trim_end_matches("kB").trim().parse().unwrap()
+        };
+        let descriptors = fs::read_dir(format!("{process}/fd")).unwrap().count();
+        Self {
+            heap_mib: field("RssAnon:") >> 10,
+            peak_mib: field("VmHWM:") >> 10,
+            threads: field("Threads:"),
+            descriptors,
+        }
+    }
+}
+
+impl Arena {
+    /// Starts a daemon with two runtime threads. `settings` continue the table `[jobs.hostile]`.
+    pub(super) fn start(settings: &str) -> Self {
+        let project = TestProject::new(&format!("{SETTINGS}{settings}"));
+        project.plugin("healthy", "noop");
+        fs::create_dir(project.path("data")).unwrap();
+        fs::write(project.path("data/file"), [b'x'; 100_000]).unwrap();
+        mkfifoat(CWD, project.path("data/fifo"), Mode::RWXU).unwrap();
+        UnixListener::bind(project.path("data/sock")).unwrap();
+        symlink("fifo", project.path("data/link")).unwrap();
+        let daemon = project.daemon_with(&[
+            ("JOBQ_SERVER__LISTEN", "127.0.0.1:0"),
+            ("JOBQ_PLUGINS__CACHE_DIR", "cache"),
+            ("TOKIO_WORKER_THREADS", "2"),
+        ]);
+        let served = Served::by(project, daemon);
+        let mut arena = Self { baseline: Usage::of(&served), served };
+        arena.assert_healthy();
+        arena.baseline = Usage::of(&arena.served);
+        arena
+    }
+
+    pub(super) fn project(&self) -> &TestProject {
+        &self.served.project
+    }
+
+    /// Installs the plugin of the type `hostile`, and waits until it serves.
+    pub(super) fn install(&self, wasm: &[u8]) {
+        let earlier = self.loads("hostile").len();
+        self.project().plugin_bytes("hostile", wasm);
+        if let Err(line) = self.await_load("hostile", earlier) {
+            panic!("{line}\nEvery linked import must be listed in host/sandbox/src/imports/bounds.txt.");
+        }
+    }
+
+    /// Waits for the result of a plugin's load number `index`.
+    pub(super) fn await_load(&self, name: &str, index: usize) -> Result<(), String> {
+        eventually(&format!("{name} to load"), || self.loads(name).get(index).cloned())
+    }
+
+    fn loads(&self, name: &str) -> Vec<Result<(), String>> {
+        let (log, plugin) = (self.served.daemon.log(), format!("plugin `{name}.wasm` "));
+        let events = log.split(&plugin).skip(1).filter_map(|rest| rest.lines().next());
+        let result = |event: &str| match event {
+            _ if event.starts_with("serves") => Some(Ok(())),
+            _ => event.starts_with("does not load").then(|| Err(event.to_owned())),
+        };
+        events.filter_map(result).collect()
+    }
+
+    /// Inserts jobs, each given as its type and payload.
+    pub(super) fn enqueue(&self, jobs: impl IntoIterator<Item = (String, Value)>, timeout: &str) {
+        let line =
+            |(job_type, payload)| format!("{}\n", json!({ "type": job_type, "payload": payload, "timeout": timeout }));
+        let lines: String = jobs.into_iter().map(line).collect();
+        let output = self.project().jobq_with_input(&["enqueue", "--bulk", "-"], lines.as_bytes());
+        assert_eq!(output.code, 0, "{output:?}");
+    }
+
+    /// Asserts that `/livez` responds and that a job of the healthy type completes.
+    pub(super) fn assert_healthy(&self) {
+        assert_eq!(self.served.send("GET", "/livez", &[], "").status, 200);
+        let response = self.served.post("/v1/jobs", r#"{"type": "healthy", "payload": {}, "priority": 1}"#);
+        assert!(response.status < 300, "{response:?}");
+        let unfinished = "SELECT count(*) FROM jobs WHERE type = 'healthy' AND status <> 'completed'";
+        eventually("the healthy job to complete", || (self.project().count(unfinished) == 0).then_some(()));
+    }
+
+    /// Keeps checking health until the hostile jobs have finished, and removes them.
+    ///
+    /// Returns `OUTCOME: ERROR` for each, followed by the warnings in its log.
+    pub(super) fn outcomes(&self) -> Vec<String> {
+        const HOSTILE: &str = "type NOT IN ('healthy', 'unserved')";
+        let unfinished =
+            || self.project().count(&format!("SELECT count(*) FROM jobs WHERE {HOSTILE} AND completed_at IS NULL"));
+        let mut remaining = i64::MAX;
+        while remaining > 0 {
+            remaining = eventually("a hostile job to finish", || {
+                self.assert_healthy();
+                Some(unfinished()).filter(|now| *now < remaining)
+            });
+        }
+        let sql = self.project().sql();
+        let query = format!(
+            "SELECT (SELECT outcome FROM jobs__attempts WHERE seq = jobs.seq), error,
+                    (SELECT group_concat(message) FROM jobs__logs WHERE seq = jobs.seq AND level = 'warn')
+             FROM jobs WHERE {HOSTILE} ORDER BY seq"
+        );
+        let describe = |row: &rusqlite::Row<'_>| {
+            let [outcome, error, log] = [0, 1, 2].map(|column| row.get_unwrap::<_, Option<String>>(column));
+            Ok(format!(
+                "{}: {}\n{}",
+                outcome.as_deref().unwrap_or("completed"),
+                error.unwrap_or_default(),
+                log.unwrap_or_default()
+            ))
+        };
+        let outcomes = sql.prepare(&query).unwrap().query_map([], describe).unwrap().map(Result::unwrap).collect();
+        sql.execute("DELETE FROM jobs", []).unwrap();
+        let log = self.served.daemon.log();
+        assert!(!log.contains("panicked"), "{log}");
+        outcomes
+    }
+
+    /// Asserts that a few attempts haven't flooded the log, spawned many threads or used far more than their memory.
+    pub(super) fn assert_bounded(&self) {
+        let (before, now, log) = (self.baseline, Usage::of(&self.served), self.served.daemon.log());
+        assert!(now.peak_mib < before.peak_mib + 200 && now.threads < before.threads + 32, "{before:?} to {now:?}");
+        assert!(log.len() < 10_000, "{}", &log[..log.floor_char_boundary(10_000)]);
+    }
+
+    /// Waits until memory, threads and descriptors are back at their baseline.
+    ///
+    /// The margins cover what the daemon keeps after first use: CPU threads, database readers and the allocator's arenas.
+    pub(super) fn await_baseline(&self) {
+        let (before, start) = (self.baseline, Instant::now());
+        loop {
+            let now = Usage::of(&self.served);
+            if now.heap_mib <= before.heap_mib + 128
+                && now.threads <= before.threads + 6
+                && now.descriptors <= before.descriptors + 12
+            {
+                return println!("from {before:?} to {now:?}");
+            }
+            assert!(start.elapsed() < TIMEOUT, "from {before:?} to {now:?}");
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+}

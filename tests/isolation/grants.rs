@@ -1,0 +1,103 @@
+//! Directory grants that would reach jobq's own files, or that a guest could redirect, are refused.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use crate::project::TestProject;
+
+fn project(settings: &str) -> TestProject {
+    let project = TestProject::new("");
+    project.plugin("a", "noop").plugin("b", "noop");
+    for dir in ["up/tpl", "data", "keys", "state"] {
+        fs::create_dir_all(project.path(dir)).unwrap();
+    }
+    fs::write(project.path("keys/api"), "a secret value").unwrap();
+    for (link, target) in [("alias", "."), ("up/out", "../data"), ("via", "up/out"), ("token", "keys/api")] {
+        symlink(target, project.path(link)).unwrap();
+    }
+    fs::write(project.path("jobq.toml"), settings).unwrap();
+    project
+}
+
+fn grant(job_type: &str, dir: &str, write: bool) -> String {
+    format!("[jobs.{job_type}]\ndirs = [{{ host = '{dir}', guest = '/d', write = {write} }}]\n")
+}
+
+fn assert_refused(project: &TestProject, expected: &str) {
+    for command in [&["check", "--settings-only"][..], &["run", "--drain"], &["plugin", "run", "plugins/a.wasm"]] {
+        let output = project.jobq(command);
+        let text = format!("{}{}", output.stdout, output.stderr);
+        assert!(output.code == 2 && text.contains(expected) && text.contains("help: move"), "{expected}: {output:?}");
+    }
+}
+
+#[test]
+fn a_grant_of_private_files_is_refused() {
+    let header = "http = [{ origin = 'https://example.com', headers = { X = { file = 'keys/api' } } }]";
+    for (dir, more, expected) in [
+        (".", "", "read the database `jobq.db`"),
+        ("/", "", "read the database"),
+        ("alias", "", "read the database"),
+        ("data/..", "", "read the database"),
+        ("later", "[queue]\ndatabase = 'later/db/jobq.db'", "read the database"),
+        (".", "[queue]\ndatabase = 'postgres://u:p@localhost/db'", "read the database credentials"),
+        (".jobq", "", "read the cache"),
+        (".jobq/cache/workers", "", "read the cache"),
+        ("keys", "[jobs.b]\nsecrets = { KEY = { file = 'token' } }", "read the secret `token`"),
+        ("keys", header, "read the secret `keys/api`"),
+        ("keys", "[server]\ntls = { cert = 'cert.pem', key = 'keys/api' }", "read the TLS key"),
+        ("/proc/self", "", "read the daemon's memory"),
+    ] {
+        assert_refused(&project(&(grant("a", dir, false) + more)), expected);
+    }
+}
+
+#[test]
+fn a_writable_grant_of_code_or_settings_is_refused() {
+    assert_refused(&project(&grant("a", "plugins", true)), "replace the plugins");
+    assert_refused(&project(&(grant("a", "up", true) + "[queue]\ndatabase = 'via/jobq.db'")), "replace the database");
+    for (file, expected) in [("plugins/b.wasm", "replace the plugin `"), ("jobq.toml", "replace the settings")] {
+        let project = project(&grant("a", "data", true));
+        fs::rename(project.path(file), project.path("data/real")).unwrap();
+        symlink(project.path("data/real"), project.path(file)).unwrap();
+        assert_refused(&project, expected);
+    }
+}
+
+#[test]
+fn a_grant_that_is_reached_through_a_writable_one_is_refused() {
+    for dir in ["up/tpl", "up/later", "up/out", "via", "up/tpl/../../data"] {
+        let project = project(&(grant("a", "up", true) + &grant("b", dir, false)));
+        assert_refused(&project, "which `a` could replace with a symbolic link");
+    }
+}
+
+#[test]
+fn harmless_overlaps_are_accepted() {
+    for (read, write) in [("up", "up"), ("up", "up/tpl"), ("plugins", "via"), ("up/../data", "up")] {
+        let output = project(&(grant("a", read, false) + &grant("b", write, true))).jobq(&["check", "--settings-only"]);
+        assert_eq!(output.code, 0, "{output:?}");
+    }
+}
+
+#[test]
+fn a_reload_is_checked_against_what_the_daemon_still_uses() {
+    let database = "[queue]\ndatabase = 'state/jobq.db'\n";
+    let project = project(&(grant("a", "up", true) + database));
+    let mut daemon = project.daemon();
+    for (settings, expected) in [
+        (grant("a", "plugins", true) + database, "replace the plugins"),
+        // The database moves only on a restart.
+        (grant("a", "state", false), "read the database `state/jobq.db`"),
+        // A running attempt could still write to `up`.
+        (grant("b", "up/tpl", false) + database, "could replace with a symbolic link"),
+    ] {
+        fs::write(project.path("jobq.toml"), settings).unwrap();
+        daemon.signal("HUP");
+        daemon.await_line(expected);
+    }
+    assert!(!daemon.log().contains("settings reloaded"), "{}", daemon.log());
+    fs::write(project.path("jobq.toml"), grant("a", "data", true) + database).unwrap();
+    daemon.signal("HUP");
+    daemon.await_line("settings reloaded");
+}

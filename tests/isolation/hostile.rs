@@ -1,0 +1,261 @@
+//! Handwritten attacks, in the notation of [`guest`](super::guest). Each runs on more slots than the daemon has threads.
+
+use std::fs;
+
+use jobq_harness::eventually;
+use serde_json::json;
+
+use super::arena::Arena;
+use super::guest::{handler, program};
+
+const ATTACKERS: usize = 3;
+
+const MEMORY: [&str; 2] = ["out_of_memory:", "`memory`"];
+const MAX_WRITE: [&str; 2] = ["failed:", "`max_write`"];
+const HANDLES: [&str; 2] = ["trapped:", "open handles"];
+const SPECIAL_FILE: [&str; 2] = ["completed:", "it is a FIFO, socket or device"];
+const HARMLESS: [&str; 2] = ["completed:", ""];
+
+fn launch(arena: &Arena, timeout: &str) {
+    arena.enqueue(vec![("hostile".to_owned(), json!({})); ATTACKERS], timeout);
+}
+
+fn assert_outcomes(arena: &Arena, [start, text]: [&str; 2]) {
+    let outcomes = arena.outcomes();
+    assert_eq!(outcomes.len(), ATTACKERS);
+    assert!(outcomes.iter().all(|outcome| outcome.starts_with(start) && outcome.contains(text)), "{outcomes:#?}");
+    arena.assert_bounded();
+}
+
+/// Asserts that the guest ends by itself, with this outcome and this text in its error or log.
+fn ends(expected: [&str; 2], guest: &[u8]) {
+    let arena = Arena::start("");
+    arena.install(guest);
+    launch(&arena, "1h");
+    assert_outcomes(&arena, expected);
+    let sizes =
+        fs::read_dir(arena.project().path("data")).unwrap().map(|entry| entry.unwrap().metadata().unwrap().len());
+    assert!(sizes.map(|size| size.max(4096)).sum::<u64>() < 4 << 20);
+}
+
+/// Asserts that the guest doesn't block others while it runs, and that a timeout and a shutdown each stop it.
+fn is_preempted(guest: &[u8]) {
+    let arena = Arena::start("");
+    arena.install(guest);
+    launch(&arena, "100ms");
+    assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
+    launch(&arena, "1h");
+    let running = || arena.project().count("SELECT count(*) FROM jobs WHERE status = 'running'") == ATTACKERS as i64;
+    eventually("the guests to start", || running().then_some(()));
+    (0..3).for_each(|_| arena.assert_healthy());
+    assert!(running());
+    arena.assert_bounded();
+    arena.served.daemon.stop();
+    assert_eq!(arena.served.project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), ATTACKERS as i64);
+}
+
+fn forever(setup: &str, body: &str) -> String {
+    format!("{setup} (loop {body} (br 0))")
+}
+
+/// A recursive function that runs `body` a number of `times` in each frame, after the inner call has returned.
+fn while_returning(body: &str, times: usize) -> String {
+    format!("(func $descend (param $n i32) (if [n] (then (call $descend (i32.sub [n] [1])))) {})", body.repeat(times))
+}
+
+const DESCEND: &str = "(call $descend [5000])";
+
+/// Traps unless `call` returns `expected`.
+fn returns(call: &str, expected: u32) -> String {
+    format!("(if (i32.ne {call} [{expected}]) (then unreachable))")
+}
+
+/// DWARF sections in which 200 compilation units share one table of 100,000 rows.
+fn repeated_line_table() -> String {
+    let sized = |body: &[u8]| [&u32::try_from(body.len()).unwrap().to_le_bytes(), body].concat();
+    let header = sized(b"\x01\x01\x01\xfb\x0e\x0d\0\x01\x01\x01\x01\0\0\0\x01\0\0\x01\0f.c\0\0\0\0\0");
+    let lines = sized(&[&b"\x04\0"[..], &header, &[0x21; 100_000], b"\0\x01\x01"].concat());
+    let units = sized(b"\x04\0\0\0\0\0\x04\x01\0\0\0\0").repeat(200);
+    let sections = [("abbrev", &b"\x01\x11\0\x10\x17\0\0\0"[..]), ("line", &lines), ("info", &units)];
+    let escaped = |bytes: &[u8]| bytes.iter().map(|byte| format!("\\{byte:02x}")).collect::<String>();
+    sections.map(|(name, bytes)| format!(r#"(@custom ".debug_{name}" "{}")"#, escaped(bytes))).concat()
+}
+
+macro_rules! attacks {
+    ($($name:ident: $check:expr;)+) => {$(
+        #[test]
+        fn $name() {
+            $check;
+        }
+    )+};
+}
+
+// Time.
+attacks! {
+    busy_loop: is_preempted(&handler("", &forever("", "")));
+    busy_start_function: is_preempted(&program("(func $f (loop (br 0))) (start $f)", ""));
+    tail_calls: is_preempted(&program("(func $f (return_call $f))", "(call $f)"));
+    random_bytes_without_a_loop:
+        is_preempted(&program(&while_returning("(drop (call $random_get [0] [0x800000]))", 10), DESCEND));
+    component_calls_without_a_loop:
+        is_preempted(&handler(&while_returning("(call $fields.from-list [0x900000] [4096] [0])", 200), DESCEND));
+    memory_fills_without_a_loop:
+        is_preempted(&program(&while_returning("(memory.fill [0] [1] [0xa00000])", 100), DESCEND));
+    arithmetic_without_a_loop: {
+        let arena = Arena::start("");
+        let work = format!("(f64.store [0] (f64.load [0x100000]) {})", "(f64.sqrt) ".repeat(20_000));
+        arena.install(&program(&while_returning(&work, 1), DESCEND));
+        launch(&arena, "100ms");
+        assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
+    };
+    endless_sleep: is_preempted(&handler("", "(call $pollable.block (call $monotonic-clock.subscribe-duration [-1L]))"));
+    endless_preview1_sleep:
+        is_preempted(&program("", "(i64.store [24] [-1L]) (call $poll_oneoff [0] [64] [1] [128])"));
+    ready_polls: is_preempted(&handler("", &forever(
+        "(local.set $a (call $monotonic-clock.subscribe-duration [0L]))",
+        "(call $pollable.block [a])",
+    )));
+    step_churn: is_preempted(&handler("", &forever("", "(call $steps.begin ['a'] [0]) (call $steps.forget ['a'] [0])")));
+    empty_buffers: ends(HARMLESS, &program("", &returns("(call $fd_write [1] [0x900000] [0x20000] [0])", 28)));
+    stack_overflow: ends(["trapped:", "call stack exhausted"], &program("(func $f (call $f))", "(call $f)"));
+}
+
+// Logs.
+attacks! {
+    library_warnings: is_preempted(&program("", &forever("", "(call $sock_shutdown [99] [1])")));
+    stderr_flood: is_preempted(&program("", &forever("", "(call $fd_write [2] (call $buffer [0x800000]) [0])")));
+    log_flood: is_preempted(&handler("", &forever("", "(call $log.write [3] [0x100000] [0x800000])")));
+    progress_flood: is_preempted(&handler("", &forever("", "(call $context.progress [1] [0x100000] [0x800000])")));
+    denied_lookups: is_preempted(&handler("", &forever(
+        "(local.set $a (call $instance-network.instance-network))",
+        "(call $ip-name-lookup.resolve-addresses [a] (call $name) [0])",
+    )));
+    huge_result: ends(["failed:", "`max_result`"], &program("", "(call $fd_write [1] (call $buffer [0x800000]) [0])"));
+}
+
+// Memory.
+attacks! {
+    memory_growth: ends(MEMORY, &program("", "(loop (br_if 0 (i32.ge_s (memory.grow [1]) [0]))) unreachable"));
+    long_methods: ends(MEMORY, &handler("", &forever(
+        "",
+        "(call $outgoing-request.set-method (call $request) [9] [0x100000] [0x400000])",
+    )));
+    long_paths: ends(MEMORY, &handler("", &forever(
+        "(i32.store8 [0x100000] [47])",
+        "(call $outgoing-request.set-path-with-query (call $request) [1] [0x100000] [60000])",
+    )));
+    long_authorities: ends(MEMORY, &handler("", &forever(
+        "",
+        "(call $outgoing-request.set-authority (call $request) [1] [0x100000] [60000])",
+    )));
+    full_header_maps: ends(MEMORY, &handler("", &forever(
+        "",
+        "(call $fields.append (call $fields.constructor) ['x'] [0x100000] [60000] [0])",
+    )));
+    unsent_bodies: ends(MEMORY, &handler("", &forever(
+        "",
+        "(call $outgoing-response.body (call $outgoing-response.constructor (call $fields.constructor)) [0])
+         (call $outgoing-body.write [*4] [0])
+         (call $output-stream.write [*4] [0x100000] [0x10000] [0])",
+    )));
+    unread_file_streams: ends(MEMORY, &handler("", &forever(
+        "(local.set $a (call $open ['file']))",
+        "(call $descriptor.read-via-stream [a] [0L] [0]) (call $input-stream.read [*4] [-1L] [0])",
+    )));
+    open_listings: ends(MEMORY, &handler("", &forever(
+        &format!(
+            "(local.set $a (call $dir)) {}",
+            "(memory.copy [0x100000] (call $name)) (call $descriptor.create-directory-at [a] [0x100000] [250] [0])".repeat(100)
+        ),
+        "(call $descriptor.read-directory [a] [0])",
+    )));
+    oversized_stream_write: ends(["trapped:", "`check-write`"], &handler("", "
+        (call $descriptor.append-via-stream (call $open ['file']) [0])
+        (call $output-stream.write [*4] [0x100000] [0x80000] [0])"));
+    overlapping_list_items: ends(["trapped:", "too much data"], &handler("", "
+        (loop
+            (i64.store offset=0x900000 [a] [0x0080000000100000L])
+            (br_if 0 (i32.lt_u (local.tee $a (i32.add [a] [8])) [8000])))
+        (call $fields.set (call $fields.constructor) ['x'] [0x900000] [1000] [0])"));
+    huge_random_request: ends(["trapped:", "fixed limit"], &handler("", "(call $random.get-random-bytes [-1L] [0])"));
+    huge_path: ends(HARMLESS, &program("", &returns("(call $path_unlink_file [3] [0x100000] [0x800000])", 37)));
+    repeated_line_tables: ends(["trapped:", "unreachable"], &program(&repeated_line_table(), "unreachable"));
+    follow_up_flood: is_preempted(&handler("", &forever(
+        "",
+        "(call $queue.enqueue ['unserved'] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])",
+    )));
+}
+
+// Handles and threads.
+attacks! {
+    leaked_files: ends(HANDLES, &handler("", &forever("", "(call $open ['file'])")));
+    leaked_preview1_files: ends(HANDLES, &program("", &forever("", "(call $open ['file'])")));
+    leaked_timers: ends(HANDLES, &handler("", &forever("", "(call $monotonic-clock.subscribe-duration [-1L])")));
+    fifo: ends(SPECIAL_FILE, &handler("", "(call $descriptor.open-at (call $dir) [0] ['fifo'] [0] [1] [0])"));
+    fifo_as_directory:
+        ends(SPECIAL_FILE, &handler("", "(call $descriptor.open-at (call $dir) [0] ['fifo'] [2] [1] [0])"));
+    preview1_fifo: ends(SPECIAL_FILE, &program("", "(call $path_open [3] [0] ['fifo'] [0] [64L] [0L] [0] [0])"));
+    link_to_fifo: ends(SPECIAL_FILE, &program("", "(call $path_open [3] [1] ['link'] [0] [2L] [0L] [0] [0])"));
+    unix_socket: ends(SPECIAL_FILE, &handler("", "(call $open ['sock'])"));
+    polled_files: is_preempted(&program("", &forever(
+        "(local.set $b (call $open ['file']))
+         (loop
+            (i32.store offset=0x900008 [a] [1])
+            (i32.store offset=0x900010 [a] [b])
+            (br_if 0 (i32.lt_u (local.tee $a (i32.add [a] [48])) [19200])))",
+        &returns("(call $poll_oneoff [0x900000] [0x100000] [400] [0])", 0),
+    )));
+}
+
+// Disk.
+attacks! {
+    writes: ends(MAX_WRITE, &handler("", &forever(
+        "(local.set $a (call $open ['file']))",
+        "(call $descriptor.write [a] [0x100000] [0x10000] [0L] [0])",
+    )));
+    appended_zeroes: ends(MAX_WRITE, &handler("", &forever(
+        "(call $descriptor.append-via-stream (call $open ['file']) [0]) (local.set $a [*4])",
+        "(call $output-stream.blocking-write-zeroes-and-flush [a] [4096L] [0])",
+    )));
+    file_spliced_into_itself: ends(MAX_WRITE, &handler("", &forever(
+        "(call $descriptor.append-via-stream (call $open ['file']) [0]) (local.set $a [*4])
+         (call $descriptor.read-via-stream (call $open ['file']) [0L] [0]) (local.set $b [*4])",
+        "(call $output-stream.blocking-splice [a] [b] [-1L] [0])",
+    )));
+    sparse_stream: ends(MAX_WRITE, &handler("", "
+        (call $descriptor.write-via-stream (call $open ['file']) [0x100000000L] [0])
+        (call $output-stream.write [*4] ['x'] [0])"));
+    extended_file: ends(MAX_WRITE, &handler("", "(call $descriptor.set-size (call $open ['file']) [0x100000000L] [0])"));
+    empty_files: ends(MAX_WRITE, &handler("", &forever("", "(call $open (call $name))")));
+    symbolic_links: ends(MAX_WRITE, &handler("", &forever(
+        "(local.set $a (call $dir))",
+        "(call $descriptor.symlink-at [a] ['x'] (call $name) [0])",
+    )));
+    preview1_writes: ends(MAX_WRITE, &program("", &forever(
+        "(local.set $a (call $open ['file']))",
+        "(call $fd_write [a] (call $buffer [0x10000]) [0])",
+    )));
+    file_renumbered_to_stdout: ends(MAX_WRITE, &program("", "
+        (call $fd_renumber (call $open ['file']) [1])
+        (call $fd_write [1] (call $buffer [0x800000]) [0])"));
+    preview1_seek_past_the_end: ends(MAX_WRITE, &program("", "
+        (call $fd_seek (local.tee $a (call $open ['file'])) [0x100000000L] [0] [0])
+        (call $fd_write [a] (call $buffer [0]) [0])
+        (call $fd_write [a] (call $buffer [1]) [0])"));
+    preview1_extended_file:
+        ends(MAX_WRITE, &program("", "(call $fd_filestat_set_size (call $open ['file']) [0x100000000L])"));
+    preview1_directories: ends(MAX_WRITE, &program("", &forever("", "(call $path_create_directory [3] (call $name))")));
+    preview1_hard_links:
+        ends(MAX_WRITE, &program("", &forever("", "(call $path_link [3] [0] ['link'] [3] (call $name))")));
+}
+
+// Escapes.
+attacks! {
+    parent_directory:
+        ends(HARMLESS, &program("", &returns("(call $path_open [3] [1] ['../jobq.db'] [0] [2L] [0L] [0] [0])", 63)));
+    planted_link: ends(HARMLESS, &program("", &format!(
+        "(call $path_symlink ['..'] [3] ['up']) {}",
+        returns("(call $path_open [3] [1] ['up/jobq.db'] [0] [2L] [0L] [0] [0])", 63)
+    )));
+    forged_handle: ends(["trapped:", "unknown handle"], &handler("", "(call $descriptor.stat [77] [0])"));
+}
