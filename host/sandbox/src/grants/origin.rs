@@ -373,7 +373,7 @@ mod tests {
         for text in ["http://2130706433", "http://0x7f.1", "http://127.1", "http://1.2.3.4.5", "http://256.1.1.1"] {
             assert_eq!(HttpGrant::parse(text), Err(OriginError::Number), "{text}");
         }
-        for text in ["http://*.1", "http://*.10.0.0.1", "http://*", "http://*.*.com", "http://a.*.com", "http://:80"] {
+        for text in ["http://*.1", "http://*.10.0.0.1", "http://*.", "http://*.*.com", "http://a.*.com", "http://:80"] {
             assert!(HttpGrant::parse(text).is_err(), "{text}");
         }
         assert!(HttpGrant::parse("http://0x7f.example").is_ok());

@@ -43,12 +43,14 @@ async fn a_program_that_is_a_core_module_shows_lines_too() {
 #[test]
 async fn lines_are_exact_after_an_instrumented_function() {
     let import = r#"(import "wasi_snapshot_preview1" "sched_yield" (func (result i32))) (memory (export "memory") 1)"#;
-    let long = format!("(func call 1 {})", "nop ".repeat(600));
-    let text = format!("(module {import} {long}\n(func (export \"_start\")\nnop\nunreachable\nnop\nnop\nnop))");
-    let program =
-        wat::Parser::new().generate_dwarf(GenerateDwarf::Lines).parse_str(Some("p.wat".as_ref()), text).unwrap();
-    let outcome = Run::of(load(&program, Metering::Time).unwrap(), "{}").alone().await.outcome;
-    assert!(matches!(&outcome, GuestOutcome::Trapped(text) if text.contains("p.wat:4")), "{outcome:?}");
+    let trace = async |start: &str| {
+        let long = format!("(func {start} {})", "nop ".repeat(600));
+        let text = format!("(module {import} {long} (func (export \"_start\")\nnop\nunreachable\nnop\nnop\nnop))");
+        let program = wat::Parser::new().generate_dwarf(GenerateDwarf::Lines).parse_str(Some("p.wat".as_ref()), text);
+        format!("{:?}", Run::of(load(&program.unwrap(), Metering::Time).unwrap(), "{}").alone().await.outcome)
+    };
+    let (instrumented, unchanged) = (trace("call 1").await, trace("nop nop").await);
+    assert!(instrumented.contains("p.wat:") && instrumented == unchanged, "{instrumented} {unchanged}");
 }
 
 #[test]

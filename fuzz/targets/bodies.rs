@@ -1,0 +1,31 @@
+//! Any request body is either refused or yields jobs that are within the limits.
+
+#![no_main]
+
+use std::path::Path;
+use std::sync::LazyLock;
+
+use jobq_daemon::api::fleet::known_types::KnownTypes;
+use jobq_daemon::api::jobs::bulk::{self, Format};
+use jobq_daemon::api::jobs::edit::EditFields;
+use jobq_daemon::config::{self, Environment, Settings};
+use serde_json::value::RawValue;
+
+const MAX_JOBS: usize = 8;
+
+static SETTINGS: LazyLock<Settings> = LazyLock::new(|| {
+    config::check("[queue]\nmax_payload = 100", "jobq.toml", Path::new(""), &Environment::default()).unwrap()
+});
+
+libfuzzer_sys::fuzz_target!(|body: &[u8]| {
+    _ = serde_json::from_slice::<EditFields>(body);
+    for format in [Format::Array, Format::Lines] {
+        let jobs = bulk::parse(body, format, MAX_JOBS, &SETTINGS, &KnownTypes::All).unwrap_or_default();
+        assert!(jobs.len() <= MAX_JOBS);
+        for job in jobs {
+            let payload = job.payload.as_str();
+            assert!(payload.len() <= SETTINGS.queue.max_payload && serde_json::from_str::<&RawValue>(payload).is_ok());
+            assert!(job.timeout <= Some(SETTINGS.worker.job_types.default.max_timeout));
+        }
+    }
+});
