@@ -85,6 +85,7 @@ fn another_value(schema: &Value, default: &Value) -> String {
         }
         _ if schema.pointer("/oneOf/1/type") == Some(&json!("integer")) => "5".to_owned(),
         _ if schema["type"] == "integer" => "5".to_owned(),
+        _ if schema.pointer("/oneOf/1/oneOf/1/type") == Some(&json!("integer")) => "5".to_owned(),
         _ if schema["type"] == "number" => "0.5".to_owned(),
         _ if schema["pattern"].as_str().is_some_and(|pattern| pattern.contains('µ')) => "7s".to_owned(),
         _ if schema.to_string().contains("^http://") => "http://other:3128".to_owned(),
