@@ -54,6 +54,16 @@ fn is_preempted(guest: &[u8]) {
     assert_eq!(arena.served.project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), ATTACKERS as i64);
 }
 
+/// Asserts that the file doesn't load, with this text in the error.
+fn is_refused(expected: &str, file: &[u8]) {
+    let arena = Arena::start("");
+    arena.project().plugin_bytes("hostile", file);
+    let error = arena.await_load("hostile", 0).unwrap_err();
+    assert!(error.contains(expected), "{error}");
+    arena.assert_healthy();
+    arena.assert_bounded();
+}
+
 fn forever(setup: &str, body: &str) -> String {
     format!("{setup} (loop {body} (br 0))")
 }
@@ -247,6 +257,24 @@ attacks! {
     preview1_directories: ends(MAX_WRITE, &program("", &forever("", "(call $path_create_directory [3] (call $name))")));
     preview1_hard_links:
         ends(MAX_WRITE, &program("", &forever("", "(call $path_link [3] [0] ['link'] [3] (call $name))")));
+}
+
+// Plugin files.
+attacks! {
+    // A type section of 45,003 bytes, in which each component type contains the next.
+    deeply_nested_world: is_refused("", &program(
+        &format!(r#"(@custom "component-type" "\00asm\0d\00\01\00\07\cb\df\02\01{}\41\00")"#, r"\41\01\01".repeat(15_000)),
+        "",
+    ));
+    passive_elements: is_refused("passive table elements", &program(&format!("(elem func {})", "0 ".repeat(60_000)), ""));
+    long_export_names: is_refused("and more", &wat::parse_str(format!(
+        "(component (type (list u8)) {})",
+        (0..20).map(|n| format!(r#"(export "{}{n}" (type 0))"#, "a".repeat(5_000))).collect::<String>()
+    )).unwrap());
+    long_function_name: ends(["trapped:", "<wasm function"], &program(
+        &format!(r#"(func $f (@name "{}") (call $f))"#, "a".repeat(1 << 20)),
+        "(call $f)",
+    ));
 }
 
 // Escapes.

@@ -131,7 +131,7 @@ fn readable(name: &str) -> String {
     let mangled = if name.len() > MAX_MANGLED { "" } else { name };
     match rustc_demangle::try_demangle(mangled) {
         Ok(name) => on_one_line(&format!("{name:#}")),
-        Err(_) => on_one_line(&without_hashes(name)),
+        Err(_) => on_one_line(&without_hashes(&name[..name.floor_char_boundary(MAX_MANGLED)])),
     }
 }
 

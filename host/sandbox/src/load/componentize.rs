@@ -20,22 +20,37 @@ const SHOWN: usize = 16;
 
 /// Turns a file into a component. If one becomes another component than before, raise `code_settings::COMPONENTIZE`.
 ///
+/// A hostile file can crash the calling process. Load untrusted files with a [child process](crate::plugins::Compiler).
+///
 /// # Errors
 /// When it is neither a component nor a core module that can become one.
 pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
+    convert(wasm, |adapter| adapt(wasm, adapter).map(Cow::Owned))
+}
+
+/// Like [`componentize`], but leaves a module that needs an adapter as it is.
+///
+/// Adapting decodes the module's world, which can overflow the stack or exhaust memory, so the compiler process does it.
+pub(crate) fn prepare(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
+    convert(wasm, |_| Ok(Cow::Borrowed(wasm)))
+}
+
+fn convert<'a>(
+    wasm: &'a [u8],
+    adapt: impl FnOnce(&[u8]) -> Result<Cow<'a, [u8]>, LoadError>,
+) -> Result<Cow<'a, [u8]>, LoadError> {
     if !wasm.starts_with(b"\0asm") {
         return Err(not_wasm(wasm));
     }
     let Outline { form, other_host } = outline(wasm)?;
-    let component = match (form, other_host) {
-        (Form::Component, _) => return Ok(Cow::Borrowed(wasm)),
+    match (form, other_host) {
+        (Form::Component, _) => Ok(Cow::Borrowed(wasm)),
         // The host it was built for is a better explanation than the encoder's error.
-        (Form::World(adapter), other_host) => adapt(wasm, adapter).map_err(|error| other_host.unwrap_or(error)),
+        (Form::World(adapter), other_host) => adapt(adapter).map_err(|error| other_host.unwrap_or(error)),
         (Form::Program | Form::Neither, Some(other_host)) => Err(other_host),
-        (Form::Program, None) => Ok(core_program::carry(wasm)),
+        (Form::Program, None) => Ok(core_program::carry(wasm).into()),
         (Form::Neither, None) => Err(LoadError::CoreModule),
-    };
-    component.map(Cow::Owned)
+    }
 }
 
 /// What parsing the file shows about it.

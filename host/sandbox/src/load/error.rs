@@ -207,7 +207,10 @@ fn memory_over_limit(text: &str) -> Option<(u64, u64)> {
 fn exported(exports: &[String]) -> String {
     match exports {
         [] => "it exports nothing".into(),
-        some => format!("it exports `{}`", some.join("`, `")),
+        some => {
+            let names: Vec<_> = some.iter().take(10).map(|name| &name[..name.floor_char_boundary(200)]).collect();
+            format!("it exports `{}`{}", names.join("`, `"), if names.len() < some.len() { " and more" } else { "" })
+        }
     }
 }
 

@@ -5,7 +5,10 @@
 //! on every long path that follows a call prevents this. Most functions need none.
 
 use wasm_encoder::Encode;
-use wasmparser::{FunctionBody, Operator, Parser, Payload, Result};
+use wasmparser::{FunctionBody, Operator, Parser, Payload};
+use wasmtime::Result;
+
+use super::overhead::{PassiveElements, has_huge_name};
 
 /// The number of instructions that may run after a call returns before the epoch is checked.
 const MAX_UNCHECKED: usize = 500;
@@ -17,13 +20,15 @@ const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 ///
 /// # Errors
 ///
-/// Fails if `wasm` is malformed.
+/// Fails if `wasm` is malformed, or if its instances would need too much host memory.
 pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
     let mut output = Nested::default();
-    let mut remaining_bodies = 0;
+    let (mut remaining_bodies, mut passive_elements) = (0, PassiveElements::default());
     for payload in Parser::new(0).parse_all(wasm) {
         let payload = payload?;
+        passive_elements.count(&payload)?;
         match (&payload, payload.as_section()) {
+            (Payload::CustomSection(section), _) if has_huge_name(section) => {}
             (Payload::Version { range, .. }, _) => output.current.extend(&wasm[range.clone()]),
             (Payload::ModuleSection { .. } | Payload::ComponentSection { .. }, Some((id, _))) => output.open(id),
             (Payload::End(_), _) => output.close(),

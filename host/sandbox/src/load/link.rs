@@ -29,8 +29,8 @@ const SERVED: &str = "@0.1.";
 const PAGE: u64 = 64 << 10;
 
 impl Sandbox {
-    /// Checks the imports and exports of a component and links it. No guest code runs. `wasm` is the component before it
-    /// was compiled; if it has debug information, traps show source lines.
+    /// Checks the imports and exports of a component and links it. No guest code runs. `wasm` is the file that it was
+    /// compiled from; if it has debug information, traps show source lines.
     ///
     /// # Errors
     /// When it isn't a handler or program that this host can run.

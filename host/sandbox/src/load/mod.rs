@@ -6,4 +6,5 @@ pub(crate) mod error;
 pub(crate) mod instrument;
 pub(crate) mod link;
 pub(crate) mod metadata;
+mod overhead;
 pub(crate) mod plugin;

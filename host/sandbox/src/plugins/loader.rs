@@ -20,7 +20,8 @@ use super::cache::Cache;
 use super::compiler::{CompileError, Compiler};
 use super::scan::{FileName, Fingerprint};
 use super::version::Version;
-use crate::{LoadError, Metering, Sandbox, componentize};
+use crate::load::componentize::prepare;
+use crate::{LoadError, Metering, Sandbox};
 
 /// The largest plugin file.
 const MAX_FILE: u64 = 256 << 20;
@@ -112,7 +113,7 @@ fn load_bytes(
     compiler: &Compiler,
 ) -> Result<Version, LoadFileError> {
     let digest: [u8; 32] = Sha256::digest(bytes).into();
-    let wasm = componentize(bytes)?;
+    let wasm = prepare(bytes)?;
     let engine = sandbox.engine(metering).map_err(LoadError::from)?;
     let key = key(digest, metering, sandbox)?;
     let component = match cache.get(engine, &key) {

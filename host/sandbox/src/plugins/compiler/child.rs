@@ -11,8 +11,8 @@ use rustix::process::{Resource, Rlimit, Signal, getpid, kill_process, setrlimit}
 use wasmtime::CacheStore;
 
 use super::request::{CompileRequest, Functions, MAX_REQUEST, REFUSED, Refusal};
-use crate::instrument;
 use crate::plugins::cache::function_store::FunctionStore;
+use crate::{componentize, instrument};
 
 /// Seconds between SIGXCPU and SIGKILL, once the CPU time is used up.
 const BEFORE_KILL: u64 = 5;
@@ -35,6 +35,10 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
     end_with_parent(input)?;
     // A file, so that nothing is buffered by line.
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
+    let component = match componentize(&component) {
+        Ok(component) => component,
+        Err(error) => return refuse(output, &Refusal::Unconvertible(error.to_string())),
+    };
     let open = |functions: &Functions| FunctionStore::open(&functions.dir, &functions.settings).ok();
     let functions = request.functions.as_ref().and_then(open).map(Arc::new);
     let store = functions.clone().map(|functions| functions as Arc<dyn CacheStore>);
@@ -45,11 +49,13 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
             _ = functions.map(|functions| functions.finish());
             Ok(ExitCode::SUCCESS)
         }
-        Err(error) => {
-            serde_json::to_writer(&mut output, &refusal(&error))?;
-            Ok(ExitCode::from(REFUSED))
-        }
+        Err(error) => refuse(output, &refusal(&error)),
     }
+}
+
+fn refuse(output: File, refusal: &Refusal) -> io::Result<ExitCode> {
+    serde_json::to_writer(output, refusal)?;
+    Ok(ExitCode::from(REFUSED))
 }
 
 fn apply_limits(request: &CompileRequest) -> io::Result<()> {
@@ -75,9 +81,8 @@ fn refusal(error: &wasmtime::Error) -> Refusal {
     let is_reported = error.is::<wasmtime::OutOfMemory>();
     let is_errno = error.downcast_ref::<Errno>() == Some(&Errno::NOMEM);
     let is_io = error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::OutOfMemory);
-    Refusal {
-        is_out_of_memory: is_reported || is_errno || is_io,
-        text: format!("{error:#}"),
-        root_cause: error.root_cause().to_string(),
+    if is_reported || is_errno || is_io {
+        return Refusal::OutOfMemory;
     }
+    Refusal::Invalid { text: format!("{error:#}"), root_cause: error.root_cause().to_string() }
 }

@@ -19,7 +19,7 @@ use thiserror::Error;
 
 use self::request::{CompileLimits, CompileRequest, Functions, REFUSED, Refusal};
 use super::cache::{Cache, Compiled};
-use crate::{LoadError, Metering, Sandbox};
+use crate::{LoadError, Metering, Sandbox, componentize};
 
 /// Bytes of its stderr that are read for the message.
 const MAX_STDERR: u64 = 16 << 10;
@@ -42,6 +42,9 @@ pub enum CompileError {
     /// It isn't valid.
     #[error(transparent)]
     Invalid(#[from] LoadError),
+    /// It is a core module that the child process couldn't make into a component.
+    #[error("{0}")]
+    Unconvertible(String),
     /// Compiling it needs too much memory.
     #[error(
         "compiling it needs more than {}, the most memory that the compiler may use; remove code that it does not need, \
@@ -133,7 +136,7 @@ impl Compiler {
         Self { program: Some(Program { path: program.into(), args, limits }), children: Mutex::default() }
     }
 
-    /// Compiles a component for the engine of a sandbox.
+    /// Compiles a component, or a module that can be adapted to one, for the engine of a sandbox.
     ///
     /// # Errors
     /// When it is invalid, or when compiling it exceeds a limit or crashes.
@@ -147,7 +150,7 @@ impl Compiler {
         match &self.program {
             None => {
                 let engine = sandbox.engine(metering).map_err(LoadError::from)?;
-                Ok(Compiled::new(engine, component).map_err(|error| LoadError::from_compile(&error))?)
+                Ok(Compiled::new(engine, &componentize(component)?).map_err(|error| LoadError::from_compile(&error))?)
             }
             Some(program) => {
                 let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
@@ -247,11 +250,10 @@ fn read_start(mut from: impl Read) -> io::Result<String> {
 }
 
 fn refused(output: File, limits: &CompileLimits) -> io::Result<CompileError> {
-    let Refusal { is_out_of_memory, text, root_cause } = serde_json::from_reader(io::BufReader::new(output))?;
-    Ok(if is_out_of_memory {
-        CompileError::OutOfMemory(limits.memory)
-    } else {
-        LoadError::from_compile_text(&text, root_cause).into()
+    Ok(match serde_json::from_reader(io::BufReader::new(output))? {
+        Refusal::OutOfMemory => CompileError::OutOfMemory(limits.memory),
+        Refusal::Unconvertible(reason) => CompileError::Unconvertible(reason),
+        Refusal::Invalid { text, root_cause } => LoadError::from_compile_text(&text, root_cause).into(),
     })
 }
 

@@ -53,11 +53,12 @@ pub(crate) struct Functions {
 
 /// Why a component can't be compiled.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Refusal {
-    /// Whether the memory limit is the reason.
-    pub(crate) is_out_of_memory: bool,
-    /// The whole error.
-    pub(crate) text: String,
-    /// Its root cause.
-    pub(crate) root_cause: String,
+pub(crate) enum Refusal {
+    OutOfMemory,
+    /// It is a core module that can't be made into a component.
+    Unconvertible(String),
+    Invalid {
+        text: String,
+        root_cause: String,
+    },
 }

@@ -1,0 +1,41 @@
+//! The parts of a plugin that wasmtime copies for each attempt, outside the memory limit.
+
+use wasmparser::{CustomSectionReader, ElementItems, ElementKind, KnownCustom, Name, Payload};
+
+use crate::limits::memory::TABLE_ELEMENTS;
+
+/// The maximum length of a function or module name, in bytes. A trap copies both for each frame.
+const MAX_NAME: usize = 64 << 10;
+
+/// Counts the items of passive element segments, which each instance gets a copy of.
+#[derive(Default)]
+pub(super) struct PassiveElements(usize);
+
+impl PassiveElements {
+    /// Adds those of `payload`. Fails once there are more than a table could hold.
+    pub(super) fn count(&mut self, payload: &Payload<'_>) -> wasmtime::Result<()> {
+        let Payload::ElementSection(segments) = payload else { return Ok(()) };
+        for segment in segments.clone() {
+            let segment = segment?;
+            let items = match segment.items {
+                ElementItems::Functions(items) => items.count(),
+                ElementItems::Expressions(_, items) => items.count(),
+            };
+            if matches!(segment.kind, ElementKind::Passive) {
+                self.0 += items.max(1) as usize;
+            }
+        }
+        wasmtime::ensure!(self.0 <= TABLE_ELEMENTS, "it has more than {TABLE_ELEMENTS} passive table elements");
+        Ok(())
+    }
+}
+
+/// Returns whether `section` is a name section that should be dropped. Frames then show function numbers.
+pub(super) fn has_huge_name(section: &CustomSectionReader<'_>) -> bool {
+    let KnownCustom::Name(names) = section.as_known() else { return false };
+    names.map_while(Result::ok).any(|names| match names {
+        Name::Module { name, .. } => name.len() > MAX_NAME,
+        Name::Function(names) => names.into_iter().map_while(Result::ok).any(|naming| naming.name.len() > MAX_NAME),
+        _ => false,
+    })
+}
