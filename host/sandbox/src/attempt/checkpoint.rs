@@ -13,8 +13,8 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::outcome::Interrupt;
 use super::state::Host;
 
-/// Host memory is measured at every tick, and after this many host calls.
-const CALLS_PER_MEASUREMENT: u32 = 32;
+/// Host memory is measured at every tick, and after this many host calls plus one for each handle that it walked.
+const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {
     store.set_epoch_deadline(1);
@@ -36,8 +36,8 @@ enum Next {
 /// Returns an error if the attempt must end.
 fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
     let has_ticked = host.ticks.advance();
-    host.calls = host.calls.wrapping_add(1);
-    if has_ticked || host.calls.is_multiple_of(CALLS_PER_MEASUREMENT) {
+    host.unmeasured_calls += 1;
+    if has_ticked || host.unmeasured_calls >= CALLS_PER_MEASUREMENT + host.measured_handles {
         host.measure_memory()?;
     }
     if !has_ticked {

@@ -43,8 +43,10 @@ pub(crate) struct Host {
     /// When the time limit ends.
     pub(crate) deadline: Instant,
     pub(super) ticks: Ticks,
-    /// The number of host calls so far. Wraps around.
-    pub(super) calls: u32,
+    /// The number of host calls since memory was last measured.
+    pub(super) unmeasured_calls: usize,
+    /// The number of handles at that time.
+    pub(super) measured_handles: usize,
 }
 
 /// Instants of the job and of its attempt, by the system's clock.
@@ -86,12 +88,14 @@ impl Host {
             limits: limits.clone(),
             deadline,
             ticks,
-            calls: 0,
+            unmeasured_calls: 0,
+            measured_handles: 0,
         }
     }
 
     /// Counts what the host now holds for the guest against its memory limit.
     pub(super) fn measure_memory(&mut self) -> Result<(), HostMemoryExceeded> {
+        (self.unmeasured_calls, self.measured_handles) = (0, self.wasi.ctx().table.iter_mut().count());
         self.memory.set_host_bytes(host_memory::estimate(self.wasi.ctx().table, self.http.open_requests()))
     }
 

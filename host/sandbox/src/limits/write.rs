@@ -48,12 +48,11 @@ impl WriteBudget {
 
     /// Charges for a new directory entry.
     pub(crate) fn create(self: &Arc<Self>) -> Result<Charge, WriteRefused> {
-        self.charge(BLOCK, 0)
+        self.charge(BLOCK, BLOCK)
     }
 
-    /// Charges for `data` bytes and a `hole`, which takes no space yet but would let later one-byte writes allocate blocks.
-    fn charge(self: &Arc<Self>, data: u64, hole: u64) -> Result<Charge, WriteRefused> {
-        let bytes = data.saturating_add(hole);
+    /// Charges `bytes` against `max_write`, and sets disk space aside for `data` bytes.
+    fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
         let _entered = self.threads.enter();
@@ -66,10 +65,6 @@ impl WriteBudget {
 }
 
 impl Charge {
-    pub(crate) fn is_free(&self) -> bool {
-        self.bytes == 0
-    }
-
     /// Cancels the charge for an operation that failed.
     pub(crate) fn refund(self) {
         self.budget.remaining.fetch_add(self.bytes, Relaxed);
@@ -77,15 +72,19 @@ impl Charge {
 }
 
 /// Charges for the writes to one open file.
+///
+/// A hole is charged when it is made, because one-byte writes could later fill it a whole block at a time.
 pub(crate) struct FileMeter {
     budget: Arc<WriteBudget>,
     /// The size of the file, as far as this descriptor knows.
     size: AtomicU64,
+    /// The bytes of holes that have been charged and not yet filled.
+    prepaid: AtomicU64,
 }
 
 impl FileMeter {
     pub(crate) fn new(budget: Arc<WriteBudget>, size: u64) -> Self {
-        Self { budget, size: AtomicU64::new(size) }
+        Self { budget, size: AtomicU64::new(size), prepaid: AtomicU64::new(0) }
     }
 
     /// Charges for writing `len` bytes at `offset`, or at the end if it is `None`.
@@ -93,12 +92,17 @@ impl FileMeter {
         let size = self.size.load(Relaxed);
         let offset = offset.filter(|_| len > 0).unwrap_or(size);
         self.extend_to(offset.saturating_add(len));
-        self.budget.charge(len, offset.saturating_sub(size))
+        let (hole, inside) = (offset.saturating_sub(size), size.saturating_sub(offset).min(len));
+        let filled = inside.min(self.prepaid.fetch_add(hole, Relaxed));
+        self.prepaid.fetch_sub(filled, Relaxed);
+        self.budget.charge(hole.saturating_add(len - filled), len)
     }
 
     /// Charges for truncating or extending the file to `size` bytes.
     pub(crate) fn resize(&self, size: u64) -> Result<Charge, WriteRefused> {
-        self.budget.charge(0, size.saturating_sub(self.size.swap(size, Relaxed)))
+        let hole = size.saturating_sub(self.size.swap(size, Relaxed));
+        self.prepaid.fetch_add(hole, Relaxed);
+        self.budget.charge(hole, 0)
     }
 
     /// Records that the file has at least `size` bytes.
@@ -122,6 +126,7 @@ mod tests {
         assert_eq!(cost(file.write(Some(u64::MAX), 0)), 0);
         assert_eq!(cost(file.write(Some(970), 10)), 980);
         assert_eq!(cost(file.resize(1_980)), 1_000);
+        assert_eq!(cost(file.write(Some(0), 1_970)), 0);
         budget.create().unwrap().refund();
         assert_eq!(cost(file.write(None, 8_000)), 8_000);
         assert!(matches!(file.write(None, 1), Err(WriteRefused::MaxWrite(_))));

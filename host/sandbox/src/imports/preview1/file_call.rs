@@ -134,7 +134,7 @@ impl<'a> FileCall<'a> {
             Effect::Read { buffers, count } => return first_buffer_len(memory, buffers, count).map(|_| None),
             Effect::Write { fd, buffers, count, offset } => {
                 let len = first_buffer_len(memory, buffers, count)?;
-                let Some(meter) = host.files.meter(fd) else { return Ok(None) };
+                let Some(meter) = host.files.meter(fd).filter(|_| len > 0) else { return Ok(None) };
                 let offset = offset.or_else(|| host.preview1().fd_tell(memory, fd.into()).ok());
                 meter.write(offset, len.into()).map(Some)
             }
@@ -156,9 +156,7 @@ impl<'a> FileCall<'a> {
             }
             // In append mode the position jumps to the end of the file, which isn't a hole.
             Effect::Write { fd, offset: None, .. } => {
-                if let Some(meter) =
-                    host.files.meter(fd).filter(|_| self.charge.is_some_and(|charge| !charge.is_free()))
-                {
+                if let Some(meter) = host.files.meter(fd).filter(|_| self.charge.is_some()) {
                     meter.extend_to(host.preview1().fd_tell(memory, fd.into()).unwrap_or(0));
                 }
             }
