@@ -42,6 +42,7 @@ fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
             assert!(!tokens.is_empty() || !result.contains("\"status\""), "{payload}: {result}");
         }
     }
+    assert!(daemon.log().contains("the last token was removed"));
 }
 
 #[test]

@@ -139,6 +139,9 @@ impl Daemon {
             );
             new.server.tls.clone_from(&self.settings.server.tls);
         }
+        if new.server.tokens.is_empty() && !self.settings.server.tokens.is_empty() {
+            tracing::warn!("the last token was removed, so every local process now has full access to the HTTP API");
+        }
         for key in self.started_with.needs_restart(&new) {
             tracing::warn!("`{key}` has changed; only a restart applies it");
         }

@@ -58,7 +58,8 @@ impl Default for Capacity {
             renewals: Quota::new(RENEWALS),
             probes: Quota::new(PROBES),
             parsed: Quota::new(PARSED),
-            buffered: Quota::new(BUFFERED),
+            // Uploads can stall, so one token must leave room for the largest body of another.
+            buffered: Quota::with_share(BUFFERED, BUFFERED / 2),
         }
     }
 }
@@ -81,5 +82,19 @@ impl Capacity {
             Lane::Claim => vec![now(&self.waiting)?],
             Lane::LongPoll | Lane::Stream => vec![now(&self.watching)?, now(&self.waiting)?],
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn stalled_uploads_of_one_token_leave_room_for_another() {
+        let memory = Capacity::default().buffered;
+        let _stalled: Vec<_> = std::iter::from_fn(|| memory.acquire(Some("slow"), 1 << 20).now_or_never()).collect();
+        assert!(memory.acquire(Some("other"), usize::MAX).now_or_never().is_some());
     }
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Units of a resource. One token gets at most three quarters of them; clients without a token can use all.
+/// Units of a resource. One token gets at most its share; clients without a token can use all.
 pub(crate) struct Quota {
-    total: u32,
+    share: u32,
     all: Arc<Semaphore>,
     by_token: Mutex<HashMap<String, Arc<Semaphore>>>,
 }
@@ -19,13 +19,18 @@ pub(crate) struct Permit {
 }
 
 impl Quota {
+    /// Creates a quota of which one token gets three quarters.
     pub(crate) fn new(total: u32) -> Self {
-        Self { total, all: Arc::new(Semaphore::new(total as usize)), by_token: Mutex::default() }
+        Self::with_share(total, total / 4 * 3)
+    }
+
+    pub(crate) fn with_share(total: u32, share: u32) -> Self {
+        Self { share, all: Arc::new(Semaphore::new(total as usize)), by_token: Mutex::default() }
     }
 
     /// Waits for `units`, or for a token's whole share if that is less.
     pub(crate) async fn acquire(&self, token: Option<&str>, units: usize) -> Permit {
-        let units = u32::try_from(units).unwrap_or(u32::MAX).min(self.share());
+        let units = u32::try_from(units).unwrap_or(u32::MAX).min(self.share);
         let mut held = Vec::new();
         for semaphore in self.semaphores(token) {
             // The semaphores are never closed.
@@ -40,13 +45,9 @@ impl Quota {
         Some(Permit { _held: held.collect::<Option<_>>()? })
     }
 
-    const fn share(&self) -> u32 {
-        self.total / 4 * 3
-    }
-
     /// The token's own comes first, so that its excess requests don't queue ahead of other tokens.
     fn semaphores(&self, token: Option<&str>) -> Vec<Arc<Semaphore>> {
-        let share = || Arc::new(Semaphore::new(self.share() as usize));
+        let share = || Arc::new(Semaphore::new(self.share as usize));
         let own = token.map(|name| self.by_token.lock().entry(name.to_owned()).or_insert_with(share).clone());
         own.into_iter().chain([self.all.clone()]).collect()
     }

@@ -16,7 +16,7 @@ use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
 use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;
-use crate::server::transport::slots::Busy;
+use crate::server::transport::slots::{Busy, Slot};
 
 /// Who may call a route, and what a request may use.
 #[derive(Clone, Copy)]
@@ -48,9 +48,10 @@ pub(crate) async fn admit(
     policy.authorize(&client)?;
     let mut revoked = Box::pin(revoked(app.clone(), policy, client.clone()));
     let (mut head, body) = request.into_parts();
+    let slot = head.extensions.remove::<Arc<Slot>>().inspect(|slot| slot.assign(client.name()));
     let lane = (policy.lane)(&head);
     let (body, permits) = unless(&mut revoked, enter(&app, policy, lane, &client, body)).await??;
-    let held = (head.extensions.remove().map(Busy::new), permits);
+    let held = (slot.map(Busy::new), permits);
     let response = next.run(Request::from_parts(head, body));
     match lane {
         Lane::Immediate => Ok(response.await),

@@ -23,10 +23,19 @@ pub(super) struct Slots(Vec<Weak<Slot>>);
 /// An open connection, as an extension of each of its requests. Dropping it makes room for another.
 pub(crate) struct Slot {
     peer: IpAddr,
+    /// The name of the token of its latest authorised request.
+    token: Mutex<Option<String>>,
     opened_at: Instant,
     /// `None` while it is [`Busy`].
     idle_since: Mutex<Option<Instant>>,
     pub(super) evicted: CancellationToken,
+}
+
+impl Slot {
+    /// Counts this connection as one of `token`'s, so that other clients at the same address can't evict it.
+    pub(crate) fn assign(&self, token: Option<&str>) {
+        *self.token.lock() = token.map(str::to_owned);
+    }
 }
 
 impl Slots {
@@ -42,6 +51,7 @@ impl Slots {
         let now = Instant::now();
         let slot = Arc::new(Slot {
             peer,
+            token: Mutex::default(),
             opened_at: now,
             idle_since: Mutex::new(Some(now)),
             evicted: CancellationToken::new(),
@@ -55,15 +65,17 @@ impl Slots {
         self.0.len() >= MAX_CONNECTIONS
     }
 
-    /// The connection that has been idle longest, of the address with the most idle connections.
+    /// The connection that has been idle longest, of the address and token with the most idle connections.
     fn victim(&self) -> Option<Arc<Slot>> {
-        let (mut idle, mut by_peer) = (Vec::new(), BTreeMap::<IpAddr, usize>::new());
+        let mut by_client = BTreeMap::<_, Vec<_>>::new();
         for slot in self.0.iter().filter_map(Weak::upgrade) {
             let Some(since) = *slot.idle_since.lock() else { continue };
-            *by_peer.entry(slot.peer).or_default() += 1;
-            idle.push((since, slot));
+            let client = (slot.peer, slot.token.lock().clone());
+            by_client.entry(client).or_default().push((since, slot));
         }
-        idle.into_iter().min_by_key(|(since, slot)| (Reverse(by_peer[&slot.peer]), *since)).map(|(_, slot)| slot)
+        let idle =
+            by_client.values().flat_map(|own| own.iter().map(|(since, slot)| ((Reverse(own.len()), since), slot)));
+        idle.min_by_key(|(rank, _)| *rank).map(|(_, slot)| slot.clone())
     }
 }
 
@@ -88,7 +100,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_greediest_address_loses_its_longest_idle_connection() {
+    async fn the_greediest_client_loses_its_longest_idle_connection() {
         let (modest, greedy) = (IpAddr::from([192, 0, 2, 1]), IpAddr::from([192, 0, 2, 2]));
         let mut slots = Slots::default();
         let mut open = vec![slots.admit(modest).await];
@@ -97,10 +109,11 @@ mod tests {
         }
         let _busy = Busy::new(open[1].clone());
         drop(Busy::new(open[2].clone()));
+        open[3].assign(Some("worker"));
         let new = slots.admit(greedy).await;
         let evicted: Vec<usize> = (0..open.len()).filter(|index| open[*index].evicted.is_cancelled()).collect();
-        assert_eq!(evicted, [3]);
-        assert!(open[3].opened_at.elapsed() >= GRACE && slots.is_full());
+        assert_eq!(evicted, [4]);
+        assert!(open[4].opened_at.elapsed() >= GRACE && slots.is_full());
         drop(new);
         assert!(!slots.is_full());
     }
