@@ -20,7 +20,7 @@ libfuzzer_sys::fuzz_target!(|file: &[u8]| {
 fn load(file: &[u8]) -> Result<(), LoadError> {
     let wasm = componentize(file)?;
     let engine = SANDBOX.engine(Metering::Fuel)?;
-    let component = instrument(&wasm).map_err(Into::into).and_then(|wasm| Component::from_binary(engine, &wasm));
+    let component = instrument(&wasm).and_then(|wasm| Component::from_binary(engine, &wasm));
     SANDBOX.link(&component.map_err(|error| LoadError::from_compile(&error))?, &wasm, Metering::Fuel)?.contract();
     Ok(())
 }

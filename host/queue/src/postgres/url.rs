@@ -139,6 +139,7 @@ impl Parts {
         // In each of these cases, part of a password could be taken for a name, and the server's errors repeat names.
         if user.contains(['/', '?', '='])
             || password.split_once('?').is_some_and(|(_, query)| query.contains('='))
+            || (password.is_empty() && user.to_ascii_uppercase().contains("%3A"))
             || location.contains(['@', '='])
             || options.clone().any(|(_, (_, value))| value.to_ascii_lowercase().contains("password="))
         {
@@ -219,6 +220,7 @@ mod tests {
             assert_eq!(url.server.config.get_password(), Some(password.as_bytes()));
             assert_eq!([url.to_string(), format!("{url:?}")], [shown; 2]);
         }
+        assert!(parse("postgres://ana%3asecret@db/app", "").is_err());
     }
 
     #[test]

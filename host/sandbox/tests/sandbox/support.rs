@@ -75,7 +75,7 @@ pub(crate) fn module_doing(fields: &str, body: &str) -> String {
 pub(super) fn load(wasm: &[u8], metering: Metering) -> Result<Plugin, LoadError> {
     let wasm = componentize(wasm)?;
     let engine = SANDBOX.engine(metering)?;
-    let component = instrument(&wasm).map_err(Into::into).and_then(|wasm| Component::from_binary(engine, &wasm));
+    let component = instrument(&wasm).and_then(|wasm| Component::from_binary(engine, &wasm));
     let component = component.map_err(|error| LoadError::from_compile(&error))?;
     SANDBOX.link(&component, &wasm, metering)
 }
