@@ -661,7 +661,7 @@ export interface components {
             group?: string | null;
             /** @description Earliest start from now, such as `10s` or `2h`. */
             in?: string | null;
-            /** @description Unique key: while an unfinished job holds it, nothing is added. */
+            /** @description Unique key: while an unfinished job of the same type holds it, nothing is added. */
             key?: string | null;
             /**
              * Format: uint32

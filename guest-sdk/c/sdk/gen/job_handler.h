@@ -50,7 +50,7 @@ typedef struct jobq_handler_queue_new_job_t {
   // Milliseconds from the completion of this attempt. Defaults to 0.
   job_handler_option_u64_t   delay_ms;
   job_handler_option_u32_t   max_attempts;
-  // At most one unfinished job may have this key.
+  // At most one unfinished job of its type may have this key.
   job_handler_option_string_t   unique_key;
 } jobq_handler_queue_new_job_t;
 

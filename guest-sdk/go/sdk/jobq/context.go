@@ -73,7 +73,7 @@ type FollowUp struct {
 	Priority    *int32
 	Delay       time.Duration
 	MaxAttempts uint32
-	// UniqueKey can be the key of at most one unfinished job.
+	// UniqueKey can be the key of at most one unfinished job of its type.
 	UniqueKey string
 	// Options are further options, with the names and values of a line of `jobq enqueue --bulk`, such as "timeout": "10m".
 	Options map[string]any

@@ -91,7 +91,7 @@ export interface FollowUp {
   priority?: number
   delayMs?: Duration
   maxAttempts?: number
-  /** At most one unfinished job may have this key. */
+  /** At most one unfinished job of its type may have this key. */
   uniqueKey?: string
   options?: FollowUpOptions
 }

@@ -53,7 +53,7 @@ class FollowUp:
     priority: int | None = None
     delay_seconds: float | None = None
     max_attempts: int | None = None
-    # At most one unfinished job may have this key.
+    # At most one unfinished job of its type may have this key.
     unique_key: str | None = None
     options: Options = dataclasses.field(default_factory=Options)
 

@@ -23,7 +23,7 @@ pub struct FollowUp {
     pub delay: Option<Duration>,
     /// The number of attempts after which it is dead.
     pub max_attempts: Option<u32>,
-    /// At most one unfinished job may have this key.
+    /// At most one unfinished job of its type may have this key.
     pub key: Option<String>,
     /// Further options by name, each as JSON text.
     pub options: BTreeMap<String, String>,
@@ -87,7 +87,7 @@ impl<'a> Enqueue<'a> {
         self
     }
 
-    /// Sets a unique key. If an unfinished job has this key already, nothing is enqueued, and `send` returns the id of that job.
+    /// Sets a unique key. If an unfinished job of its type has it, nothing is enqueued, and `send` returns the id of that job.
     pub fn key(mut self, key: impl Into<String>) -> Self {
         self.job.key = Some(key.into());
         self

@@ -39,7 +39,7 @@ pub const FollowUp = struct {
     priority: ?i32 = null,
     delay_ms: ?u64 = null,
     max_attempts: ?u32 = null,
-    /// At most one unfinished job may have this key.
+    /// At most one unfinished job of its type may have this key.
     unique_key: ?[]const u8 = null,
     /// Further options, a JSON object with the names and values of a line of `jobq enqueue --bulk`: {"timeout": "10m"}.
     options: []const u8 = "{}",

@@ -31,7 +31,7 @@ pub struct FollowUp {
     pub delay_ms: Option<u64>,
     /// `None` means the maximum of the type.
     pub max_attempts: Option<u32>,
-    /// At most one unfinished job may have this key.
+    /// At most one unfinished job of its type may have this key.
     pub unique_key: Option<String>,
     /// Further options as a JSON object, not checked yet. Their names and values are those of a line of
     /// `jobq enqueue --bulk`. `{}`: none.

@@ -22,7 +22,7 @@ Priority witTypes.Option[int32]
 // Milliseconds from the completion of this attempt. Defaults to 0.
 DelayMs witTypes.Option[uint64]
 MaxAttempts witTypes.Option[uint32]
-// At most one unfinished job may have this key.
+// At most one unfinished job of its type may have this key.
 UniqueKey witTypes.Option[string]
 }
 

@@ -39,7 +39,7 @@ pub struct JobFields {
     pub max_attempts: Option<u32>,
     /// Time limit of one attempt, such as `30s`. Default: that of the type.
     pub timeout: Option<String>,
-    /// Unique key: while an unfinished job holds it, nothing is added.
+    /// Unique key: while an unfinished job of the same type holds it, nothing is added.
     pub key: Option<String>,
     /// Take the place of a waiting job that holds the key, or wait for the end of a running one.
     #[serde(default)]
