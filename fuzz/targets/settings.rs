@@ -1,4 +1,4 @@
-//! Any settings file and override is either accepted or explained.
+//! Any settings file and override is either accepted or rejected with an explanation.
 
 #![no_main]
 

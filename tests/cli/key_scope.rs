@@ -1,4 +1,4 @@
-//! A unique key gives no power over other job types or over schedules.
+//! A unique key can't affect other job types or schedules.
 
 use std::process::Command;
 

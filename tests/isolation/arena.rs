@@ -96,7 +96,7 @@ impl Arena {
         }
     }
 
-    /// Waits for the result of a plugin's load number `index`.
+    /// Waits for the result of the plugin load with this `index`.
     pub(super) fn await_load(&self, name: &str, index: usize) -> Result<(), String> {
         eventually(&format!("{name} to load"), || self.loads(name).get(index).cloned())
     }

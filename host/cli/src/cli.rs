@@ -165,7 +165,7 @@ pub fn main() -> ExitCode {
     code.into()
 }
 
-/// Hides passwords in the arguments that clap repeats.
+/// Hides passwords in the arguments that clap quotes in errors.
 fn redact_arguments(error: &mut clap::Error) {
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
         if let Some(ContextValue::String(typed)) = error.get(kind) {

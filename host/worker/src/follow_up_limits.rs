@@ -42,7 +42,7 @@ impl JobTypes {
 
     /// Returns whether `job_type` is on a cycle of `enqueue` grants, or reachable from one.
     ///
-    /// Only these types can multiply without end. The fan-out of the others is limited by the length of their chain.
+    /// Only these types can multiply without bound. The fan-out of the others is limited by the length of their chain.
     pub(crate) fn is_recursive(&self, job_type: &str) -> bool {
         // Repeatedly keep the types that a remaining type may enqueue. Only a cycle keeps the set from becoming empty.
         let mut types: BTreeSet<&str> = self.by_type.keys().map(|name| name.as_str()).collect();

@@ -240,11 +240,11 @@ impl JobTypeOptions {
 pub struct FollowUpLimits {
     /// The highest priority, unless the follow-up's type has a higher one. Default 100.
     pub max_priority: Priority,
-    /// The most attempts, unless the follow-up's type has more. Default 25.
+    /// The maximum number of attempts, unless the follow-up's type allows more. Default 25.
     pub max_attempts: u32,
     /// Follow-ups are denied while about this many jobs of their type are waiting. Default 100,000.
     ///
-    /// This applies only on or below a cycle of `enqueue` grants. A job may always enqueue one successor of its own type.
+    /// This applies only in or downstream of a cycle of `enqueue` grants. A job may always enqueue one successor of its own type.
     pub max_pending: u64,
 }
 

@@ -97,7 +97,7 @@ impl Table {
         self.requeue_with(receipt, None, now)
     }
 
-    /// running → pending or dead, for an attempt that a crash of its worker interrupted.
+    /// running → pending or dead, for an attempt interrupted by a worker crash.
     pub(crate) fn crashed(&mut self, verdict: &Verdict, now: Timestamp) {
         let receipt = verdict.receipt.clone();
         match verdict.failure() {

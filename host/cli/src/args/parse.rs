@@ -18,7 +18,7 @@ pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value =
     })
 }
 
-/// A path, where a database URL is a likely mistake. Its password would end up in messages or in the name of a file.
+/// Parses a path. Rejects a connection string that may hold a password, which would leak into messages or a file name.
 pub(crate) fn file() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|path| {
         let text = path.to_string_lossy();

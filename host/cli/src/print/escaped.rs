@@ -9,7 +9,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// Escapes whatever a formatter of fields or of whole events writes.
+/// Escapes the output of a field or event formatter.
 pub(super) struct Escaped<F>(pub(super) F);
 
 impl<'w, F: for<'a> FormatFields<'a>> FormatFields<'w> for Escaped<F> {

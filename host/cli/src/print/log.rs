@@ -94,7 +94,7 @@ pub(crate) fn start_for_daemon(format: LogFormat) {
     init("jobq=info,warn", format, move || buffer);
 }
 
-/// Writes a text to stderr, with control characters escaped. A closed stderr is no error.
+/// Writes text to stderr, with control characters escaped. Ignores a closed stderr.
 pub(crate) fn write_message(text: impl Display) {
     write(&escape(&line(Level::INFO, &text.to_string())));
 }

@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// How long its connections to the database may take to open.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Connections that may wait to be accepted. With the default of 128, a burst makes the kernel drop those of probes.
+/// The listen backlog. With the default of 128, a burst makes the kernel drop connections from health probes.
 const BACKLOG: u32 = 4096;
 
 /// The HTTP interface, or why there is none yet.
@@ -78,7 +78,7 @@ impl Http {
 
     /// Applies new settings. Returns what it serves now if that has changed without them: a renewed certificate.
     pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
-        // Guests are locked out before the last token goes, and let in after the first one applies.
+        // Block guests before the last token is removed, and unblock them after the first one takes effect.
         let is_open = settings.server.tokens.is_empty();
         if is_open {
             self.hide_from_guests(true, settings);

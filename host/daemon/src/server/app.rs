@@ -53,9 +53,9 @@ pub(super) struct App {
     counts: Cached<Counts>,
     /// Dead jobs in groups.
     pub(super) dead: Cached<DeadGroups>,
-    /// Room for requests and their bodies.
+    /// Limits concurrent requests and the memory for their bodies.
     pub(super) capacity: Capacity,
-    /// Room for new jobs.
+    /// Enforces `max_pending`.
     pub(super) backlog: Backlog,
     /// What clients of `/v1/events` read.
     pub(super) feed: Arc<Feed>,

@@ -105,7 +105,7 @@ pub struct Claimed {
     pub has_started: bool,
     /// The trace that it continues.
     pub trace_parent: Option<TraceParent>,
-    /// The worker crashes that have interrupted it.
+    /// The number of worker crashes that have interrupted it.
     pub crashes: Crashes,
 }
 

@@ -21,7 +21,7 @@ pub struct Job {
     pub priority: Priority,
     /// Attempts that counted.
     pub attempts: u32,
-    /// The worker crashes that have interrupted it.
+    /// The number of worker crashes that have interrupted it.
     pub crashes: Crashes,
     /// Its own limit of attempts.
     pub max_attempts: Option<u32>,

@@ -45,7 +45,7 @@ pub struct Lost {
     pub worker: Option<String>,
     /// The attempts that it had used before this one.
     pub attempts: u32,
-    /// Its own limit of attempts.
+    /// Its own attempt limit.
     pub max_attempts: Option<u32>,
     /// When it was claimed.
     pub started_at: Option<Timestamp>,

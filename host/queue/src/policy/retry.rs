@@ -160,7 +160,7 @@ pub struct RetryPolicies {
     pub by_type: BTreeMap<JobType, RetryPolicy>,
     /// The trial that a job counts against if it crashes a worker, for types that aren't in `trial_by_type`.
     pub default_trial: Option<TrialRules>,
-    /// The same by type. `None` turns trials off.
+    /// Trial rules by job type. `None` turns trials off.
     pub trial_by_type: BTreeMap<JobType, Option<TrialRules>>,
 }
 

@@ -13,10 +13,10 @@ use tokio_postgres::config::{ChannelBinding, TargetSessionAttrs};
 
 use super::db::tls::Tls;
 
-/// The options that aren't left to the driver.
+/// The options that jobq handles instead of the driver.
 const OWN_OPTIONS: [&str; 4] = ["sslmode", "sslrootcert", "channel_binding", "pgbouncer"];
 
-/// libpq's security options that jobq doesn't implement: the option, its variable, and the values that demand nothing more.
+/// libpq's security options that jobq doesn't implement: the option, its variable, and the values that are safe to ignore.
 const UNSUPPORTED: [(&str, &str, &[&str]); 10] = [
     ("sslcert", "PGSSLCERT", &[]),
     ("sslkey", "PGSSLKEY", &[]),
@@ -44,7 +44,7 @@ pub struct PostgresUrl {
 pub(super) struct Server {
     pub(super) config: Config,
     pub(super) tls: Tls,
-    /// Whether each transaction may have another session, as with PgBouncer in transaction mode.
+    /// Whether each transaction may use a different session, as with PgBouncer in transaction mode.
     pub(super) is_pooled: bool,
 }
 
@@ -107,7 +107,7 @@ impl PostgresUrl {
         Ok(Self { shown, server: Arc::new(Server { config, tls, is_pooled }) })
     }
 
-    /// Whether it is that of a pooler that gives each transaction another session.
+    /// Whether the URL points to a pooler in transaction mode.
     pub(super) fn is_pooled(&self) -> bool {
         self.server.is_pooled
     }
@@ -160,7 +160,7 @@ impl Parts {
     }
 }
 
-/// Gives up on an unreachable server after some seconds, unless the URL says otherwise.
+/// Gives up on an unreachable server after a few seconds, unless the URL says otherwise.
 fn with_defaults(mut config: Config) -> Config {
     config.keepalives_idle(Duration::from_secs(10));
     if config.get_connect_timeout().is_none() {

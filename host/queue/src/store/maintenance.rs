@@ -20,7 +20,7 @@ pub trait Maintenance: Send + Sync + 'static {
     /// expired, or ends more than `max_lease` from now, which means that the clock was set back.
     ///
     /// A job that is known not to have started returns to its position in the queue without using an attempt.
-    /// If the worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides about its other jobs.
+    /// If the worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides what happens to its other jobs.
     async fn rescue(
         &self,
         policies: Arc<RetryPolicies>,

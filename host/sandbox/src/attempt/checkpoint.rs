@@ -13,7 +13,7 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::outcome::Interrupt;
 use super::state::Host;
 
-/// Host memory is measured at every tick, and after this many host calls plus one for each handle that it walked.
+/// Host memory is measured at every tick, and after this many host calls plus one per handle in the last measurement.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {

@@ -14,7 +14,7 @@ use wasmparser::{Name, NameSectionReader, Parser, Payload, TypeRef};
 /// The line tables, and the strings that they can refer to.
 const SECTIONS: [&str; 3] = [".debug_line", ".debug_line_str", ".debug_str"];
 
-/// Debug information is ignored if those sections are larger than this together.
+/// Debug information is ignored if the combined size of those sections exceeds this.
 const MAX_BYTES: usize = 32 << 20;
 
 /// It is also ignored if the line tables are larger than this.

@@ -117,7 +117,7 @@ impl Sandbox {
 
     /// Sets the address at which jobq's own API accepts requests without a token, or `None` if it doesn't.
     ///
-    /// New HTTP requests and TCP connections to it are denied regardless of grants, also in attempts that are running.
+    /// New HTTP requests and TCP connections to it are denied regardless of grants, even in running attempts.
     pub fn set_unauthenticated_api(&self, address: Option<SocketAddr>) {
         *self.network.unauthenticated_api.lock() = address;
     }

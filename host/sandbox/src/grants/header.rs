@@ -29,7 +29,7 @@ pub struct SecretHeader {
     pub(crate) value: HeaderValue,
 }
 
-/// Why a [`SecretHeader`] is invalid. Displays as the remedy.
+/// Why a [`SecretHeader`] is invalid. The message says how to fix it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum SecretHeaderError {
     /// The origin contains `*`.

@@ -12,7 +12,7 @@ const MAX_NAME: usize = 64 << 10;
 pub(super) struct PassiveElements(usize);
 
 impl PassiveElements {
-    /// Adds those of `payload`. Fails once there are more than a table could hold.
+    /// Counts the items in `payload`. Fails once there are more than a table could hold.
     pub(super) fn count(&mut self, payload: &Payload<'_>) -> wasmtime::Result<()> {
         let Payload::ElementSection(segments) = payload else { return Ok(()) };
         for segment in segments.clone() {

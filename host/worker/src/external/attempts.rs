@@ -15,7 +15,7 @@ use crate::state::PoolState;
 /// Between the name that a worker gives itself and its incarnation. Daemons have names without it.
 const MARK: char = '~';
 
-/// Between the incarnation and the owner of the worker's leases.
+/// Separates the incarnation from the owner of the worker's leases.
 const OWNER_MARK: char = '@';
 
 /// The name of a worker in the queue, which no other worker has: two may give themselves the same one.

@@ -19,7 +19,7 @@ pub(crate) struct Isolation {
 
 #[derive(Debug, Default)]
 enum Phase {
-    /// It is no suspect's turn.
+    /// No suspect is being isolated.
     #[default]
     Idle,
     /// This suspect waits for the pool's attempts to finish.
@@ -46,7 +46,7 @@ impl Isolation {
         now: Instant,
     ) -> Option<Claimed> {
         if matches!(self.phase, Phase::Idle) {
-            // Fewest crashes first, so that a long job that is hit again and again doesn't delay the culprits' turns.
+            // Fewest crashes first, so that a long job that is repeatedly interrupted doesn't delay the culprits' turns.
             let startable = self.waiting.iter().enumerate().filter(|(_, (job, _))| has_slot(job));
             let (index, _) = startable.min_by_key(|(_, (job, _))| job.crashes)?;
             let (job, _) = self.waiting.remove(index);

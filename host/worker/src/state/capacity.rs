@@ -5,7 +5,7 @@ use std::time::Instant;
 use jobq_queue::{Status, Storage, Store, StoreError, TypeOverview};
 use tokio::sync::Mutex;
 
-/// A measurement is reused for this many times as long as it took, which limits the load on the database.
+/// A measurement is reused for this multiple of the time it took, which limits the load on the database.
 const REUSE_FACTOR: u32 = 10;
 
 #[derive(Default)]

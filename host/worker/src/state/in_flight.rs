@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct InFlight {
     count: AtomicUsize,
-    /// Unlike that of `parking_lot`, this mutex never allocates or blocks when it is unlocked.
+    /// Unlike `parking_lot`'s, this mutex never allocates or blocks when it is unlocked.
     suspect: Mutex<Option<Suspect>>,
     emptied: Notify,
 }

@@ -193,7 +193,7 @@ impl JobEvents {
 
     /// A job was cancelled because its first attempt had not started in time.
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
-        // Not limited per type, because jobs also expire if a client has made their types up.
+        // Not limited per type, because a client can enqueue expiring jobs with arbitrary type names.
         if self.admit_any(Kind::Expired, None) {
             let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
             tracing::warn!(job = %id, "type" = %job_type, "job cancelled: it has not started in time");

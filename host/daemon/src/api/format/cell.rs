@@ -1,4 +1,4 @@
-//! Text from elsewhere, made safe to print on a terminal.
+//! Makes untrusted text safe to print on a terminal.
 
 /// Text that fits a cell: one line of at most `limit` characters, without anything that moves a terminal's cursor.
 pub fn cell(text: &str, limit: usize) -> String {

@@ -15,13 +15,13 @@ use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::cell::cell;
 use crate::config::Settings;
 
-/// The maximum number of tags and dependencies of all jobs together.
+/// The maximum number of tags and dependencies across all jobs.
 const MAX_ENTRIES: usize = 500_000;
 
 /// Parsing stops after this many invalid jobs.
 const MAX_ERRORS: usize = 20;
 
-/// The maximum number of characters of an error, which may quote its input.
+/// The maximum number of characters in an error, which may quote its input.
 const MAX_ERROR: usize = 1_000;
 
 /// How the jobs are separated.

@@ -26,7 +26,7 @@ const MAX_ERROR: usize = 200;
 /// Running jobs are counted up to here.
 const COUNTED: usize = 100_000;
 
-/// The most running jobs that are read to find suspects. A daemon that isolates one runs nothing else.
+/// The maximum number of running jobs to scan for suspects. A daemon that is isolating one runs nothing else.
 const SAMPLED: usize = 16;
 
 /// Why a job doesn't run, as JSON.

@@ -17,7 +17,7 @@ use super::source::written::Written;
 #[derive(Clone, Debug)]
 pub struct Exposure {
     shared_cache: Option<PathBuf>,
-    /// Those of the first settings. A reload doesn't move the database, cache or plugins.
+    /// The assets at startup. A reload doesn't move the database, cache or plugins.
     initial_assets: Vec<Asset>,
     /// Every grant that has been in effect. An attempt may still hold it, or may have left symbolic links in it.
     earlier_grants: Vec<Grant>,

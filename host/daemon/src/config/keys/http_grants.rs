@@ -24,7 +24,7 @@ struct Item {
 pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<HttpGrant>, Vec<SecretSource>)> {
     let items = list("a list such as [\"https://api.example.com\"]", item(job_type, base));
     Kind::with_findings(items.schema().clone(), move |setting, findings| {
-        // Any other problem would show the line, and with it the secret.
+        // Any other error would quote the line, including the secret.
         if let Some(value) = literal_header(setting.value) {
             findings.problems.push(secrets::written_out(&format!("{}.headers", setting.path), &value.span));
             return None;

@@ -1,4 +1,4 @@
-//! `secrets` and `headers`: variables and HTTP headers whose values are elsewhere, in the environment of the daemon or in a file.
+//! `secrets` and `headers`: variables and HTTP headers whose values come from the daemon's environment or a file.
 //!
 //! The settings only say where each value is. Only commands that run guests read the values, so every other command works
 //! without permission to. No message shows a value, or a line that may contain one.

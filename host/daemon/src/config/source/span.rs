@@ -90,7 +90,7 @@ impl Span {
         before.char_indices().next_back().map_or(start..end, |(last, _)| last..before.len())
     }
 
-    /// The same place in a copy of the source that ends where a password could start in these lines.
+    /// The same span in a copy of the source, truncated where a password could start in these lines.
     pub(crate) fn redacted(&self) -> Self {
         let text = self.source.text.inner();
         let lines = lines_around(text, self.underlined());

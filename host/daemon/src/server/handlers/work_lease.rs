@@ -50,7 +50,7 @@ impl WorkLease {
         Ok((allowed, refused))
     }
 
-    /// A lease has no owner if it was claimed without a token, or from an older daemon. Its attempt must be able to end.
+    /// A lease has no owner if it was claimed without a token, or from an older daemon. Any token then passes this check.
     fn belongs_to(&self, client: &Client) -> bool {
         lease_owner(&self.0).zip(client.name()).is_none_or(|(owner, name)| owner == name)
     }

@@ -19,11 +19,11 @@ pub(crate) struct Backlog {
     counted: Cached<(u64, u64)>,
     /// All jobs that were ever admitted.
     admitted: AtomicU64,
-    /// Those of them whose transaction has ended.
+    /// The admitted jobs whose transaction has ended.
     settled: Arc<AtomicU64>,
 }
 
-/// Room for jobs. Drop it when their transaction has ended.
+/// A reservation for new jobs. Drop it when their transaction has ended.
 pub(crate) struct Reservation<'b> {
     backlog: &'b Backlog,
     jobs: u64,

@@ -6,7 +6,7 @@ use crate::server::transport::slots::MAX_CONNECTIONS;
 
 /// Claims, other long polls and streams together.
 const WAITING: u32 = 288;
-/// Those that aren't claims. Clients that wait for results must not keep workers from producing them.
+/// Long polls and streams, excluding claims. Clients that wait for results must not starve workers.
 const WATCHING: u32 = 128;
 const ORDINARY: u32 = 112;
 const RENEWALS: u32 = 32;
@@ -65,7 +65,7 @@ impl Default for Capacity {
 }
 
 impl Capacity {
-    /// Waits for room for a request with a body of `len` bytes. Requests that may stay open fail instead.
+    /// Acquires permits for a request with a body of `len` bytes. Long polls and streams fail instead of waiting.
     pub(crate) async fn enter(&self, lane: Lane, token: Option<&str>, len: usize) -> Result<Vec<Permit>, Problem> {
         let now = |quota: &Quota| {
             quota.try_acquire(token).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! A semaphore of which no single token can take everything.
+//! A semaphore that no single token can exhaust.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(crate) struct Permit {
 }
 
 impl Quota {
-    /// Creates a quota of which one token gets three quarters.
+    /// Creates a quota that limits each token to three quarters of `total`.
     pub(crate) fn new(total: u32) -> Self {
         Self::with_share(total, total / 4 * 3)
     }
@@ -45,7 +45,7 @@ impl Quota {
         Some(Permit { _held: held.collect::<Option<_>>()? })
     }
 
-    /// The token's own comes first, so that its excess requests don't queue ahead of other tokens.
+    /// The token's own semaphore comes first, so that its excess requests don't queue ahead of other tokens.
     fn semaphores(&self, token: Option<&str>) -> Vec<Arc<Semaphore>> {
         let share = || Arc::new(Semaphore::new(self.share as usize));
         let own = token.map(|name| self.by_token.lock().entry(name.to_owned()).or_insert_with(share).clone());

@@ -110,7 +110,7 @@ impl Client {
         Err(Problem::forbidden(detail).hint("use a token without `types`"))
     }
 
-    /// Who the same credentials identify after a reload has set these `tokens`.
+    /// Returns the client that the same credentials identify after a reload has set these `tokens`.
     pub(crate) fn after_reload(&self, tokens: &BTreeMap<String, AccessToken>) -> Self {
         match self {
             Self::Anyone if tokens.is_empty() => Self::Anyone,

@@ -1,4 +1,4 @@
-//! What every request passes before its handler runs: authorisation, reading the body, and concurrency limits.
+//! The steps that run before every request handler: authorisation, reading the body, and concurrency limits.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::server::transport::slots::{Busy, Slot};
 pub(crate) struct Policy {
     /// `None`: no token is needed.
     pub(crate) role: Option<Role>,
-    /// Whether the handler keeps to the client's job types. Otherwise, limited tokens are refused.
+    /// Whether the handler restricts itself to the client's job types. Otherwise, limited tokens are refused.
     pub(crate) is_scoped: bool,
     pub(crate) lane: fn(&Parts) -> Lane,
     /// The maximum size of the body in bytes. `None`: the body is ignored.
@@ -65,7 +65,7 @@ pub(crate) async fn admit(
     }
 }
 
-/// Reads the body and then waits for room in the lane, so that a slow sender occupies no room.
+/// Reads the body and then acquires a permit for the lane, so that a slow sender doesn't hold one.
 async fn enter(
     app: &App,
     policy: Policy,

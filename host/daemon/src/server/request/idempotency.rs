@@ -1,6 +1,6 @@
 //! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
 //!
-//! Nothing is stored for it. The ids of the jobs are made of the token's name, the key, the body and their numbers, so that
+//! Nothing is stored for it. Job ids are derived from the token's name, the key, the body and each job's index, so that
 //! the jobs themselves prove that the request was carried out, for every daemon of the queue, as long as they are kept.
 
 use std::collections::HashMap;

@@ -39,7 +39,7 @@ impl<'a> View<'a> {
         Ok(self.store.find(id).await?.is_some_and(|job| self.client.covers(&job.job_type)))
     }
 
-    /// Checks that the client covers these new jobs, and that each parent is an earlier one of them or is visible.
+    /// Checks that the client covers these new jobs, and that each parent is either earlier in the batch or visible.
     pub(crate) async fn check_new(&self, jobs: &[NewJob]) -> Result<(), Problem> {
         let mut seen = HashSet::new();
         for (index, job) in jobs.iter().enumerate() {
@@ -56,7 +56,7 @@ impl<'a> View<'a> {
         Ok(())
     }
 
-    /// Returns the visible ones of a job's parents or children.
+    /// Filters a job's parents or children to those that the client can see.
     pub(crate) async fn relatives(&self, all: Vec<Relative>) -> Result<Vec<Relative>, Problem> {
         let mut visible = Vec::new();
         for relative in all {
@@ -104,7 +104,7 @@ impl<'a> View<'a> {
 
     /// Returns disjoint filters that together match the visible jobs of `filter`.
     fn split(&self, filter: &Filter) -> Result<Vec<Filter>, Problem> {
-        // These match part of a text, so counting the matches would reveal it character by character.
+        // These filters match substrings, so match counts would reveal the text character by character.
         if filter.id.is_some() || filter.error.is_some() {
             self.client.check(Role::Read).map_err(|problem| problem.hint("filtering by `id` or `error` needs it"))?;
         }
@@ -118,7 +118,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// Merges two pages that start at the same position. The result ends where the first of them does, so no job is skipped.
+/// Merges two pages that start at the same position. The result stops at the earlier page end, so no job is skipped.
 fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Page<JobSummary> {
     let position = |job: &JobSummary| {
         let at = match filter.order {

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-/// Connections at once. Each takes a file descriptor, of which the rest of the daemon needs some.
+/// The maximum number of open connections. This leaves file descriptors for the rest of the daemon.
 pub(crate) const MAX_CONNECTIONS: usize = 512;
 
 /// A new connection has at least this long to send its request, however fast others connect.
@@ -65,7 +65,7 @@ impl Slots {
         self.0.len() >= MAX_CONNECTIONS
     }
 
-    /// The connection that has been idle longest, of the address and token with the most idle connections.
+    /// Returns the longest-idle connection of the client (address and token) with the most idle connections.
     fn victim(&self) -> Option<Arc<Slot>> {
         let mut by_client = BTreeMap::<_, Vec<_>>::new();
         for slot in self.0.iter().filter_map(Weak::upgrade) {

@@ -23,7 +23,7 @@ pub(crate) struct Tls {
 }
 
 impl Tls {
-    /// From the `sslmode` and the `sslrootcert` of a URL. Roots are always checked. `None` if there is no such mode.
+    /// Parses `sslmode` and `sslrootcert`. Setting roots enables verification. Returns `None` for an unknown mode.
     pub(crate) fn of(mode: Option<&str>, roots: Option<PathBuf>) -> Option<Self> {
         let (mode, is_verified) = match mode {
             Some("disable") => (SslMode::Disable, false),

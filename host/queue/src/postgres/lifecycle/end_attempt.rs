@@ -168,7 +168,7 @@ pub(crate) async fn requeue(db: &Session, receipt: &Receipt) -> Result<AttemptWr
     requeue_with(db, receipt, None).await
 }
 
-/// running → pending or dead, for an attempt that a crash of its worker interrupted.
+/// running → pending or dead, for an attempt interrupted by a worker crash.
 pub(crate) async fn crashed(db: &Session, verdict: &Verdict) -> Result<AttemptWrite> {
     let Verdict { receipt, error, crashes, .. } = verdict;
     let written = match verdict.failure() {

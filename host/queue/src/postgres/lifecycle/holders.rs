@@ -1,4 +1,4 @@
-//! Finds the job that excludes another one: by a unique key of their type, or because their schedule must not overlap.
+//! Finds a conflicting job: one with the same type and unique key, or from the same non-overlapping schedule.
 
 use crate::postgres::db::error::Result;
 use crate::postgres::db::row;
@@ -15,7 +15,7 @@ const OF_SCHEDULE: &str = r#"
 SELECT id FROM "jobs"
 WHERE exclusive_schedule = $1 AND exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed')"#;
 
-/// A subquery for the id of the unfinished job that excludes the finished row `job`.
+/// A subquery for the id of the unfinished job that conflicts with the finished row `job`.
 macro_rules! blocker_of_job {
     () => {
         r#"(

@@ -17,7 +17,7 @@ const FIND_AND_LOCK: &str = r#"
 SELECT seq, id, status, created_at FROM "jobs"
 WHERE type = $1 AND unique_key = $2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') FOR NO KEY UPDATE"#;
 
-/// Only the id, the type, the time of creation and what past attempts have left are kept.
+/// Only the id, the type, the creation time and the data from past attempts are kept.
 const REPLACE: &str = r#"
 UPDATE "jobs"
 SET payload = $2::text::json, priority = $3, max_attempts = $4, timeout_ms = $5, tags = $6::text::jsonb, start_by = $7,

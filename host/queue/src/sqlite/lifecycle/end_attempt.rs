@@ -99,7 +99,7 @@ pub(crate) fn requeue(db: &Session<'_>, receipt: &Receipt) -> Result<AttemptWrit
     requeue_with(db, receipt, None)
 }
 
-/// running → pending or dead, for an attempt that a crash of its worker interrupted.
+/// running → pending or dead, for an attempt interrupted by a worker crash.
 pub(crate) fn crashed(db: &Session<'_>, verdict: &Verdict) -> Result<AttemptWrite> {
     let Verdict { receipt, error, crashes, .. } = verdict;
     let written = match verdict.failure() {

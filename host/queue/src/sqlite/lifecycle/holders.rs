@@ -1,4 +1,4 @@
-//! Finds the job that excludes another one: by a unique key of their type, or because their schedule must not overlap.
+//! Finds a conflicting job: one with the same type and unique key, or from the same non-overlapping schedule.
 
 use rusqlite::{Result, params};
 

@@ -1,4 +1,4 @@
-//! Rescue after a crash: who becomes a suspect, and who is found guilty (I6).
+//! Rescue after a crash: which jobs become suspects, and which are blamed (I6).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A directory listing that knows how much memory it holds. wasmtime-wasi's own doesn't say.
+//! A directory listing that reports its memory usage, unlike wasmtime-wasi's.
 
 use wasmtime_wasi::p2::FsResult;
 use wasmtime_wasi::p2::bindings::filesystem::types::{DirectoryEntry, DirectoryEntryStream};

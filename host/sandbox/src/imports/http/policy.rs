@@ -43,7 +43,7 @@ impl HttpPolicy {
 
     /// Whether the name of `origin` may lead to `address`: it is public, or granted itself.
     ///
-    /// A name that only `*` allows can be anyone's, so it must be public even if the address is granted too.
+    /// Anyone may control a name that only `*` allows, so its address must be public, even if that address is granted.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
         reserved(address).is_none() || (self.names(origin) && self.allows(&at(origin, address)))
     }

@@ -71,12 +71,12 @@ impl Network {
         }
     }
 
-    /// Resolves `name` within the share of `job_type`.
+    /// Resolves `name` within the lookup limit of `job_type`.
     pub(super) async fn resolve(&self, job_type: &str, name: &str) -> io::Result<Vec<IpAddr>> {
         self.lookups.resolve(Arc::clone(&self.options.resolver), job_type, name.to_owned()).await
     }
 
-    /// Returns whether `address` leads to jobq's own API while that needs no token.
+    /// Returns whether `address` leads to jobq's own API and the API requires no token.
     pub(super) fn is_own_api(&self, address: SocketAddr) -> bool {
         self.unauthenticated_api.lock().is_some_and(|listener| reaches(address, listener))
     }
