@@ -18,7 +18,10 @@ const BLOCK: u64 = 4 << 10;
 pub(crate) enum WriteRefused {
     #[error("it wrote more than `max_write` allows ({0}); each new file, directory or link counts as 4 KiB")]
     MaxWrite(ByteSize),
-    #[error("a write would leave less free disk space than `disk_reserve` ({0}); free some space or lower the setting")]
+    #[error(
+        "a write would leave less than `disk_reserve` ({0}) free on the disk of a writable directory in `dirs`; \
+         free some space or lower the setting"
+    )]
     DiskReserve(ByteSize),
 }
 

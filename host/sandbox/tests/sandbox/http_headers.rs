@@ -53,6 +53,12 @@ async fn both_interfaces_add_the_header_for_its_origin_only() {
 }
 
 #[test]
+async fn a_denial_does_not_suggest_a_list_without_the_headers() {
+    let result = result("http_send", json!({ "url": "http://c.test" }), ["http://a.test", "http://b.test"]).await;
+    assert!(result.contains("added to `http`") && !result.contains("a.test"), "{result}");
+}
+
+#[test]
 async fn another_origin_cannot_redirect_to_an_authenticated_request() {
     let (api, other) = (server().await.http(), server().await.http());
     for url in [format!("{other}/?{api}/"), format!("{api}/?{other}/?{api}/?{api}/")] {

@@ -33,6 +33,7 @@ async fn no_spelling_name_or_redirect_reaches_a_private_address() {
             let response = response(json!({ "url": start }), &[&any, &redirect]).await;
             let is_malformed = response["text"].to_string().contains("invalid URL") || response["error"] == "invalid";
             assert!(response["error"] == "denied" || is_malformed, "{url}: {response}");
+            assert!(host == "a.localhost" || !response.to_string().contains("it needs"), "{response}");
         }
         let mut wasi = Run::guest("http", &json!({ "url": url }).to_string());
         wasi.grants.http = vec![HttpGrant::parse(&any).unwrap()];

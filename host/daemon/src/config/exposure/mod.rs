@@ -13,6 +13,8 @@ use super::problem::ConfigError;
 use super::settings::Settings;
 use super::source::written::Written;
 
+const OWN_DIRECTORY: &str = "move the handler's files to a directory of their own, such as `data`, and grant only that";
+
 /// The directory grants and protected files of a process. Its methods read the file system, so they can block.
 #[derive(Clone, Debug)]
 pub struct Exposure {
@@ -88,7 +90,12 @@ fn grants(settings: &Settings) -> Vec<Grant> {
 
 impl Grant {
     fn conflict(&self, assets: &[Asset], grants: &[Self]) -> Option<Conflict> {
-        let exposed = assets.iter().find_map(|asset| self.exposes(asset));
+        let mut conflicts = assets.iter().filter_map(|asset| self.exposes(asset));
+        let exposed = conflicts.next().map(|first| match conflicts.next() {
+            // Moving one file would only reveal the next problem.
+            Some(_) => Conflict { help: OWN_DIRECTORY.to_owned(), ..first },
+            None => first,
+        });
         exposed.or_else(|| grants.iter().find_map(|outer| self.is_redirected_by(outer)))
     }
 
@@ -104,9 +111,7 @@ impl Grant {
             setting.map_or(String::new(), |setting| format!(", or move `{path}` elsewhere and update `{setting}`"));
         Some(Conflict {
             message: format!("granting `{dir}` would let `{job_type}` {verb} {what} `{path}`"),
-            help: format!(
-                "move the handler's files to a directory of their own, such as `data`, and grant only that{or_move}"
-            ),
+            help: format!("{OWN_DIRECTORY}{or_move}"),
         })
     }
 

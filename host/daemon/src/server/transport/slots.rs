@@ -32,7 +32,7 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// Counts this connection as one of `token`'s, so that other clients at the same address can't evict it.
+    /// Counts this connection as one of `token`'s, so that it isn't evicted for the excess of others at the same address.
     pub(crate) fn assign(&self, token: Option<&str>) {
         *self.token.lock() = token.map(str::to_owned);
     }

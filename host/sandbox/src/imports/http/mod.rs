@@ -35,7 +35,6 @@ use self::request_body::RequestBody;
 pub(crate) use self::response_body::ResponseBody;
 use super::network::Network;
 use crate::grants::Grants;
-use crate::grants::header::SecretHeader;
 use crate::grants::origin::{Origin, OriginError};
 use crate::grants::secrets::Secrets;
 use crate::limits::Limits;
@@ -72,7 +71,6 @@ pub(crate) struct HttpGate {
     policy: Arc<HttpPolicy>,
     network: Arc<Network>,
     secrets: Secrets,
-    headers: Vec<SecretHeader>,
     max_request: usize,
     sent: usize,
     /// Where the running call of `send` waits. It stays when the attempt ends during the call.
@@ -103,13 +101,12 @@ impl HttpGate {
         job_type: &str,
         output: Arc<Output>,
     ) -> Self {
-        let policy = HttpPolicy::new(grants.http.clone(), limits.max_response, deadline, job_type, output);
+        let policy = HttpPolicy::new(grants, limits.max_response, deadline, job_type, output);
         let (secrets, max_request) = (grants.secrets.clone(), max_request(limits));
         Self {
             policy: Arc::new(policy),
             network,
             secrets,
-            headers: grants.headers.clone(),
             max_request,
             sent: 0,
             waiting: None,
@@ -224,7 +221,7 @@ impl HttpGate {
         if request.extensions().get::<CrossOrigin>().is_some() {
             return Ok(());
         }
-        for header in self.headers.iter().filter(|header| header.origin.allows(origin)) {
+        for header in self.policy.headers.iter().filter(|header| header.origin.allows(origin)) {
             // TRACK is the name of TRACE in IIS.
             if ["TRACE", "TRACK"].iter().any(|echo| request.method().as_str().eq_ignore_ascii_case(echo)) {
                 return Err(self.policy.deny(Failure::Denied, origin, "TRACE would reveal the `headers` of its grant"));

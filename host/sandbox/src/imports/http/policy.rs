@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::errors::{Failure, SendError};
+use crate::grants::Grants;
 use crate::grants::address::reserved;
+use crate::grants::header::SecretHeader;
 use crate::grants::origin::{Host, HttpGrant, Origin};
 use crate::imports::open_connections::OpenConnections;
 use crate::output::Output;
@@ -15,7 +17,8 @@ use crate::output::warnings::Warnings;
 
 /// Shared by the requests of one attempt.
 pub(super) struct HttpPolicy {
-    pub(super) granted: Vec<HttpGrant>,
+    granted: Vec<HttpGrant>,
+    pub(super) headers: Vec<SecretHeader>,
     /// Bytes of the body of one response.
     pub(super) max_response: usize,
     /// When the attempt, and every request with it, ends.
@@ -27,14 +30,22 @@ pub(super) struct HttpPolicy {
 
 impl HttpPolicy {
     pub(super) fn new(
-        granted: Vec<HttpGrant>,
+        grants: &Grants,
         max_response: usize,
         deadline: Instant,
         job_type: &str,
         output: Arc<Output>,
     ) -> Self {
-        let job_type = job_type.into();
-        Self { granted, max_response, deadline, job_type, open: Arc::default(), warnings: Warnings::new(output) }
+        let (granted, headers, job_type) = (grants.http.clone(), grants.headers.clone(), job_type.into());
+        Self {
+            granted,
+            headers,
+            max_response,
+            deadline,
+            job_type,
+            open: Arc::default(),
+            warnings: Warnings::new(output),
+        }
     }
 
     pub(super) fn allows(&self, origin: &Origin) -> bool {
@@ -54,6 +65,11 @@ impl HttpPolicy {
 
     /// Logs the line of the settings that would allow `origin`.
     pub(super) fn refuse(&self, origin: &Origin) -> SendError {
+        // With `*`, the URL probably comes from a customer, so suggesting a grant would be dangerous.
+        let private = origin.host.fixed_addresses().into_iter().flatten().find_map(reserved);
+        if let Some(what) = private.filter(|_| self.granted.iter().any(HttpGrant::is_any_public_host)) {
+            return self.deny(Failure::Denied, origin, &format!("it is {what}, and `*` grants only public hosts"));
+        }
         self.deny(Failure::Denied, origin, &format!("it needs {}", self.setting_with(origin)))
     }
 
@@ -78,6 +94,10 @@ impl HttpPolicy {
     }
 
     fn setting_with(&self, origin: &Origin) -> String {
+        if !self.headers.is_empty() {
+            // Pasting a list of plain origins would drop the headers.
+            return format!("\"{origin}\" added to `http` under `{}` in jobq.toml", table_of(&self.job_type));
+        }
         let mut list: Vec<_> = self.granted.iter().map(|grant| format!("\"{grant}\"")).collect();
         list.push(format!("\"{origin}\""));
         format!("`http = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
