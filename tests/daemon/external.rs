@@ -203,25 +203,3 @@ fn a_start_that_waits_for_another_process_reports_it() {
         daemon.stop();
     }
 }
-
-#[test]
-fn guests_that_hang_in_the_file_system_cost_others_no_lease() {
-    let settings = "[worker]\nlease = \"1s\"\nconcurrency = 120\n[jobs.files]\nmax_attempts = 1\ntimeout = \"200ms\"\n\
-        concurrency = 110\ndirs = [{ host = \"in\", guest = \"/in\" }]\n";
-    let project = TestProject::new(settings);
-    std::fs::create_dir(project.path("in")).unwrap();
-    let made = std::process::Command::new("mkfifo").arg(project.path("in/fifo")).status().unwrap();
-    assert!(made.success());
-    project.plugin("files", "files").plugin("sleep", "sleep");
-    let daemon = project.daemon();
-    project.await_plugin("files", "serving");
-    project.await_plugin("sleep", "serving");
-    let read = "{\"type\": \"files\", \"payload\": [{\"op\": \"read\", \"path\": \"/in/fifo\"}]}\n".repeat(600);
-    assert_eq!(project.jobq_with_input(&["enqueue", "--bulk", "-"], read.as_bytes()).code, 0);
-    let ended = "SELECT count(*) FROM jobs WHERE type = 'files' AND status = 'dead'";
-    eventually("all to have timed out", || (project.count(ended) == 600).then_some(()));
-    let honest = project.enqueue("sleep", r#"{"ms": 3000}"#, &[]);
-    let job = project.await_status(&honest, "completed");
-    assert_eq!(job["attempts_log"].as_array().unwrap().len(), 1, "its lease was always renewed: {job}");
-    daemon.kill();
-}

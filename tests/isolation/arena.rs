@@ -83,6 +83,10 @@ impl Arena {
         arena
     }
 
+    pub(super) fn added_threads(&self) -> usize {
+        Usage::of(&self.served).threads.saturating_sub(self.baseline.threads)
+    }
+
     pub(super) fn project(&self) -> &TestProject {
         &self.served.project
     }

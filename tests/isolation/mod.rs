@@ -8,6 +8,7 @@ mod generated_modules;
 mod grants;
 mod guest;
 mod hostile;
+mod hung_files;
 mod imports;
 mod network;
 
