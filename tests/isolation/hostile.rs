@@ -113,7 +113,7 @@ attacks! {
         is_preempted(&program(&while_returning("(memory.fill [0] [1] [0xa00000])", 100), DESCEND));
     arithmetic_without_a_loop: {
         let arena = Arena::start("");
-        let work = format!("(f64.store [0] (f64.load [0x100000]) {})", "(f64.sqrt) ".repeat(20_000));
+        let work = format!("(f64.store [0] (f64.load [0x100000]) {})", "(f64.sqrt) ".repeat(50_000));
         arena.install(&program(&while_returning(&work, 1), DESCEND));
         launch(&arena, "100ms");
         assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
