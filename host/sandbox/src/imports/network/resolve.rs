@@ -73,3 +73,39 @@ pub(in crate::imports) fn interleaved(addresses: Vec<IpAddr>) -> Vec<IpAddr> {
     both.truncate(MAX_ADDRESSES);
     both
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use super::*;
+
+    /// Never resolves `slow`, and counts those lookups.
+    #[derive(Default)]
+    struct Stalling(AtomicUsize);
+
+    #[async_trait]
+    impl Resolver for Stalling {
+        async fn resolve(&self, name: &str) -> io::Result<Vec<IpAddr>> {
+            if name == "slow" {
+                self.0.fetch_add(1, Ordering::SeqCst);
+                std::future::pending::<()>().await;
+            }
+            Ok(Vec::new())
+        }
+    }
+
+    #[tokio::test]
+    async fn abandoned_lookups_use_up_only_the_share_of_their_type() {
+        let (lookups, resolver) = (Lookups::default(), Arc::new(Stalling::default()));
+        for _ in 0..100 {
+            tokio::select! {
+                biased;
+                _ = lookups.resolve(resolver.clone(), "hostile", "slow".to_owned()) => unreachable!(),
+                () = tokio::task::yield_now() => {}
+            }
+        }
+        lookups.resolve(resolver.clone(), "healthy", "fast".to_owned()).await.unwrap();
+        assert_eq!(resolver.0.load(Ordering::SeqCst), MAX_LOOKUPS);
+    }
+}
