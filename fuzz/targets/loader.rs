@@ -19,8 +19,15 @@ libfuzzer_sys::fuzz_target!(|file: &[u8]| {
 
 fn load(file: &[u8]) -> Result<(), LoadError> {
     let wasm = componentize(file)?;
-    let engine = SANDBOX.engine(Metering::Fuel)?;
-    let component = instrument(&wasm).and_then(|wasm| Component::from_binary(engine, &wasm));
-    SANDBOX.link(&component.map_err(|error| LoadError::from_compile(&error))?, &wasm, Metering::Fuel)?.contract();
+    let instrumented = instrument(&wasm).map_err(|error| LoadError::from_compile(&error))?;
+    if wasmparser::validate(&wasm).is_ok() {
+        wasmparser::validate(&instrumented).expect("instrumenting keeps a component valid");
+    }
+    // Compiling is far slower than the rest, and wasmtime has its own fuzzers, so only a sample is compiled and linked.
+    if file.iter().fold(0, |sum, byte| sum ^ byte) < 4 {
+        let component = Component::from_binary(SANDBOX.engine(Metering::Fuel)?, &instrumented);
+        let component = component.map_err(|error| LoadError::from_compile(&error))?;
+        SANDBOX.link(&component, &wasm, Metering::Fuel)?.contract();
+    }
     Ok(())
 }
