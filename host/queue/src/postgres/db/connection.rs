@@ -138,9 +138,11 @@ impl Connection {
         Ok(self.client.batch_execute(&self.names.put_into(sql)).await?)
     }
 
-    /// The first value of the first row, as text.
+    /// Runs a query outside a transaction, and returns the first value of its first row as text.
     pub(crate) async fn text(&self, sql: &str) -> Result<Option<String>> {
-        let messages = self.client.simple_query(&self.names.put_into(sql)).await?;
+        // The statements of one message share an implicit transaction, so the prelude applies to the query.
+        let sql = format!("{}; {sql}", self.prelude.as_deref().unwrap_or_default());
+        let messages = self.client.simple_query(&self.names.put_into(&sql)).await?;
         Ok(messages.iter().find_map(|message| match message {
             SimpleQueryMessage::Row(row) => row.get(0).map(ToOwned::to_owned),
             _ => None,

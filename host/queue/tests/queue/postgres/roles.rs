@@ -9,6 +9,7 @@ use tokio_postgres::error::SqlState;
 
 use super::external::connect;
 use super::plans::run_every_operation;
+use super::proxy::{Cut, Proxy};
 use super::{options, url};
 use crate::store::job;
 
@@ -134,7 +135,7 @@ async fn an_application_enqueues_but_neither_reads_payloads_nor_forges_state() {
     assert_eq!(app.columns("SELECT $column FROM $table").await.join(" "), "id status type unique_key unique_until");
     assert_eq!(
         app.columns(INSERT).await.join(" "),
-        "group_key id max_attempts payload priority scheduled_at start_by tags timeout_ms traceparent type unique_key unique_until"
+        "group_key max_attempts payload priority scheduled_at start_by tags timeout_ms traceparent type unique_key unique_until"
     );
     app.assert_cannot_change_rows().await;
     app.assert_cannot_change_the_schema().await;
@@ -151,4 +152,21 @@ async fn jobq_never_calls_a_function_that_was_planted_on_its_search_path() {
     daemon.admin.batch_execute(&plant).await.unwrap();
     assert!(!daemon.may("SELECT to_jsonb(queue) FROM jobq_queues AS queue").await, "an ordinary session calls it");
     daemon.assert_runs_a_daemon().await;
+}
+
+/// With a pooler, settings last for one transaction, and this check runs outside any.
+#[test]
+async fn checking_a_lost_commit_through_a_pooler_calls_no_planted_function() {
+    let daemon = Role::documented("ON SCHEMA jobq TO jobq").await;
+    let (name, proxy) = (&daemon.options.schema, Proxy::start(url()));
+    let plant = format!(
+        "CREATE FUNCTION {name}.pg_xact_status(text) RETURNS text LANGUAGE plpgsql AS 'BEGIN RAISE insufficient_privilege; END'"
+    );
+    daemon.admin.batch_execute(&plant).await.unwrap();
+    let url = PostgresUrl::parse(&format!("{}?pgbouncer=true", proxy.url().replace("//jobq@", &format!("//{name}@"))));
+    let options = PostgresOptions { url: url.unwrap(), ..daemon.options.clone() };
+    let store = PostgresStore::open(options, OpenMode::Create).unwrap();
+    proxy.cut_next(Cut::Reply);
+    store.enqueue(vec![job("work")]).await.unwrap();
+    assert!(proxy.has_cut());
 }
