@@ -16,6 +16,12 @@ pub(crate) const MAX_CONNECTIONS: usize = 512;
 /// A new connection has at least this long to send its request, however fast others connect.
 const GRACE: Duration = Duration::from_millis(50);
 
+/// A client with this many idle connections is greedy, and loses its connections first.
+///
+/// Accepting pauses while the victim is within its [`GRACE`]. If a client with only a few connections counted as greedy,
+/// the server would accept only that many per grace period.
+const GREEDY: usize = 64;
+
 /// The open connections.
 #[derive(Default)]
 pub(super) struct Slots(Vec<Weak<Slot>>);
@@ -65,7 +71,7 @@ impl Slots {
         self.0.len() >= MAX_CONNECTIONS
     }
 
-    /// Returns the longest-idle connection of the client (address and token) with the most idle connections.
+    /// Returns the longest-idle connection of the greediest client (address and token), or of all if none is greedy.
     fn victim(&self) -> Option<Arc<Slot>> {
         let mut by_client = BTreeMap::<_, Vec<_>>::new();
         for slot in self.0.iter().filter_map(Weak::upgrade) {
@@ -73,8 +79,10 @@ impl Slots {
             let client = (slot.peer, slot.token.lock().clone());
             by_client.entry(client).or_default().push((since, slot));
         }
-        let idle =
-            by_client.values().flat_map(|own| own.iter().map(|(since, slot)| ((Reverse(own.len()), since), slot)));
+        let idle = by_client.values().flat_map(|own| {
+            let greed = if own.len() >= GREEDY { own.len() } else { 0 };
+            own.iter().map(move |(since, slot)| ((Reverse(greed), since), slot))
+        });
         idle.min_by_key(|(rank, _)| *rank).map(|(_, slot)| slot.clone())
     }
 }
@@ -116,5 +124,14 @@ mod tests {
         assert!(open[4].opened_at.elapsed() >= GRACE && slots.is_full());
         drop(new);
         assert!(!slots.is_full());
+    }
+
+    #[tokio::test]
+    async fn a_few_new_connections_are_not_awaited_while_older_ones_are_idle() {
+        let (mut slots, mut open) = (Slots::default(), Vec::new());
+        for address in (2..MAX_CONNECTIONS as u32).chain([0, 0]) {
+            open.push(slots.admit(IpAddr::from(address.to_be_bytes())).await);
+        }
+        assert!(Arc::ptr_eq(&slots.victim().unwrap(), &open[0]));
     }
 }
