@@ -180,6 +180,14 @@ impl TestProject {
         connection
     }
 
+    /// Runs SQL statements on either database.
+    pub(crate) fn execute(&self, sql: &str) {
+        let Some(Server { url, schema }) = &self.server else { return self.sql().execute_batch(sql).unwrap() };
+        let sql = format!("CREATE SCHEMA IF NOT EXISTS {schema}; SET search_path TO {schema}; {sql}");
+        let output = Command::new("psql").args([url, "-qc", &sql]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
     /// The result of a query that returns one number.
     pub(crate) fn count(&self, query: &str) -> i64 {
         match &self.server {

@@ -1,7 +1,5 @@
 //! A unique key can't affect other job types or schedules.
 
-use std::process::Command;
-
 use jobq_harness::repository;
 use serde_json::json;
 
@@ -29,13 +27,6 @@ fn run_nightly(project: &TestProject) -> String {
     output.stdout.trim_end().to_owned()
 }
 
-fn execute(project: &TestProject, sql: &str) {
-    let Some(Server { url, schema }) = &project.server else { return project.sql().execute_batch(sql).unwrap() };
-    let sql = format!("CREATE SCHEMA IF NOT EXISTS {schema}; SET search_path TO {schema}; {sql}");
-    let output = Command::new("psql").args([url, "-qc", &sql]).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-}
-
 /// Creates the tables as they were while keys were global.
 fn create_old_queue(project: &TestProject) {
     let (backend, version) = if project.server.is_some() { ("postgres", 4) } else { ("sqlite", 16) };
@@ -47,7 +38,7 @@ fn create_old_queue(project: &TestProject) {
         sql = sql.replace("\"jobs", &format!("{schema}.\"jobs")).replace("{jobs}", "jobs");
     }
     sql += "CREATE TABLE jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);";
-    execute(project, &format!("{sql} INSERT INTO jobq_queues VALUES ('jobs', {version})"));
+    project.execute(&format!("{sql} INSERT INTO jobq_queues VALUES ('jobs', {version})"));
 }
 
 #[test]
@@ -87,19 +78,16 @@ fn a_job_cannot_pose_as_the_message_of_a_hook() {
 fn the_upgrade_keeps_the_jobs_and_logs_a_conflict_target_that_works() {
     let project = project();
     create_old_queue(&project);
-    execute(
-        &project,
-        "INSERT INTO jobs__schedules (name, type, every_ms, overlap, jitter_ms)
+    project.execute("INSERT INTO jobs__schedules (name, type, every_ms, overlap, jitter_ms)
          VALUES ('nightly', 'echo', 60000, 'skip', 60000), ('weekly', 'echo', 60000, 'skip', 60000);
          INSERT INTO jobs (id, type, unique_key)
          VALUES ('pay', 'pay', 'k'), ('scheduled', 'echo', 'schedule:nightly'), ('intruder', 'mail', 'schedule:weekly')",
     );
     let notice = project.jobq(&["list"]).stderr;
     let target = notice.split('`').find(|part| part.starts_with("ON CONFLICT (type, unique_key)")).expect(&notice);
-    execute(
-        &project,
-        &format!("INSERT INTO jobs (type, unique_key) VALUES ('pay', 'k'), ('echo', 'k') {target} DO NOTHING"),
-    );
+    project.execute(&format!(
+        "INSERT INTO jobs (type, unique_key) VALUES ('pay', 'k'), ('echo', 'k') {target} DO NOTHING"
+    ));
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE unique_key = 'k'"), 2);
     assert_eq!(run_nightly(&project), "scheduled");
     assert_eq!(project.show("intruder")["unique_key"], "schedule:weekly");

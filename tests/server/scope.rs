@@ -206,3 +206,19 @@ fn a_token_without_read_learns_no_payloads_and_no_ids() {
     }
     assert_eq!(served.project.show(&holder)["priority"], 1);
 }
+
+#[test]
+fn newer_dead_jobs_of_other_types_do_not_hide_a_tokens_own() {
+    let served = start();
+    let (_, lease) = run(&served, "limited", "mine");
+    let failure = json!({ "lease": lease, "error": "no", "retry": false });
+    served.send_as("limited", "POST", "/v1/work/fail", &failure.to_string());
+    let bury = "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 10000)
+                INSERT INTO jobs (type, status, completed_at)
+                SELECT 'hidden', 'dead', (SELECT max(completed_at) FROM jobs) FROM numbers";
+    served.project.execute(bury);
+    let dead = get(&served, "limited", "/v1/dead");
+    assert_eq!((&dead["counted"], &dead["more"]), (&json!(1), &json!(false)));
+    let retry = format!("/v1/dead/{}/retry", text(&dead["groups"][0]["fingerprint"]));
+    assert_eq!(served.send_as("limited", "POST", &retry, "").status, 200);
+}

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use jobq_queue::{Filter, Inspector, JobRef, JobSummary, Order, Status, StoreError, Timestamp};
+use jobq_queue::{Filter, Inspector, JobRef, JobSummary, Order, Page, Status, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -53,20 +53,23 @@ pub struct DeadGroup {
 impl DeadGroups {
     /// Reads the newest dead jobs and groups them.
     pub async fn read(store: &dyn Inspector) -> Result<Self, StoreError> {
-        let filter = Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() };
-        let page = store.summaries(filter).await?;
-        Ok(Self { counted: page.jobs.len(), more: page.next.is_some(), groups: group(page.jobs) })
+        Ok(store.summaries(Self::filter()).await?.into())
     }
 
-    /// Keeps the groups whose job type is `wanted`.
-    pub(crate) fn of_types(mut self, wanted: impl Fn(&str) -> bool) -> Self {
-        self.groups.retain(|group| wanted(&group.r#type));
-        Self { counted: self.groups.iter().map(|group| group.count).sum(), ..self }
+    /// Selects the jobs to group.
+    pub(crate) fn filter() -> Filter {
+        Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() }
     }
 
     /// The jobs of a group.
     pub(crate) fn jobs_of(self, fingerprint: &str) -> Option<Vec<JobRef>> {
         self.groups.into_iter().find(|group| group.fingerprint == fingerprint).map(|group| group.jobs)
+    }
+}
+
+impl From<Page<JobSummary>> for DeadGroups {
+    fn from(page: Page<JobSummary>) -> Self {
+        Self { counted: page.jobs.len(), more: page.next.is_some(), groups: group(page.jobs) }
     }
 }
 

@@ -12,12 +12,19 @@ use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
+use crate::server::request::view::View;
 
 /// The dead jobs in groups of the same error
 pub(crate) async fn dead(State(app): State<Arc<App>>, client: Client) -> Result<Json<DeadGroups>, Problem> {
+    if client.is_limited() {
+        return Ok(Json(visible_groups(&app, &client).await?));
+    }
     let reads = app.reads.clone();
-    let groups = app.dead.get(async move { DeadGroups::read(&*reads).await }).await?;
-    Ok(Json(groups.of_types(|job_type| client.covers(job_type))))
+    Ok(Json(app.dead.get(async move { DeadGroups::read(&*reads).await }).await?))
+}
+
+async fn visible_groups(app: &App, client: &Client) -> Result<DeadGroups, Problem> {
+    Ok(View::new(app, client).summaries(&DeadGroups::filter()).await?.into())
 }
 
 /// Run the dead jobs of a group again
@@ -27,8 +34,7 @@ pub(crate) async fn retry(
     Path(fingerprint): Path<String>,
     author: Author,
 ) -> Result<Json<ChangedJobs>, Problem> {
-    let groups = DeadGroups::read(&*app.reads).await?.of_types(|job_type| client.covers(job_type));
-    let Some(jobs) = groups.jobs_of(&fingerprint) else {
+    let Some(jobs) = visible_groups(&app, &client).await?.jobs_of(&fingerprint) else {
         return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
     };
     let change = Change::Retry(DropSteps::None);
