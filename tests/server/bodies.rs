@@ -54,3 +54,28 @@ fn max_pending_holds_for_large_and_concurrent_bulks() {
     assert_eq!(served.get("/v1/jobs/count")["count"], 50);
     assert_eq!(post("first", 30).status, 200, "a replay needs no room");
 }
+
+#[test]
+fn a_low_max_payload_does_not_limit_steps_errors_or_the_number_of_follow_ups() {
+    let served = Served::with(&format!("{SETTINGS}[queue]\nmax_payload = '16KiB'\n[worker]\nlease = '5m'\n"), &[]);
+    let claim = || {
+        served.post("/v1/jobs", JOB);
+        served.post("/v1/work/claim?wait=60s", r#"{"types": ["a"]}"#).json()["jobs"][0]["lease"].clone()
+    };
+    let (first, second, text) = (claim(), claim(), "x".repeat(200_000));
+    let follow_ups = vec![json!({ "type": "a", "payload": text[..15_000] }); 200];
+    for (route, body) in [
+        ("step/begin", json!({ "lease": first, "name": "s" })),
+        ("step/finish", json!({ "lease": first, "name": "s", "value": text })),
+        ("fail", json!({ "lease": first, "error": text })),
+        ("complete", json!({ "lease": second, "enqueue": follow_ups })),
+    ] {
+        let response = served.post(&format!("/v1/work/{route}"), &body.to_string());
+        assert!(response.status < 300, "{route}: {response:?}");
+    }
+}
+
+#[test]
+fn a_waiting_claim_cannot_hold_a_large_body() {
+    Served::with(SETTINGS, &[]).assert_too_large("/v1/work/claim", 100_000);
+}

@@ -26,6 +26,7 @@ use super::problem::Problem;
 use super::request::admission::admit;
 use super::request::guard::guard;
 use super::request::parameters::Parameters;
+use crate::api::jobs::new_job::JobFields;
 use crate::config::Role;
 
 const FORCE: &str = "`true` enqueues types that nothing serves yet";
@@ -161,6 +162,7 @@ fn changing(routes: Routes) -> Routes {
             "Enqueue a job; 200 if another job holds its key",
             |it| {
                 it.scoped()
+                    .max_body(JobFields::max_len)
                     .for_role(Role::Enqueue)
                     .query("force", FORCE)
                     .header("Idempotency-Key", REQUEST_KEY)
@@ -232,6 +234,7 @@ fn working(routes: Routes) -> Routes {
             |it| {
                 it.scoped()
                     .lane(|_| Lane::Claim)
+                    .max_body(|_| work::MAX_CLAIM_BYTES)
                     .for_role(Role::Work)
                     .query("wait", "answer when a job is due, or after this time, at most `60s`; default 0")
             },

@@ -45,6 +45,12 @@ const MAX_LEASES: usize = 1_000;
 /// The maximum number of jobs that a completion can enqueue.
 const MAX_FOLLOW_UPS: usize = 10_000;
 
+/// The maximum size of those jobs in bytes, as for plugins, unless `max_payload` allows a larger single job.
+const MAX_FOLLOW_UP_BYTES: usize = 16 << 20;
+
+/// The maximum size of a claim in bytes. It stays in memory while the request waits.
+pub(crate) const MAX_CLAIM_BYTES: usize = 16 << 10;
+
 /// The most characters of the name of a worker.
 const MAX_NAME: usize = 100;
 
@@ -337,11 +343,12 @@ pub(crate) struct CompleteBody {
     enqueue: Option<Box<RawValue>>,
 }
 
-/// The maximum size of a completion in bytes: the largest result, and one job's worth of follow-ups.
+/// The maximum size of a completion in bytes: the largest result, plus the follow-ups.
 pub(crate) fn max_completion(settings: &Settings) -> usize {
     let job_types = &settings.worker.job_types;
     let result = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
-    result.unwrap_or(job_types.default.limits.max_result).saturating_add(JobFields::max_len(settings))
+    let follow_ups = JobFields::max_len(settings).max(MAX_FOLLOW_UP_BYTES);
+    result.unwrap_or(job_types.default.limits.max_result).saturating_add(follow_ups)
 }
 
 /// End an attempt with a result

@@ -15,8 +15,14 @@ const PROBES: u32 = 16;
 // Only admitted requests protect their connections from eviction, so a new connection always finds room.
 const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
 
+/// The size in bytes above which a body is large. Such bodies have their own quota, so they can't delay smaller ones.
+const LARGE_BODY: usize = 4 << 20;
+
 /// Bytes of large bodies in memory.
-const BUFFERED: u32 = 128 << 20;
+const LARGE_BODIES: u32 = 128 << 20;
+
+/// Bytes of other metered bodies in memory.
+const SMALL_BODIES: u32 = 32 << 20;
 
 /// Bytes of the bodies that handlers are working on. Parsing can multiply their size.
 const PARSED: u32 = 4 << 20;
@@ -45,8 +51,8 @@ pub(crate) struct Capacity {
     renewals: Quota,
     probes: Quota,
     parsed: Quota,
-    /// Bytes of large bodies in memory.
-    pub(crate) buffered: Quota,
+    large_bodies: Quota,
+    small_bodies: Quota,
 }
 
 impl Default for Capacity {
@@ -59,12 +65,18 @@ impl Default for Capacity {
             probes: Quota::new(PROBES),
             parsed: Quota::new(PARSED),
             // Uploads can stall, so one token must leave room for the largest body of another.
-            buffered: Quota::with_share(BUFFERED, BUFFERED / 2),
+            large_bodies: Quota::with_share(LARGE_BODIES, LARGE_BODIES / 2),
+            small_bodies: Quota::new(SMALL_BODIES),
         }
     }
 }
 
 impl Capacity {
+    /// Waits until there is memory for a body of `len` bytes.
+    pub(crate) async fn buffer(&self, token: Option<&str>, len: usize) -> Permit {
+        if len > LARGE_BODY { &self.large_bodies } else { &self.small_bodies }.acquire(token, len).await
+    }
+
     /// Acquires permits for a request with a body of `len` bytes. Long polls and streams fail instead of waiting.
     pub(crate) async fn enter(&self, lane: Lane, token: Option<&str>, len: usize) -> Result<Vec<Permit>, Problem> {
         let now = |quota: &Quota| {
@@ -93,8 +105,17 @@ mod tests {
 
     #[test]
     fn stalled_uploads_of_one_token_leave_room_for_another() {
-        let memory = Capacity::default().buffered;
-        let _stalled: Vec<_> = std::iter::from_fn(|| memory.acquire(Some("slow"), 1 << 20).now_or_never()).collect();
-        assert!(memory.acquire(Some("other"), usize::MAX).now_or_never().is_some());
+        for (stalled, wanted) in [(1 << 20, LARGE_BODY), (8 << 20, usize::MAX)] {
+            let capacity = Capacity::default();
+            let _held: Vec<_> = std::iter::from_fn(|| capacity.buffer(Some("slow"), stalled).now_or_never()).collect();
+            assert!(capacity.buffer(Some("other"), wanted).now_or_never().is_some(), "{stalled}");
+        }
+    }
+
+    #[test]
+    fn stalled_bulk_uploads_leave_room_for_results() {
+        let capacity = Capacity::default();
+        let _held: Vec<_> = std::iter::from_fn(|| capacity.buffer(None, usize::MAX).now_or_never()).collect();
+        assert!(capacity.buffer(None, 1 << 20).now_or_never().is_some());
     }
 }

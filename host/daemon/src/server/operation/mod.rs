@@ -19,6 +19,9 @@ use crate::config::{Role, Settings};
 /// Where the schemas are in the document.
 const SCHEMAS: &str = "/components/schemas";
 
+/// Bytes of a body that a route accepts by default, however low `max_payload` is. Logs, errors and steps aren't payloads.
+const MIN_BODY_LIMIT: usize = 1 << 20;
+
 /// Makes the schema of a type.
 type MakeSchema = fn(&mut SchemaGenerator) -> Schema;
 
@@ -80,7 +83,7 @@ impl Operation {
         Self { policy: Policy { lane, ..self.policy }, ..self }
     }
 
-    /// Sets the maximum size of the body in bytes. Default: that of one job.
+    /// Sets the maximum size of the body in bytes. Default: that of one job, but at least [`MIN_BODY_LIMIT`].
     pub(super) fn max_body(self, limit: fn(&Settings) -> usize) -> Self {
         Self { policy: Policy { max_body: Some(limit), ..self.policy }, ..self }
     }
@@ -108,7 +111,7 @@ impl Operation {
 
     /// The body is a JSON value of this type.
     fn takes<T: JsonSchema>(self) -> Self {
-        let limit = self.policy.max_body.unwrap_or(JobFields::max_len);
+        let limit = self.policy.max_body.unwrap_or(|settings| JobFields::max_len(settings).max(MIN_BODY_LIMIT));
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self.max_body(limit) }
     }
 

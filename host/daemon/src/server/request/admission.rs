@@ -74,7 +74,7 @@ async fn enter(
     body: Body,
 ) -> Result<(Body, Vec<Permit>), Problem> {
     let (bytes, memory) = match policy.max_body.map(|limit| limit(&app.settings())) {
-        Some(limit) => body::read(body, limit, &app.capacity.buffered, client.name()).await?,
+        Some(limit) => body::read(body, limit, &app.capacity, client.name()).await?,
         None => (Vec::new(), None),
     };
     let mut permits = app.capacity.enter(lane, client.name(), bytes.len()).await?;

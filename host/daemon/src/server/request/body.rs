@@ -11,7 +11,8 @@ use http_body::Body as _;
 use http_body_util::BodyExt as _;
 use serde::de::DeserializeOwned;
 
-use crate::server::limits::quota::{Permit, Quota};
+use crate::server::limits::capacity::Capacity;
+use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;
 
 /// How long a client may take to send a body.
@@ -62,11 +63,11 @@ impl<T> RawBody<T> {
     }
 }
 
-/// Reads a body of at most `limit` bytes. A large one first waits for its share of `memory`.
+/// Reads a body of at most `limit` bytes. Beyond [`UNMETERED`] bytes, it first waits for memory.
 pub(crate) async fn read(
     mut body: Body,
     limit: usize,
-    memory: &Quota,
+    capacity: &Capacity,
     token: Option<&str>,
 ) -> Result<(Vec<u8>, Option<Permit>), Problem> {
     let declared = body.size_hint().upper().and_then(|len| usize::try_from(len).ok());
@@ -74,7 +75,7 @@ pub(crate) async fn read(
     fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
     if (UNMETERED + 1..=limit).contains(&bytes.len()) {
         let expected = declared.unwrap_or(limit).min(limit);
-        permit = Some(memory.acquire(token, expected).await);
+        permit = Some(capacity.buffer(token, expected).await);
         bytes.reserve_exact(expected.saturating_sub(bytes.len()));
         fill(&mut bytes, &mut body, limit).await?;
     }
