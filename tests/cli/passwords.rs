@@ -10,11 +10,14 @@ use jobq_harness::postgres;
 use crate::project::{CommandOutput, TestProject};
 
 /// Nothing listens on port 1.
-const SPELLINGS: [&str; 14] = [
+const SPELLINGS: [&str; 17] = [
     "postgres://u:hunter2?hunter2@127.0.0.1:1/db",
     "postgres://u:hunter2@hunter2@127.0.0.1:1/db",
     "postgres://127.0.0.1:1/db?password=hunter2@hunter2",
     "postgres://u:hunter2",
+    "postgres://u%3Ahunter2%40127.0.0.1:1/db",
+    "postgres://127.0.0.1:1/db%3Fpassword%3Dhunter2",
+    "postgres%3A%2F%2Fu%3Ahunter2%40h%2Fdb",
     "postgresql+psycopg://u:hunter2@h/db",
     " POSTGRES://u:hunter2@h/db",
     "postgres:u:hunter2@h",
@@ -50,6 +53,7 @@ fn commands_neither_print_a_connection_string_nor_create_a_file_for_it() {
     for text in ["host=h dbname=app", "sqlite:jobq.db"] {
         fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE", text));
     }
+    fails_without_the_password(enqueue().env("JOBQ_QUEUE__DATABASE__PASSWORD", "hunter2"));
     assert_eq!(files(), before);
     assert!(enqueue().env("JOBQ_QUEUE__DATABASE", "./a=b.db").output().unwrap().status.success());
 }
@@ -62,6 +66,8 @@ fn no_problem_in_the_settings_quotes_a_password() {
             "queue.database = \"URL\n",
             "queue.database = URL",
             "queue = { table = 1, database = \"URL\" }",
+            "queue.\"password\" = \"hunter2\"",
+            "password: \"hunter2\"",
         ]
         .map(String::from),
     );

@@ -56,6 +56,8 @@ fn a_grant_of_private_files_is_refused() {
 fn a_writable_grant_of_code_or_settings_is_refused() {
     assert_refused(&project(&grant("a", "plugins", true)), "replace the plugins");
     assert_refused(&project(&(grant("a", "up", true) + "[queue]\ndatabase = 'via/jobq.db'")), "replace the database");
+    let server = "[queue]\ndatabase = 'postgres://localhost/db?sslrootcert=keys/ca.pem'";
+    assert_refused(&project(&(grant("a", "keys", true) + server)), "replace the trusted certificates");
     for (file, expected) in [("plugins/b.wasm", "replace the plugin `"), ("jobq.toml", "replace the settings")] {
         let project = project(&grant("a", "data", true));
         fs::rename(project.path(file), project.path("data/real")).unwrap();

@@ -30,16 +30,19 @@ fn after_user(text: &str) -> Option<usize> {
     login.match_indices(':').find(|(colon, _)| Some(*colon) != scheme).map(|(colon, _)| colon + 1)
 }
 
-/// `password=…`, unless a table follows, as in the declaration of a secret.
+/// `password=…` or `"password": …`, unless a table follows, as in the declaration of a secret.
 fn after_keyword(text: &str) -> Option<usize> {
-    let has_keyword =
-        |before: &str| ["password", "passwd", "pass", "pwd"].iter().any(|word| before.trim_end().ends_with(word));
-    let starts = text.match_indices('=').filter(|(sign, _)| has_keyword(&text[..*sign]));
+    let has_keyword = |before: &str| {
+        let key = before.trim_end().trim_end_matches(['"', '\'']);
+        ["password", "passwd", "pass", "pwd"].iter().any(|word| key.ends_with(word))
+    };
+    let starts = text.match_indices(['=', ':']).filter(|(sign, _)| has_keyword(&text[..*sign]));
     starts.map(|(sign, _)| sign + 1).find(|start| !text[*start..].trim_start().starts_with('{'))
 }
 
 /// Any PostgreSQL URL, which may be truncated or percent-encoded.
 fn after_database_scheme(text: &str) -> Option<usize> {
     let scheme = text.find("postgres")?;
-    Some(scheme + text[scheme..].find("://")? + "://".len())
+    let end_of = |separator: &str| Some(scheme + text[scheme..].find(separator)? + separator.len());
+    ["://", "%3a%2f%2f"].into_iter().filter_map(end_of).min()
 }

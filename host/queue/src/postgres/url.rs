@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ffi::OsString;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -107,6 +107,11 @@ impl PostgresUrl {
         Ok(Self { shown, server: Arc::new(Server { config, tls, is_pooled }) })
     }
 
+    /// The file from `sslrootcert` or `PGSSLROOTCERT`, or `None` if the system's certificate authorities apply.
+    pub fn root_certificates(&self) -> Option<&Path> {
+        self.server.tls.roots.as_deref()
+    }
+
     /// Whether the URL points to a pooler in transaction mode.
     pub(super) fn is_pooled(&self) -> bool {
         self.server.is_pooled
@@ -136,16 +141,19 @@ impl Parts {
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
         let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
         let options = query.split('&').map(|option| (option, option.split_once('=').unwrap_or((option, ""))));
+        let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let has_password = |text: &str| decode(text).to_ascii_lowercase().contains("password=");
         // In each of these cases, part of a password could be taken for a name, and the server's errors repeat names.
         if user.contains(['/', '?', '='])
             || password.split_once('?').is_some_and(|(_, query)| query.contains('='))
             || (password.is_empty() && user.to_ascii_uppercase().contains("%3A"))
             || location.contains(['@', '='])
-            || options.clone().any(|(_, (_, value))| value.to_ascii_lowercase().contains("password="))
+            || decode(location).split_once('@').is_some_and(|(before, _)| at.is_empty() && before.contains(':'))
+            || has_password(location)
+            || options.clone().any(|(_, (_, value))| has_password(value))
         {
             return Err(PostgresUrlError::Syntax("the URL is ambiguous".to_owned()));
         }
-        let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         let (mut own, mut others) = (HashMap::new(), Vec::new());
         for (option, (name, value)) in options {
             let name = decode(name);

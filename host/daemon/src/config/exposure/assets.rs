@@ -9,7 +9,7 @@ use crate::config::keys::secrets::SecretSource;
 use crate::config::settings::Settings;
 
 /// Environment variables that name trusted certificate authorities.
-const TRUST_STORES: [&str; 3] = ["SSL_CERT_FILE", "SSL_CERT_DIR", "PGSSLROOTCERT"];
+const TRUST_STORES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Access {
@@ -37,7 +37,12 @@ pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset>
     let file = settings.file.as_deref().unwrap_or(Path::new("jobq.toml"));
     match &settings.queue.database {
         Database::File(database) => add("the database", database, Access::None, Some("queue.database")),
-        Database::Postgres(_) => add("the database credentials in", file, Access::None, Some("--config")),
+        Database::Postgres(url) => {
+            add("the database credentials in", file, Access::None, Some("--config"));
+            if let Some(roots) = url.root_certificates() {
+                add("the trusted certificates in", roots, Access::Read, Some("sslrootcert"));
+            }
+        }
     }
     add("the cache of compiled code", &settings.plugins.cache_dir, Access::None, Some("plugins.cache_dir"));
     if let Some(cache) = shared_cache {
