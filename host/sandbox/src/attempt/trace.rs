@@ -1,5 +1,6 @@
 //! The stack of a guest at the moment it trapped or was stopped, as text for its author.
 
+use std::io::{Cursor, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -130,7 +131,13 @@ impl Frame {
 fn readable(name: &str) -> String {
     let mangled = if name.len() > MAX_MANGLED { "" } else { name };
     match rustc_demangle::try_demangle(mangled) {
-        Ok(name) => on_one_line(&format!("{name:#}")),
+        Ok(name) => {
+            // Back references let a short name expand for minutes. A full buffer stops that with an error.
+            let mut start = Cursor::new([0; MAX_NAME]);
+            _ = write!(start, "{name:#}");
+            let text = start.get_ref()[..start.position() as usize].utf8_chunks().next();
+            on_one_line(text.map_or("", |text| text.valid()))
+        }
         Err(_) => on_one_line(&without_hashes(&name[..name.floor_char_boundary(MAX_MANGLED)])),
     }
 }
