@@ -87,6 +87,10 @@ impl Arena {
         Usage::of(&self.served).threads.saturating_sub(self.baseline.threads)
     }
 
+    pub(super) fn peak_mib(&self) -> usize {
+        Usage::of(&self.served).peak_mib
+    }
+
     pub(super) fn project(&self) -> &TestProject {
         &self.served.project
     }

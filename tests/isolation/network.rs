@@ -1,11 +1,12 @@
 //! Network grants in a daemon: its own address, secret headers and proxies.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 
 use serde_json::{Value, json};
 
+use super::arena::Arena;
 use crate::project::TestProject;
 use crate::server::client::Served;
 
@@ -82,4 +83,22 @@ fn secret_headers_reach_the_origin_but_not_the_guest() {
     assert!(head().contains("x-key: rotated"));
     let environment = result(&project, "env", &json!({}));
     assert!(!environment.contains("Authorization") && !(environment + &daemon.log()).contains("hunter2"));
+}
+
+#[test]
+fn padded_chunks_of_a_response_are_not_kept_in_memory() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let arena = Arena::start(&format!("http = ['{url}']"));
+    arena.install(&fs::read(jobq_harness::guest("http_send")).unwrap());
+    arena.enqueue([("hostile".to_owned(), json!({ "requests": [{ "url": url }] }))], "1h");
+    let mut stream = listener.accept().unwrap().0;
+    BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+    let before = arena.peak_mib();
+    stream.write_all(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n").unwrap();
+    let chunk = format!("1{}\r\nx\r\n", " ".repeat(4_000));
+    (0..8_000).for_each(|_| stream.write_all(chunk.as_bytes()).unwrap());
+    stream.write_all(b"0\r\n\r\n").unwrap();
+    assert!(arena.outcomes()[0].starts_with("completed"));
+    assert!(arena.peak_mib() < before + 16, "from {before} to {} MiB", arena.peak_mib());
 }

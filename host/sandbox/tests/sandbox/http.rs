@@ -20,7 +20,7 @@ use super::server::{ConnectionHandler, Server, head_of, ok, until_closed};
 use super::support::Run;
 
 /// A guest with this payload and these granted origins.
-fn requesting(payload: Value, grants: &[&str]) -> Run {
+pub(super) fn requesting(payload: Value, grants: &[&str]) -> Run {
     let mut run = Run::guest("http", &payload.to_string());
     run.grants.http = grants.iter().map(|grant| HttpGrant::parse(grant).expect("a grant")).collect();
     run

@@ -8,13 +8,14 @@ use http_body_util::{BodyExt, Full};
 use hyper::service::service_fn;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
 use serde_json::json;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use wasmtime_wasi_http::io::TokioIo;
 
+use super::http::requesting;
 use super::http_send::{response, responses, sending};
 use super::server::{Server, ok, request_of, until_closed};
 
@@ -195,16 +196,55 @@ async fn http2_is_used_where_the_server_has_it() {
 }
 
 #[test]
-async fn a_stream_that_times_out_leaves_its_connection_alone() {
-    let (server, requests) = http2().await;
+async fn a_request_that_times_out_closes_its_connection() {
+    let (mut server, requests) = http2().await;
     let origin = server.url("https");
     let never = json!({"url": format!("{origin}/never"), "timeout_ms": 100});
     let all = responses(&sending(json!([{"url": origin}, never, {"url": origin}]), &[&origin])).await;
     assert_eq!(all[1]["error"], "timed-out");
     assert!(all[0]["status"] == 200 && all[2]["status"] == 200, "{all:?}");
-    assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 3));
+    server.connection_is_closed().await;
+    assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (2, 3));
     let mut run = sending(json!([{"url": origin}]), &[&origin]);
     run.call.job_type = "other".to_owned();
     responses(&run).await;
-    assert_eq!(server.connections(), 2, "job types never share one");
+    assert_eq!(server.connections(), 3, "job types never share one");
+}
+
+/// An HTTP/2 frame (RFC 9113, section 4.1).
+fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+    let len = u32::try_from(payload.len()).unwrap().to_be_bytes();
+    [&len[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
+}
+
+/// The guest waits for the heads of two responses, so it doesn't read the first while the server floods it.
+#[test]
+async fn padding_between_the_frames_of_an_unread_response_ends_its_connection() {
+    const ROUNDS: usize = 10_000;
+    const HEADERS: u8 = 1;
+    let (acceptor, sent) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]), Arc::new(AtomicUsize::new(0)));
+    let (turn, counter) = (Arc::new(tokio::sync::Mutex::new(())), Arc::clone(&sent));
+    let server = Server::doing(move |stream, _| {
+        let (acceptor, turn, sent) = (acceptor.clone(), Arc::clone(&turn), Arc::clone(&counter));
+        async move {
+            let mut stream = acceptor.accept(stream).await.unwrap();
+            stream.write_all(&frame(4, 0, 0, &[])).await.unwrap();
+            stream.read_exact(&mut [0; 24]).await.unwrap();
+            let mut head = [0; 9];
+            while head[3] != HEADERS {
+                stream.read_exact(&mut head).await.unwrap();
+                stream.read_exact(&mut vec![0; usize::from(u16::from_be_bytes([head[1], head[2]]))]).await.unwrap();
+            }
+            let _turn = turn.lock().await;
+            if sent.load(Ordering::SeqCst) == 0 {
+                stream.write_all(&frame(HEADERS, 4, 1, &[0x88])).await.unwrap();
+                let round = [frame(0, 0, 1, b"x"), frame(99, 0, 0, &[0; 16_000])].concat();
+                while sent.fetch_add(1, Ordering::SeqCst) < ROUNDS && stream.write_all(&round).await.is_ok() {}
+            }
+        }
+    })
+    .await;
+    let origin = server.url("https");
+    requesting(json!({"url": origin, "together": 2}), &[&origin]).alone().await;
+    assert!((1..ROUNDS).contains(&sent.load(Ordering::SeqCst)), "{sent:?}");
 }

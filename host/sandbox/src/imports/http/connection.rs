@@ -1,31 +1,29 @@
-//! A connection to a server, HTTP/1.1 or HTTP/2, with the task that drives it.
+//! A connection to a server, HTTP/1.1 or HTTP/2, with the tasks that drive it.
+//!
+//! It carries one request at a time, even over HTTP/2, so that everything it buffers belongs to one attempt.
 
-use std::io;
 use std::net::IpAddr;
-use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use http::header::HOST;
 use http::{HeaderValue, Request, Response, Uri, Version};
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio_util::task::AbortOnDropHandle;
+use hyper::rt::Executor;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio_util::sync::{CancellationToken, DropGuard};
 use wasmtime_wasi_http::io::TokioIo;
 
 use super::errors::{MAX_HEAD, MAX_HEADERS};
+use super::metered::{Meter, Metered};
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
-/// Requests at once over one HTTP/2 connection.
-pub(super) const MAX_STREAMS: usize = 16;
+/// Bytes of an HTTP/2 response that are sent before the guest has read them.
+pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 
-/// Bytes of an HTTP/2 response that are sent before the guest has read them. The window of the connection has room for
-/// all its streams, so a response that isn't read doesn't stop the others.
-const STREAM_WINDOW: u32 = 512 << 10;
+/// h2 derives from this how many small frames may be buffered, so it is larger than the one stream needs.
+const CONNECTION_WINDOW: u32 = 8 << 20;
 
 /// How long a connection may take to become ready for the next request. It needs only to be scheduled.
 const READY: Duration = Duration::from_millis(50);
@@ -46,15 +44,14 @@ pub(super) struct Opened {
     pub(super) absolute: bool,
 }
 
-/// An open connection. It closes when it and its clones are dropped.
+/// An open connection. It closes when it is dropped.
 pub(super) struct Connection {
     sender: Sender,
     pub(super) address: Option<IpAddr>,
     absolute: bool,
     since: Instant,
-    /// Whether bytes were received since the last request.
-    received: Arc<AtomicBool>,
-    driver: Arc<AbortOnDropHandle<()>>,
+    pub(super) meter: Meter,
+    _tasks: DropGuard,
 }
 
 enum Sender {
@@ -74,25 +71,27 @@ pub(super) struct NoResponse {
 impl Connection {
     pub(super) async fn open(opened: Opened) -> Result<Self, hyper::Error> {
         let Opened { stream, address, http2, absolute } = opened;
-        let received = Arc::new(AtomicBool::new(false));
-        let io = TokioIo::new(Observed { stream, received: Arc::clone(&received) });
+        let (meter, tasks) = (Meter::default(), Tasks(CancellationToken::new()));
+        let _tasks = tasks.0.clone().drop_guard();
+        let io = TokioIo::new(Metered { stream, meter: meter.clone() });
         // A failure reaches the guest through the response or its body.
-        let (sender, driver) = if http2 {
-            let mut builder = http2::Builder::new(Tokio);
+        let sender = if http2 {
+            let mut builder = http2::Builder::new(tasks.clone());
             builder
                 .initial_stream_window_size(STREAM_WINDOW)
-                .initial_connection_window_size(STREAM_WINDOW * MAX_STREAMS as u32)
+                .initial_connection_window_size(CONNECTION_WINDOW)
                 .max_header_list_size(MAX_HEAD as u32);
             let (sender, connection) = builder.handshake(io).await?;
-            (Sender::Http2(sender), tokio::spawn(async move { _ = connection.await }))
+            tasks.execute(connection);
+            Sender::Http2(sender)
         } else {
             let mut builder = http1::Builder::new();
             builder.max_buf_size(MAX_HEAD).max_headers(MAX_HEADERS);
             let (sender, connection) = builder.handshake(io).await?;
-            (Sender::Http1(sender), tokio::spawn(async move { _ = connection.await }))
+            tasks.execute(connection);
+            Sender::Http1(sender)
         };
-        let driver = Arc::new(AbortOnDropHandle::new(driver));
-        Ok(Self { sender, address, absolute, since: Instant::now(), received, driver })
+        Ok(Self { sender, address, absolute, since: Instant::now(), meter, _tasks })
     }
 
     /// Sends a request to `origin` and waits for the head of the response.
@@ -102,15 +101,15 @@ impl Connection {
         origin: &Origin,
     ) -> Result<Response<Incoming>, Box<NoResponse>> {
         let request = self.fitted(request, origin);
-        self.received.store(false, Ordering::Release);
+        self.meter.start_request();
         let sent = match &mut self.sender {
             Sender::Http1(sender) => sender.try_send_request(request).await,
             Sender::Http2(sender) => sender.try_send_request(request).await,
         };
-        sent.map_err(|mut error| {
+        sent.inspect(|_| self.meter.drained()).map_err(|mut error| {
             let unsent = error.take_message();
-            // Over HTTP/2, other responses are received too.
-            let received = !self.is_http2() && self.received.load(Ordering::Acquire);
+            // Over HTTP/2, control frames are received too.
+            let received = !self.is_http2() && self.meter.has_received();
             Box::new(NoResponse { error: error.into_error(), unsent, received })
         })
     }
@@ -129,29 +128,6 @@ impl Connection {
             request.headers_mut().extend(host.ok().map(|host| (HOST, host)));
         }
         request
-    }
-
-    /// A second handle; only HTTP/2 carries several requests at once.
-    pub(super) fn shared(&self) -> Option<Self> {
-        let Sender::Http2(sender) = &self.sender else { return None };
-        Some(Self {
-            sender: Sender::Http2(sender.clone()),
-            address: self.address,
-            absolute: self.absolute,
-            since: self.since,
-            received: Arc::clone(&self.received),
-            driver: Arc::clone(&self.driver),
-        })
-    }
-
-    /// The same for all handles of a connection.
-    pub(super) fn id(&self) -> usize {
-        Arc::as_ptr(&self.driver).addr()
-    }
-
-    /// How many handles there are.
-    pub(super) fn handles(&self) -> usize {
-        Arc::strong_count(&self.driver)
     }
 
     const fn is_http2(&self) -> bool {
@@ -181,55 +157,12 @@ impl Connection {
     }
 }
 
-/// Runs the tasks of HTTP/2 connections.
-#[derive(Clone, Copy)]
-struct Tokio;
+/// Runs the tasks of one connection until it is dropped.
+#[derive(Clone)]
+struct Tasks(CancellationToken);
 
-impl<F: Future<Output: Send> + Send + 'static> hyper::rt::Executor<F> for Tokio {
+impl<F: Future<Output: Send> + Send + 'static> Executor<F> for Tasks {
     fn execute(&self, future: F) {
-        tokio::spawn(future);
-    }
-}
-
-/// A stream that records whether anything was received.
-struct Observed {
-    stream: Box<dyn Stream>,
-    received: Arc<AtomicBool>,
-}
-
-impl AsyncRead for Observed {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let before = buf.filled().len();
-        let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buf));
-        if buf.filled().len() > before {
-            self.received.store(true, Ordering::Release);
-        }
-        Poll::Ready(read)
-    }
-}
-
-impl AsyncWrite for Observed {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, buf)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bufs: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
+        tokio::spawn(self.0.clone().run_until_cancelled_owned(future));
     }
 }

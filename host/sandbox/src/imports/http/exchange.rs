@@ -84,7 +84,7 @@ async fn await_response(
     }
     let opened = connect(origin, policy, network, timeouts.connected).await?;
     let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, origin))?;
-    let mut lease = network.pool.adopt(key, connection);
+    let mut lease = network.pool.lease(key, connection);
     let response = head(&mut lease, request, origin, timeouts.first_byte).await?;
     Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, lease))
 }

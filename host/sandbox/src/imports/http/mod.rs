@@ -12,6 +12,7 @@ mod connect;
 mod connection;
 mod errors;
 mod exchange;
+mod metered;
 mod policy;
 pub(crate) mod pool;
 mod proxy;

@@ -13,7 +13,8 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
-use super::connection::{Connection, MAX_STREAMS, NoResponse};
+use super::connection::{Connection, NoResponse};
+use super::metered::Meter;
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
@@ -51,9 +52,7 @@ struct Kept {
 
 impl Kept {
     fn has_expired(&self) -> bool {
-        // A shared connection in use isn't idle.
-        let is_idle = self.connection.handles() == 1;
-        self.connection.is_closed() || (is_idle && self.idle_since.elapsed() > MAX_IDLE)
+        self.connection.is_closed() || self.idle_since.elapsed() > MAX_IDLE
     }
 }
 
@@ -65,42 +64,29 @@ impl Pool {
             if connection.address.is_none_or(&permitted) && connection.is_ready().await {
                 return Some(self.lease(key.clone(), connection));
             }
-            self.remove(connection.id());
         }
     }
 
-    /// A new connection that may be kept later.
-    pub(super) fn adopt(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
-        if let Some(shared) = connection.shared() {
-            self.keep(key.clone(), shared);
-        }
-        self.lease(key, connection)
-    }
-
-    fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
-        // Before the first request, nothing is left to send.
-        let body_sent = Arc::new(AtomicBool::new(true));
-        let retirement = Retirement { pool: Arc::clone(self), connection: connection.id(), body_sent };
-        Lease { retirement, connection, key }
+    /// Takes charge of a connection, which may be kept later.
+    pub(super) fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
+        Lease { pool: Arc::clone(self), connection, key, body_sent: Arc::default() }
     }
 
     /// The connection that was idle for the shortest time.
     fn pop(&self, key: &Key) -> Option<Connection> {
         let mut kept = self.kept.lock();
         kept.retain(|kept| !kept.has_expired());
-        let has_room = |kept: &Kept| kept.key == *key && kept.connection.handles() <= MAX_STREAMS;
-        let at = kept.iter().rposition(has_room)?;
-        Some(kept[at].connection.shared().unwrap_or_else(|| kept.remove(at).connection))
+        let at = kept.iter().rposition(|kept| kept.key == *key)?;
+        Some(kept.remove(at).connection)
     }
 
     fn keep(self: &Arc<Self>, key: Key, connection: Connection) {
         if connection.is_closed() || connection.age() > MAX_AGE {
-            self.remove(connection.id());
             return;
         }
         {
             let mut kept = self.kept.lock();
-            kept.retain(|kept| !kept.has_expired() && kept.connection.id() != connection.id());
+            kept.retain(|kept| !kept.has_expired());
             let of_key = kept.iter().filter(|kept| kept.key == key).count();
             // The one that was idle for the longest time makes room.
             if of_key >= MAX_PER_KEY {
@@ -113,10 +99,6 @@ impl Pool {
             kept.push(Kept { key, connection, idle_since: Instant::now() });
         }
         self.sweep_later();
-    }
-
-    fn remove(&self, connection: usize) {
-        self.kept.lock().retain(|kept| kept.connection.id() != connection);
     }
 
     /// Starts the task that closes connections that were idle for too long. It ends when there are none.
@@ -142,39 +124,29 @@ impl Pool {
     }
 }
 
-/// A connection in use. Unless it is returned, it closes, or, over HTTP/2, its stream does.
+/// A connection in use. It closes unless it is checked in.
 pub(super) struct Lease {
-    retirement: Retirement,
+    pool: Arc<Pool>,
     connection: Connection,
     key: Key,
+    /// Whether the whole body of the request has been sent.
+    body_sent: Arc<AtomicBool>,
 }
 
 impl Lease {
     pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<NoResponse>> {
-        self.retirement.body_sent = request.body().sent();
+        self.body_sent = request.body().sent();
         self.connection.send(request, &self.key.origin).await
+    }
+
+    pub(super) fn meter(&self) -> Meter {
+        self.connection.meter.clone()
     }
 
     /// Keeps the connection for the next request, now that the response has been read.
     pub(super) fn check_in(self) {
-        let Self { retirement, connection, key } = self;
-        if retirement.body_sent.load(Ordering::Acquire) {
-            retirement.pool.keep(key, connection);
-        }
-    }
-}
-
-/// Takes a connection out of the pool whose request was not sent completely: over HTTP/2, a task would go on sending it.
-struct Retirement {
-    pool: Arc<Pool>,
-    connection: usize,
-    body_sent: Arc<AtomicBool>,
-}
-
-impl Drop for Retirement {
-    fn drop(&mut self) {
-        if !self.body_sent.load(Ordering::Acquire) {
-            self.pool.remove(self.connection);
+        if self.body_sent.load(Ordering::Acquire) {
+            self.pool.keep(self.key, self.connection);
         }
     }
 }

@@ -11,6 +11,7 @@ use hyper::body::Incoming;
 use tokio::time::{Sleep, sleep};
 
 use super::errors::SendError;
+use super::metered::Meter;
 use super::policy::HttpPolicy;
 use super::pool::Lease;
 use crate::grants::origin::Origin;
@@ -22,6 +23,7 @@ pub(crate) struct ResponseBody {
     incoming: Incoming,
     origin: Origin,
     policy: Arc<HttpPolicy>,
+    meter: Meter,
     left: u64,
     pause: Duration,
     /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
@@ -37,8 +39,8 @@ impl ResponseBody {
         pause: Duration,
         used: (Lease, OpenConnection),
     ) -> Result<Self, SendError> {
-        let left = policy.max_response as u64;
-        let mut body = Self { incoming, origin, policy, left, pause, waiting: None, used: Some(used) };
+        let (meter, left) = (used.0.meter(), policy.max_response as u64);
+        let mut body = Self { incoming, origin, policy, meter, left, pause, waiting: None, used: Some(used) };
         if body.incoming.size_hint().lower() > left {
             return Err(body.too_large());
         }
@@ -68,6 +70,7 @@ impl Body for ResponseBody {
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, SendError>>> {
         let Poll::Ready(frame) = Pin::new(&mut self.incoming).poll_frame(cx) else {
+            self.meter.drained();
             let pause = self.pause;
             ready!(self.waiting.get_or_insert_with(|| Box::pin(sleep(pause))).as_mut().poll(cx));
             self.used = None;
@@ -85,8 +88,9 @@ impl Body for ResponseBody {
                 return Poll::Ready(Some(Err(SendError::hyper(&error, &self.origin))));
             }
         };
-        let len = frame.data_ref().map_or(0, |data| data.len() as u64);
-        let Some(left) = self.left.checked_sub(len) else { return Poll::Ready(Some(Err(self.too_large()))) };
+        let len = frame.data_ref().map_or(0, Bytes::len);
+        self.meter.consumed(len);
+        let Some(left) = self.left.checked_sub(len as u64) else { return Poll::Ready(Some(Err(self.too_large()))) };
         self.left = left;
         if self.incoming.is_end_stream() {
             self.end();
