@@ -3,6 +3,7 @@
 use super::Output;
 use crate::grants::DirGrant;
 use crate::grants::secrets::Secrets;
+use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH};
 
 /// Denials of one kind that are logged. The first ones matter: after an error, runtimes look for the sources of the traceback.
 const MAX_DENIALS: usize = 3;
@@ -25,6 +26,8 @@ pub(crate) struct Denials {
     read_only: Vec<(String, String)>,
     /// Paths of FIFOs, sockets and devices.
     special_files: Vec<String>,
+    /// Whether a path was too long or too deep.
+    has_long_path: bool,
     /// The errors the guest got for follow-up jobs that its type may not enqueue.
     follow_ups: Vec<String>,
 }
@@ -77,6 +80,11 @@ impl Denials {
         remember(&mut self.special_files, path);
     }
 
+    /// A path, or the target of a link, was too long or too deep.
+    pub(crate) fn deny_long_path(&mut self) {
+        self.has_long_path = true;
+    }
+
     /// A follow-up job was denied.
     pub(crate) fn deny_follow_up(&mut self, reason: &str) {
         remember(&mut self.follow_ups, reason.to_owned());
@@ -105,6 +113,12 @@ impl Denials {
         for path in &self.special_files {
             output.warn(format!(
                 "denied {path}: it is a FIFO, socket or device; only regular files and directories can be opened"
+            ));
+        }
+        if self.has_long_path {
+            output.warn(format!(
+                "denied a path that is too long: the fixed limits are 64 KiB and {MAX_DEPTH} levels, or \
+                 {MAX_LINK_DEPTH} levels for the target of a symbolic link"
             ));
         }
         let (modules, others): (Vec<_>, Vec<_>) =

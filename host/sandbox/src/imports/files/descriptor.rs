@@ -15,6 +15,7 @@ use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
 use super::gate::FileGate;
 use super::listing::Listing;
+use super::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, depth};
 use super::streams::{FileReader, FileWriter};
 use crate::grants::DirGrant;
 use crate::limits::write::Charge;
@@ -22,9 +23,6 @@ use crate::output::denials::Denials;
 
 /// The handle of the root. The table of handles never reaches it.
 const ROOT: u32 = u32::MAX;
-
-/// The maximum length of a path, in bytes.
-const MAX_PATH: usize = 64 << 10;
 
 /// The file system of one guest.
 pub(crate) struct Files<'a> {
@@ -49,11 +47,18 @@ impl Files<'_> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
 
-    /// Fails, and records a denial, if `fd` is the root: `path` is in no granted directory.
-    fn granted(&mut self, fd: &Fd, path: &str) -> FsResult<()> {
-        if path.len() > MAX_PATH {
+    /// Fails if `path` is too long, or has more than `max_depth` names.
+    fn check_size(&mut self, path: &str, max_depth: usize) -> FsResult<()> {
+        if path.len() > MAX_PATH || depth(path) > max_depth {
+            self.denials.deny_long_path();
             return Err(ErrorCode::NameTooLong.into());
         }
+        Ok(())
+    }
+
+    /// Fails, and records a denial, if `path` is too large or `fd` is the root, which is no granted directory.
+    fn granted(&mut self, fd: &Fd, path: &str) -> FsResult<()> {
+        self.check_size(path, MAX_DEPTH)?;
         if is_root(fd) {
             self.denials.deny_path(path);
             return Err(ErrorCode::NoEntry.into());
@@ -275,13 +280,16 @@ impl HostDescriptor for Files<'_> {
         self.granted(&fd, &old)?;
         self.granted(&new_fd, &new)?;
         let (rep, new_rep) = (fd.rep(), new_fd.rep());
+        // The new directory may grow, and the old one doesn't shrink.
+        let charge = self.gate.create().map_err(FsError::trap)?;
         let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
-        let renamed = self.noted(rep, &old, renamed);
+        let renamed = self.noted(rep, &old, settle(charge, renamed));
         self.noted(new_rep, &new, renamed)
     }
 
     async fn symlink_at(&mut self, fd: Fd, target: String, path: String) -> FsResult<()> {
         self.granted(&fd, &path)?;
+        self.check_size(&target, MAX_LINK_DEPTH)?;
         let rep = fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let linked = self.gate.threads.scope(self.inner.symlink_at(fd, target, path.clone())).await;

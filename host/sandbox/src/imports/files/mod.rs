@@ -3,4 +3,5 @@
 pub(crate) mod descriptor;
 pub(crate) mod gate;
 pub(super) mod listing;
+pub(crate) mod path;
 mod streams;

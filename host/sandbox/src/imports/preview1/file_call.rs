@@ -5,10 +5,8 @@ use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
 use wiggle::{GuestMemory, GuestPtr};
 
 use crate::attempt::state::Host;
+use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, depth};
 use crate::limits::write::{Charge, WriteRefused};
-
-/// The combined length of the paths in one call, in bytes. They are copied into host memory.
-const MAX_PATHS: u32 = 64 << 10;
 
 /// The number of leading empty buffers at which a read or write fails. This is `IOV_MAX` on Linux.
 const MAX_BUFFERS: u32 = 1024;
@@ -19,8 +17,12 @@ pub(super) enum Effect {
     None,
     /// Modifies or removes a directory entry.
     Change,
-    /// Adds a directory entry.
+    /// Adds a directory entry. A rename does too, because the old directory doesn't shrink.
     Create,
+    /// Adds a symbolic link.
+    Symlink {
+        target: GuestPtr<str>,
+    },
     Open {
         follow: Lookupflags,
         how: Oflags,
@@ -66,7 +68,7 @@ impl Effect {
             Self::Open { how, rights, .. } => {
                 how.intersects(Oflags::CREAT | Oflags::TRUNC) || rights.contains(Rights::FD_WRITE)
             }
-            effect => matches!(effect, Self::Change | Self::Create),
+            effect => matches!(effect, Self::Change | Self::Create | Self::Symlink { .. }),
         }
     }
 }
@@ -84,12 +86,17 @@ impl From<(u32, u32, u32)> for Path {
     }
 }
 
-impl Path {
-    fn to_string_lossy(self, memory: &GuestMemory<'_>) -> String {
-        memory
-            .as_cow(self.text.as_bytes())
-            .map_or_else(|_| String::new(), |bytes| String::from_utf8_lossy(&bytes).into_owned())
+fn read_lossy(memory: &GuestMemory<'_>, text: GuestPtr<str>) -> String {
+    memory.as_cow(text.as_bytes()).map_or_else(|_| String::new(), |bytes| String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Fails if `path` is too long, or has more than `max_depth` names.
+fn check_size(host: &mut Host, memory: &GuestMemory<'_>, path: GuestPtr<str>, max_depth: usize) -> Result<(), Error> {
+    if path.len() as usize > MAX_PATH || depth(&read_lossy(memory, path)) > max_depth {
+        host.denials.deny_long_path();
+        return Err(Errno::Nametoolong.into());
     }
+    Ok(())
 }
 
 /// A call in progress.
@@ -108,12 +115,13 @@ impl<'a> FileCall<'a> {
 
     /// Returns an errno or a trap if the call must not be made.
     pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
+        if let Effect::Symlink { target } = self.effect {
+            check_size(host, memory, target, MAX_LINK_DEPTH)?;
+        }
         for path in self.paths {
-            if path.text.len() > MAX_PATHS {
-                return Err(Errno::Nametoolong.into());
-            }
+            check_size(host, memory, path.text, MAX_DEPTH)?;
             if host.denials.is_root(path.dir) {
-                host.denials.deny_path(&path.to_string_lossy(memory));
+                host.denials.deny_path(&read_lossy(memory, path.text));
                 return Err(Errno::Noent.into());
             }
             if let Effect::Open { follow, .. } = self.effect {
@@ -121,14 +129,14 @@ impl<'a> FileCall<'a> {
             }
         }
         self.charge = self.charge(host, memory)?;
-        let max_copy = if self.paths.is_empty() { host.limits.memory } else { MAX_PATHS as usize };
+        let max_copy = if self.paths.is_empty() { host.limits.memory } else { MAX_PATH };
         host.preview1().set_hostcall_fuel(max_copy);
         Ok(())
     }
 
     fn charge(&self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<Option<Charge>, Error> {
         let charge = match self.effect {
-            Effect::Create => host.files.create(),
+            Effect::Create | Effect::Symlink { .. } => host.files.create(),
             Effect::Open { how, .. } if how.contains(Oflags::CREAT) && self.size.is_none() => host.files.create(),
             Effect::Resize { fd, size } => host.files.meter(fd).map(|meter| meter.resize(size)).transpose(),
             Effect::Read { buffers, count } => return first_buffer_len(memory, buffers, count).map(|_| None),
@@ -145,10 +153,12 @@ impl<'a> FileCall<'a> {
 
     pub(super) fn end(self, host: &mut Host, memory: &mut GuestMemory<'_>, errno: i32) -> wasmtime::Result<()> {
         if errno == Errno::Perm as i32 && self.effect.needs_write_access() {
-            self.paths.iter().for_each(|path| host.denials.deny_change(path.dir, &path.to_string_lossy(memory)));
+            self.paths.iter().for_each(|path| host.denials.deny_change(path.dir, &read_lossy(memory, path.text)));
         }
         match self.effect {
-            Effect::Create | Effect::Open { .. } if errno != 0 => self.charge.into_iter().for_each(Charge::refund),
+            Effect::Create | Effect::Symlink { .. } | Effect::Open { .. } if errno != 0 => {
+                self.charge.into_iter().for_each(Charge::refund)
+            }
             _ if errno != 0 => {}
             Effect::Open { how, out, .. } => {
                 let size = self.size.filter(|_| !how.contains(Oflags::TRUNC));
@@ -182,12 +192,12 @@ async fn size_before_open(
     path: Path,
     follow: Lookupflags,
 ) -> Result<Option<u64>, Error> {
-    host.preview1().set_hostcall_fuel(MAX_PATHS as usize);
+    host.preview1().set_hostcall_fuel(MAX_PATH);
     let Ok(stat) = host.preview1().path_filestat_get(memory, path.dir.into(), follow, path.text).await else {
         return Ok(None);
     };
     if !matches!(stat.filetype, Filetype::RegularFile | Filetype::Directory | Filetype::SymbolicLink) {
-        host.denials.deny_special_file(&path.to_string_lossy(memory));
+        host.denials.deny_special_file(&read_lossy(memory, path.text));
         return Err(Errno::Perm.into());
     }
     Ok(Some(stat.size))

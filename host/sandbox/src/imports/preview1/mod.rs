@@ -107,8 +107,9 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
         path_readlink(dir: u32, path: u32, len: u32, buffer: u32, size: u32, out: u32) => Effect::None, (dir, path, len);
         path_remove_directory(dir: u32, path: u32, len: u32) => Effect::Change, (dir, path, len);
         path_rename(old_dir: u32, old: u32, old_len: u32, dir: u32, path: u32, len: u32)
-            => Effect::Change, (old_dir, old, old_len), (dir, path, len);
-        path_symlink(target: u32, size: u32, dir: u32, path: u32, len: u32) => Effect::Create, (dir, path, len);
+            => Effect::Create, (old_dir, old, old_len), (dir, path, len);
+        path_symlink(target: u32, size: u32, dir: u32, path: u32, len: u32)
+            => Effect::Symlink { target: GuestPtr::new((target, size)) }, (dir, path, len);
         path_unlink_file(dir: u32, path: u32, len: u32) => Effect::Change, (dir, path, len);
     }
     Ok(linker)
