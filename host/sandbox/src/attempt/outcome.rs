@@ -15,8 +15,12 @@ use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
 use crate::grants::secrets::Secrets;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::limits::write::WriteRefused;
-use crate::limits::{Limits, host_shortage};
+use crate::limits::{Limits, MAX_COMPONENT_HANDLES, host_shortage};
 use crate::output::{Output, Stdout};
+
+// wasmtime has no public error types for these limits.
+const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
+const TOO_MUCH_DATA: &str = "too much data is being copied";
 
 /// The report on one attempt.
 #[derive(Clone, Debug, PartialEq)]
@@ -135,6 +139,8 @@ pub(crate) struct EndedAttempt<'a> {
     pub(crate) limits: &'a Limits,
     /// The number of handles that the guest could hold.
     pub(crate) handles: usize,
+    /// The bytes that one call could copy into the host.
+    pub(crate) max_copy: usize,
     pub(crate) memory: &'a Memory,
     pub(crate) output: &'a Output,
     /// The stack at the moment it ended, one line a frame.
@@ -242,6 +248,17 @@ impl EndedAttempt<'_> {
                 "it reached the fixed limit of {} open handles; close files, streams and timers after use{frames}",
                 self.handles
             )))
+        } else if cause.to_string().contains(TOO_MANY_HANDLES) {
+            Some(GuestOutcome::Trapped(format!(
+                "it reached the fixed limit of {MAX_COMPONENT_HANDLES} open handles and borrows of them; drop \
+                 resources after use, and poll fewer at once{frames}"
+            )))
+        } else if error.is::<WasmBacktrace>() && cause.to_string().contains(TOO_MUCH_DATA) {
+            Some(GuestOutcome::Trapped(format!(
+                "it passed more than {} to the host in one call; split the data, or raise `memory` and \
+                 `max_response`{frames}",
+                ByteSize::b(self.max_copy as u64)
+            )))
         } else {
             None
         }
@@ -279,7 +296,7 @@ impl EndedAttempt<'_> {
         if let Some(&error) = error.downcast_ref::<Utf8Error>() {
             return Some(not_utf8("the return value of the handler", error));
         }
-        let too_large = error.root_cause().to_string().contains("too much data is being copied");
+        let too_large = error.root_cause().to_string().contains(TOO_MUCH_DATA);
         too_large.then(|| {
             let limit = ByteSize::b(self.limits.max_result as u64);
             GuestOutcome::failed(format!(

@@ -17,7 +17,7 @@ use crate::grants::{DirGrant, Grants};
 use crate::imports::files::gate::FileGate;
 use crate::imports::http::max_request;
 use crate::imports::preview1;
-use crate::limits::{Limits, Metering};
+use crate::limits::{Limits, MAX_COMPONENT_HANDLES, Metering};
 use crate::load::plugin::Plugin;
 use crate::output::Output;
 use crate::services::follow_ups::FollowUpGate;
@@ -126,6 +126,7 @@ fn store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
     let mut store = Store::new(plugin.engine(), host);
     store.limiter(|host| &mut host.memory);
     store.set_hostcall_fuel(max_copy(plugin, limits));
+    store.set_max_component_handles(MAX_COMPONENT_HANDLES);
     if plugin.metering() == Metering::Fuel {
         // Only fails on an engine that counts no fuel; the guest would then end at once as out of fuel.
         _ = store.set_fuel(limits.fuel.unwrap_or(u64::MAX));
@@ -159,8 +160,9 @@ fn report(
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
     let host = store.data();
     let output = &host.output;
+    let (kind, max_copy) = (plugin.kind(), store.hostcall_fuel());
     let outcome =
-        EndedAttempt { kind: plugin.kind(), limits, handles, memory: &host.memory, output, frames }.outcome(result);
+        EndedAttempt { kind, limits, handles, max_copy, memory: &host.memory, output, frames }.outcome(result);
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
     if matches!(outcome, GuestOutcome::TimedOut(_)) {

@@ -10,7 +10,7 @@ use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel,
 
 /// The version of [`componentize`](crate::componentize) and [`instrument`](crate::instrument). Compiled code is cached by the
 /// digest of the original file, so increment this when their output changes.
-const COMPONENTIZE: u32 = 5;
+const COMPONENTIZE: u32 = 6;
 
 /// What code is compiled for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

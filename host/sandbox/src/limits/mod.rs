@@ -11,9 +11,13 @@ use std::time::Duration;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use self::disk::DiskReserve;
+use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
 
 /// Handles that one guest may hold at most; no ordinary guest needs more.
 const MAX_HANDLES: usize = 1_000;
+
+/// Live handles of a component, including its own resources and the borrows of a call, such as the items of a poll list.
+pub(crate) const MAX_COMPONENT_HANDLES: usize = 4 * MAX_HANDLES;
 
 /// Handles that a guest gets at least; a language runtime opens about a dozen at its start.
 const MIN_HANDLES: usize = 64;
@@ -47,7 +51,7 @@ pub struct Limits {
     pub max_response: usize,
     /// Bytes that the TCP connections of the attempt may transfer together, in both directions. Default 1 GiB.
     pub max_transfer: usize,
-    /// Bytes that the attempt may write to files. Each new file, directory or link counts as 4 KiB. Default 1 GiB.
+    /// Bytes that the attempt may write to files. Each new or renamed file, directory or link counts as 4 KiB. Default 1 GiB.
     pub max_write: usize,
     /// The space that writes must leave free on the file systems of the writable grants.
     pub disk_reserve: DiskReserve,
@@ -85,7 +89,7 @@ impl Default for Limits {
 /// so this raises the soft limit as far as the system allows and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let wanted = u64::from(guests) * MAX_HANDLES as u64 + RESERVED_FDS;
+    let wanted = u64::from(guests) * (MAX_HANDLES + MAX_LOOKUP_DESCRIPTORS) as u64 + RESERVED_FDS;
     let Some(now) = current.filter(|&now| now < wanted) else { return MAX_HANDLES };
     let raised = maximum.map_or(wanted, |maximum| wanted.min(maximum));
     let available = match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {

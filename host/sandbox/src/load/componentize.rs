@@ -8,12 +8,16 @@ use std::borrow::Cow;
 use wasi_preview1_component_adapter_provider::{
     WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_COMMAND_ADAPTER, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER,
 };
-use wasmparser::{Encoding, Parser, Payload};
+use wasmparser::{Encoding, Payload};
 use wit_component::ComponentEncoder;
 
 use super::core_program;
 use super::core_program::START;
 use super::error::LoadError;
+use super::sections::{sections, unreadable};
+
+/// The maximum number of imports of a core module. They are indexed in this process, before the module is validated.
+const MAX_IMPORTS: usize = 10_000;
 
 /// Characters of a text file, or bytes of any other, that an error message shows.
 const SHOWN: usize = 16;
@@ -73,15 +77,19 @@ enum Form {
 
 /// Parses the whole file once, so that a truncated file is detected before anything is compiled.
 fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
-    let mut other_host = None;
+    let (mut other_host, mut imported) = (None, 0);
     let (mut is_component, mut has_world, mut has_start) = (false, false, false);
-    for (position, payload) in Parser::new(0).parse_all(wasm).enumerate() {
-        match payload.map_err(unreadable)? {
+    for (position, payload) in sections(wasm).enumerate() {
+        match payload? {
             Payload::Version { encoding, .. } if position == 0 => is_component = encoding == Encoding::Component,
             Payload::CustomSection(section) => has_world |= section.name().starts_with("component-type"),
             Payload::ImportSection(imports) if !is_component => {
                 for import in imports.into_imports() {
                     other_host = other_host.or(other_host_error(import.map_err(unreadable)?.module));
+                    imported += 1;
+                    if imported > MAX_IMPORTS {
+                        return Err(LoadError::TooLarge(format!("it has more than {MAX_IMPORTS} imports")));
+                    }
                 }
             }
             Payload::ExportSection(exports) if !is_component => {
@@ -128,14 +136,6 @@ fn adapt(module: &[u8], adapter: &[u8]) -> Result<Vec<u8>, LoadError> {
         .and_then(|encoder| encoder.adapter(WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, adapter))
         .and_then(|mut encoder| encoder.encode())
         .map_err(|error| LoadError::Encode(format!("{error:#}")))
-}
-
-fn unreadable(error: wasmparser::BinaryReaderError) -> LoadError {
-    if error.message().starts_with("unexpected end") {
-        LoadError::Truncated
-    } else {
-        LoadError::Invalid(error.to_string())
-    }
 }
 
 /// The error for a file that isn't WebAssembly: what it is instead.

@@ -154,7 +154,7 @@ pub enum LoadError {
         /// The largest memory limit of any job type.
         limit: u64,
     },
-    /// It has more memories, tables or instances than a guest may have.
+    /// It has more imports, memories, tables or instances than a guest may have.
     #[error("it is larger than a guest may be: {0}")]
     TooLarge(String),
     /// The engine can't be created.

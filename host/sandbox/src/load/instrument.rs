@@ -8,6 +8,7 @@ use wasm_encoder::Encode;
 use wasmparser::{FunctionBody, Operator, Parser, Payload};
 use wasmtime::Result;
 
+use super::instances::Instances;
 use super::overhead::{PassiveElements, has_huge_name};
 
 /// The number of instructions that may run after a call returns before the epoch is checked.
@@ -22,11 +23,12 @@ const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 ///
 /// Fails if `wasm` is malformed, or if its instances would need too much host memory.
 pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
-    let mut output = Nested::default();
+    let (mut output, mut instances) = (Nested::default(), Instances::default());
     let (mut remaining_bodies, mut passive_elements) = (0, PassiveElements::default());
     for payload in Parser::new(0).parse_all(wasm) {
         let payload = payload?;
         passive_elements.count(&payload)?;
+        instances.count(&payload)?;
         match (&payload, payload.as_section()) {
             (Payload::CustomSection(section), _) if has_huge_name(section) => {}
             (Payload::Version { range, .. }, _) => output.current.extend(&wasm[range.clone()]),

@@ -2,7 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use wasmparser::{BinaryReader, Encoding, Parser, Payload, ProducersSectionReader};
+use wasmparser::{BinaryReader, Encoding, Payload, ProducersSectionReader};
+
+use super::sections::sections;
+
+/// The maximum number of tools that are listed.
+const MAX_TOOLS: usize = 100;
 
 /// The form of a WebAssembly file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +34,7 @@ pub struct Tool {
 pub struct Metadata {
     /// Component or core module.
     pub form: Form,
-    /// The tools that produced it, each once.
+    /// The tools that produced it, up to 100.
     pub tools: BTreeSet<Tool>,
     /// Whether stack frames show function names.
     pub has_names: bool,
@@ -41,13 +46,13 @@ impl Metadata {
     /// Reads a file as far as it is valid WebAssembly; `None` if it isn't WebAssembly at all.
     pub fn of(wasm: &[u8]) -> Option<Self> {
         let mut found = Self { form: Form::CoreModule, tools: BTreeSet::new(), has_names: false, has_lines: false };
-        for (position, payload) in Parser::new(0).parse_all(wasm).enumerate() {
+        for (position, payload) in sections(wasm).enumerate() {
             match payload {
                 Ok(Payload::Version { encoding: Encoding::Component, .. }) if position == 0 => {
                     found.form = Form::Component;
                 }
                 Ok(Payload::CustomSection(section)) => match section.name() {
-                    "producers" => found.tools.extend(tools(section.data()).unwrap_or_default()),
+                    "producers" => _ = add_tools(section.data(), &mut found.tools),
                     "name" => found.has_names = true,
                     ".debug_line" => found.has_lines = true,
                     _ => {}
@@ -61,15 +66,15 @@ impl Metadata {
     }
 }
 
-fn tools(section: &[u8]) -> wasmparser::Result<Vec<Tool>> {
-    let mut tools = Vec::new();
+/// Adds the tools in a `producers` section, as far as it is valid.
+fn add_tools(section: &[u8], tools: &mut BTreeSet<Tool>) -> wasmparser::Result<()> {
     for field in ProducersSectionReader::new(BinaryReader::new(section, 0))? {
         let field = field?;
-        for value in field.values {
+        for value in field.values.into_iter().take(MAX_TOOLS - tools.len()) {
             let value = value?;
             let (role, name, version) = (field.name.to_owned(), value.name.to_owned(), value.version.to_owned());
-            tools.push(Tool { role, name, version });
+            tools.insert(Tool { role, name, version });
         }
     }
-    Ok(tools)
+    Ok(())
 }

@@ -3,8 +3,10 @@
 pub(crate) mod componentize;
 pub(crate) mod core_program;
 pub(crate) mod error;
+mod instances;
 pub(crate) mod instrument;
 pub(crate) mod link;
 pub(crate) mod metadata;
 mod overhead;
 pub(crate) mod plugin;
+mod sections;

@@ -83,7 +83,7 @@ async fn a_line_over_the_copy_limit_is_a_descriptive_trap() {
     );
     let (report, _) = run.beside_a_neighbour().await;
     let GuestOutcome::Trapped(text) = &report.outcome else { panic!("{report:?}") };
-    assert!(text.contains("too much data is being copied"), "{text}");
+    assert!(text.contains("to the host in one call"), "{text}");
 }
 
 #[test]

@@ -1,0 +1,113 @@
+//! Limits the component instances that a plugin creates. Each has a handle table outside the memory limit.
+//!
+//! wasmtime limits only core instances, and a few nested definitions can multiply into thousands of component instances.
+
+use wasmparser::{ComponentAlias, ComponentExternalKind, ComponentInstance, ComponentOuterAliasKind};
+use wasmparser::{ComponentTypeRef, Payload};
+use wasmtime::Result;
+
+/// The maximum number of component instances. A plugin usually has two, and two more for each composed component.
+const MAX_INSTANCES: usize = 64;
+
+/// Follows the definitions that are being parsed, outermost first.
+#[derive(Default)]
+pub(super) struct Instances(Vec<Definition>);
+
+/// A component or a core module.
+#[derive(Default)]
+struct Definition {
+    is_component: bool,
+    /// The instances that instantiating it creates, excluding its own.
+    nested: usize,
+    /// The instances that each component in its index space would create, or `None` if it is defined elsewhere.
+    components: Vec<Option<usize>>,
+}
+
+impl Instances {
+    /// Counts the instances in `payload`. Fails if there are too many, or if their number is unknown.
+    pub(super) fn count(&mut self, payload: &Payload<'_>) -> Result<()> {
+        match payload {
+            Payload::Version { encoding, .. } => {
+                let is_component = *encoding == wasmparser::Encoding::Component;
+                self.0.push(Definition { is_component, ..Definition::default() });
+            }
+            Payload::End(_) => {
+                if let (Some(ended), Some(parent)) = (self.0.pop(), self.0.last_mut()) {
+                    parent.components.extend(ended.is_component.then_some(Some(ended.nested + 1)));
+                }
+            }
+            _ => return self.0.last_mut().map_or(Ok(()), |current| current.add(payload)),
+        }
+        Ok(())
+    }
+}
+
+impl Definition {
+    fn add(&mut self, payload: &Payload<'_>) -> Result<()> {
+        match payload {
+            Payload::ComponentInstanceSection(instances) => {
+                for instance in instances.clone() {
+                    if let ComponentInstance::Instantiate { component_index, .. } = instance? {
+                        self.instantiate(component_index)?;
+                    }
+                }
+            }
+            Payload::ComponentImportSection(imports) => {
+                for import in imports.clone() {
+                    self.add_foreign(matches!(import?.ty, ComponentTypeRef::Component(_)));
+                }
+            }
+            Payload::ComponentExportSection(exports) => {
+                for export in exports.clone() {
+                    self.add_foreign(export?.kind == ComponentExternalKind::Component);
+                }
+            }
+            Payload::ComponentAliasSection(aliases) => {
+                for alias in aliases.clone() {
+                    self.add_foreign(matches!(
+                        alias?,
+                        ComponentAlias::InstanceExport { kind: ComponentExternalKind::Component, .. }
+                            | ComponentAlias::Outer { kind: ComponentOuterAliasKind::Component, .. }
+                    ));
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn add_foreign(&mut self, is_component: bool) {
+        self.components.extend(is_component.then_some(None));
+    }
+
+    fn instantiate(&mut self, index: u32) -> Result<()> {
+        let Some(Some(instances)) = self.components.get(index as usize) else {
+            wasmtime::bail!("it instantiates an imported or aliased component; nest the component where it is used");
+        };
+        self.nested += instances;
+        wasmtime::ensure!(self.nested < MAX_INSTANCES, "it has more than {MAX_INSTANCES} component instances");
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::instrument;
+
+    #[test]
+    fn nested_instances_multiply_and_foreign_components_are_refused() {
+        let instances = |count| "(instance (instantiate $c))".repeat(count);
+        let nested = |inner, outer| format!("(component $c (component $c) {}) {}", instances(inner), instances(outer));
+        for (fields, error) in [
+            (format!("(core module) {}", nested(8, 7)), None),
+            (nested(7, 8), Some("more than 64")),
+            (format!(r#"(import "other" (component)) {}"#, nested(7, 8)), Some("more than 64")),
+            (format!("(component $c) (component {})", instances(1)), Some("aliased")),
+        ] {
+            let result = instrument(&wat::parse_str(format!("(component {fields})")).unwrap());
+            let message = result.err().map(|error| error.to_string());
+            assert_eq!(message.is_some(), error.is_some(), "{fields}: {message:?}");
+            assert!(message.unwrap_or_default().contains(error.unwrap_or_default()), "{fields}");
+        }
+    }
+}
