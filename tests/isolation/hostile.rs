@@ -14,6 +14,7 @@ const MEMORY: [&str; 2] = ["out_of_memory:", "`memory`"];
 const MAX_WRITE: [&str; 2] = ["failed:", "`max_write`"];
 const HANDLES: [&str; 2] = ["trapped:", "open handles"];
 const SPECIAL_FILE: [&str; 2] = ["completed:", "it is a FIFO, socket or device"];
+const LONG_PATH: [&str; 2] = ["completed:", "a path that is too long"];
 const HARMLESS: [&str; 2] = ["completed:", ""];
 
 fn launch(arena: &Arena, timeout: &str) {
@@ -89,6 +90,27 @@ fn repeated_line_table() -> String {
     let sections = [("abbrev", &b"\x01\x11\0\x10\x17\0\0\0"[..]), ("line", &lines), ("info", &units)];
     let escaped = |bytes: &[u8]| bytes.iter().map(|byte| format!("\\{byte:02x}")).collect::<String>();
     sections.map(|(name, bytes)| format!(r#"(@custom ".debug_{name}" "{}")"#, escaped(bytes))).concat()
+}
+
+/// A mangled Rust name of 1.5 KB. Each of its tuples refers eight times to the one before, and the first to a long path.
+fn exponential_name() -> String {
+    let digit = |value: usize| char::from(b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"[value]);
+    let (mut name, mut previous) = (format!("IC1a{}C0{}", "Nv".repeat(440), "0".repeat(440)), 4);
+    for _ in 0..7 {
+        let reference = format!("B{}{}_", digit((previous - 1) / 62), digit((previous - 1) % 62));
+        previous = name.len();
+        name += &format!("T{}E", reference.repeat(8));
+    }
+    format!("_R{name}E")
+}
+
+/// `depth` components, each inside the one before.
+fn nested_components(depth: usize) -> Vec<u8> {
+    const HEADER: &[u8] = b"\0asm\x0d\0\x01\0";
+    (0..depth).fold(HEADER.to_vec(), |inner, _| {
+        let size = [0, 7, 14].map(|shift| (inner.len() >> shift) as u8 | 0x80);
+        [HEADER, &[4], &size, &[0], &inner].concat()
+    })
 }
 
 macro_rules! attacks {
@@ -182,13 +204,13 @@ attacks! {
     oversized_stream_write: ends(["trapped:", "`check-write`"], &handler("", "
         (call $descriptor.append-via-stream (call $open ['file']) [0])
         (call $output-stream.write [*4] [0x100000] [0x80000] [0])"));
-    overlapping_list_items: ends(["trapped:", "too much data"], &handler("", "
+    overlapping_list_items: ends(["trapped:", "in one call; split the data"], &handler("", "
         (loop
             (i64.store offset=0x900000 [a] [0x0080000000100000L])
             (br_if 0 (i32.lt_u (local.tee $a (i32.add [a] [8])) [8000])))
         (call $fields.set (call $fields.constructor) ['x'] [0x900000] [1000] [0])"));
     huge_random_request: ends(["trapped:", "fixed limit"], &handler("", "(call $random.get-random-bytes [-1L] [0])"));
-    huge_path: ends(HARMLESS, &program("", &returns("(call $path_unlink_file [3] [0x100000] [0x800000])", 37)));
+    huge_path: ends(LONG_PATH, &program("", &returns("(call $path_unlink_file [3] [0x100000] [0x800000])", 37)));
     repeated_line_tables: ends(["trapped:", "unreachable"], &program(&repeated_line_table(), "unreachable"));
     follow_up_flood: is_preempted(&handler("", &forever(
         "",
@@ -207,6 +229,20 @@ attacks! {
     preview1_fifo: ends(SPECIAL_FILE, &program("", "(call $path_open [3] [0] ['fifo'] [0] [64L] [0L] [0] [0])"));
     link_to_fifo: ends(SPECIAL_FILE, &program("", "(call $path_open [3] [1] ['link'] [0] [2L] [0L] [0] [0])"));
     unix_socket: ends(SPECIAL_FILE, &handler("", "(call $open ['sock'])"));
+    deep_path: ends(LONG_PATH, &handler("", &format!("(call $open ['{}x'])", "a/".repeat(128))));
+    deep_link: ends(LONG_PATH, &handler("", &format!(
+        "(call $descriptor.symlink-at (call $dir) ['{}x'] ['deep'] [0])",
+        "a/".repeat(20)
+    )));
+    preview1_deep_path: ends(LONG_PATH, &program("", &format!("(call $open ['{}x'])", "a/".repeat(128))));
+    preview1_deep_link:
+        ends(LONG_PATH, &program("", &format!("(call $path_symlink ['{}x'] [3] ['deep'])", "a/".repeat(20))));
+    long_poll_list: ends(HANDLES, &handler("", "
+        (local.set $b (call $monotonic-clock.subscribe-duration [0L]))
+        (loop
+            (i32.store offset=0x900000 [a] [b])
+            (br_if 0 (i32.lt_u (local.tee $a (i32.add [a] [4])) [20000])))
+        (call $poll.poll [0x900000] [5000] [0])"));
     polled_files: is_preempted(&program("", &forever(
         "(local.set $b (call $open ['file']))
          (loop
@@ -241,6 +277,11 @@ attacks! {
         "(local.set $a (call $dir))",
         "(call $descriptor.symlink-at [a] ['x'] (call $name) [0])",
     )));
+    renames: ends(MAX_WRITE, &handler("", &forever(
+        "(local.set $a (call $dir))",
+        "(call $descriptor.rename-at [a] ['file'] [a] ['file'] [0])",
+    )));
+    preview1_renames: ends(MAX_WRITE, &program("", &forever("", "(call $path_rename [3] ['file'] [3] ['file'])")));
     preview1_writes: ends(MAX_WRITE, &program("", &forever(
         "(local.set $a (call $open ['file']))",
         "(call $fd_write [a] (call $buffer [0x10000]) [0])",
@@ -270,6 +311,19 @@ attacks! {
     long_export_names: is_refused("and more", &wat::parse_str(format!(
         "(component (type (list u8)) {})",
         (0..20).map(|n| format!(r#"(export "{}{n}" (type 0))"#, "a".repeat(5_000))).collect::<String>()
+    )).unwrap());
+    exponential_function_name: ends(["trapped:", "at a::<"], &program(
+        &format!(r#"(func $f (@name "{}") (call $f))"#, exponential_name()),
+        "(call $f)",
+    ));
+    deeply_nested_components: is_refused("modules and components", &nested_components(2_000));
+    many_imports: is_refused("10000 imports", &wat::parse_str(format!(
+        r#"(module {} (func (export "_start")))"#,
+        r#"(import "" "" (func))"#.repeat(10_001)
+    )).unwrap());
+    many_component_instances: is_refused("component instances", &wat::parse_str(format!(
+        "(component (component $c) {})",
+        "(instance (instantiate $c))".repeat(900)
     )).unwrap());
     long_function_name: ends(["trapped:", "<wasm function"], &program(
         &format!(r#"(func $f (@name "{}") (call $f))"#, "a".repeat(1 << 20)),
