@@ -3,12 +3,15 @@
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use http_body_util::{BodyExt, Full};
 use hyper::service::service_fn;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::mpsc::unbounded_channel;
+use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
@@ -219,7 +222,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 
 /// The guest waits for the heads of two responses, so it doesn't read the first while the server floods it.
 #[test]
-async fn padding_between_the_frames_of_an_unread_response_ends_its_connection() {
+async fn a_server_cannot_fill_memory_with_padding_around_an_unread_response() {
     const ROUNDS: usize = 10_000;
     const HEADERS: u8 = 1;
     let (acceptor, sent) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]), Arc::new(AtomicUsize::new(0)));
@@ -239,7 +242,11 @@ async fn padding_between_the_frames_of_an_unread_response_ends_its_connection() 
             if sent.load(Ordering::SeqCst) == 0 {
                 stream.write_all(&frame(HEADERS, 4, 1, &[0x88])).await.unwrap();
                 let round = [frame(0, 0, 1, b"x"), frame(99, 0, 0, &[0; 16_000])].concat();
-                while sent.fetch_add(1, Ordering::SeqCst) < ROUNDS && stream.write_all(&round).await.is_ok() {}
+                // No event says that a peer has stopped reading. Giving up too early can only make the test pass.
+                while sent.fetch_add(1, Ordering::SeqCst) < ROUNDS
+                    && matches!(timeout(Duration::from_secs(1), stream.write_all(&round)).await, Ok(Ok(())))
+                {
+                }
             }
         }
     })
@@ -247,4 +254,25 @@ async fn padding_between_the_frames_of_an_unread_response_ends_its_connection() 
     let origin = server.url("https");
     requesting(json!({"url": origin, "together": 2}), &[&origin]).alone().await;
     assert!((1..ROUNDS).contains(&sent.load(Ordering::SeqCst)), "{sent:?}");
+}
+
+#[test]
+async fn an_early_success_does_not_truncate_the_request() {
+    let (acceptor, (sizes, mut received)) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]), unbounded_channel());
+    let server = Server::doing(move |stream, _| {
+        let (acceptor, sizes) = (acceptor.clone(), sizes.clone());
+        let service = service_fn(move |request: http::Request<hyper::body::Incoming>| {
+            let sizes = sizes.clone();
+            tokio::spawn(async move { sizes.send(request.collect().await.map(|body| body.to_bytes().len()).ok()) });
+            async { Ok::<_, Infallible>(http::Response::new(Full::new(bytes::Bytes::from("ok")))) }
+        });
+        async move {
+            let stream = TokioIo::new(acceptor.accept(stream).await.unwrap());
+            _ = hyper::server::conn::http2::Builder::new(Tokio).serve_connection(stream, service).await;
+        }
+    })
+    .await;
+    let origin = server.url("https");
+    let accepted = response(json!({"url": origin, "method": "POST", "body_bytes": 5_000_000}), &[&origin]).await;
+    assert_eq!((&accepted["status"], received.recv().await.flatten()), (&json!(200), Some(5_000_000)));
 }

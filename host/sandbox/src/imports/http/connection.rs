@@ -25,6 +25,9 @@ pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 /// h2 derives from this how many small frames may be buffered, so it is larger than the one stream needs.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
+/// The next chunk of an HTTP/2 request waits while this many bytes are unsent. Chunks of one byte cost far more to queue.
+const SEND_BUFFER: usize = 1 << 10;
+
 /// How long a connection may take to become ready for the next request. It needs only to be scheduled.
 const READY: Duration = Duration::from_millis(50);
 
@@ -80,6 +83,7 @@ impl Connection {
             builder
                 .initial_stream_window_size(STREAM_WINDOW)
                 .initial_connection_window_size(CONNECTION_WINDOW)
+                .max_send_buf_size(SEND_BUFFER)
                 .max_header_list_size(MAX_HEAD as u32);
             let (sender, connection) = builder.handshake(io).await?;
             tasks.execute(connection);

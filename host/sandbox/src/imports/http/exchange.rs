@@ -61,7 +61,7 @@ pub(super) async fn exchange(
         return Err(SendError::head_too_large(&origin));
     }
     let (head, incoming) = response.into_parts();
-    let body = ResponseBody::new(incoming, origin, policy, timeouts.between_bytes, (lease, slot))?;
+    let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (lease, slot))?;
     Ok(Response::from_parts(head, body))
 }
 

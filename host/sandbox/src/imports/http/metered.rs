@@ -1,4 +1,4 @@
-//! Limits what a connection receives while its guest isn't reading.
+//! Stops reading from a connection while its guest isn't reading the response.
 //!
 //! HTTP/2 flow control counts only body bytes, but each buffered frame keeps a whole read buffer alive. A server that
 //! surrounds frames of one byte with other frames could fill hundreds of megabytes within one window.
@@ -6,18 +6,15 @@
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::connection::{STREAM_WINDOW, Stream};
 
-/// The maximum number of unread bytes. A well-behaved server sends one window and a little framing.
-const MAX_UNREAD: usize = 2 * STREAM_WINDOW as usize;
-
-/// The size of an HTTP/2 frame header (RFC 9113, section 4.1).
-const FRAME_HEADER: usize = 9;
+/// Reading pauses after this many bytes. It exceeds the window, so flow control stops an ordinary server first.
+const MAX_UNREAD: usize = STREAM_WINDOW as usize + (64 << 10);
 
 /// What a connection has received for its current request.
 #[derive(Clone, Default)]
@@ -26,39 +23,49 @@ pub(super) struct Meter(Arc<Mutex<Received>>);
 #[derive(Default)]
 struct Received {
     any: bool,
-    /// Bytes that may still be buffered. `None` until the response has a body to buffer.
+    /// Bytes since the response body was last found empty. `None` while there is no body to buffer.
     unread: Option<usize>,
+    paused: Option<Waker>,
 }
 
 impl Meter {
     pub(super) fn start_request(&self) {
-        *self.0.lock() = Received::default();
+        self.0.lock().any = false;
     }
 
     pub(super) fn has_received(&self) -> bool {
         self.0.lock().any
     }
 
-    /// Records that nothing of the response body is buffered.
+    /// Records that nothing of the response body is buffered, and more may follow.
     pub(super) fn drained(&self) {
-        self.0.lock().unread = Some(0);
+        self.resume(Some(0));
     }
 
-    /// Records that the guest has taken a chunk of `len` bytes.
-    pub(super) fn consumed(&self, len: usize) {
-        if let Some(unread) = &mut self.0.lock().unread {
-            *unread = unread.saturating_sub(len + FRAME_HEADER);
+    /// Records that the response has ended.
+    pub(super) fn end_response(&self) {
+        self.resume(None);
+    }
+
+    fn resume(&self, unread: Option<usize>) {
+        let mut received = self.0.lock();
+        received.unread = unread;
+        received.paused.take().into_iter().for_each(Waker::wake);
+    }
+
+    fn poll_room(&self, cx: &Context<'_>) -> Poll<()> {
+        let mut received = self.0.lock();
+        if received.unread < Some(MAX_UNREAD) {
+            return Poll::Ready(());
         }
+        received.paused = Some(cx.waker().clone());
+        Poll::Pending
     }
 
-    fn receive(&self, len: usize) -> io::Result<()> {
+    fn add(&self, len: usize) {
         let mut received = self.0.lock();
         received.any |= len > 0;
         received.unread = received.unread.map(|unread| unread + len);
-        if received.unread > Some(MAX_UNREAD) {
-            return Err(io::Error::other("the server sent far more than flow control allows"));
-        }
-        Ok(())
     }
 }
 
@@ -70,9 +77,11 @@ pub(super) struct Metered {
 
 impl AsyncRead for Metered {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        ready!(self.meter.poll_room(cx));
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
-        Poll::Ready(self.meter.receive(buf.filled().len() - before))
+        self.meter.add(buf.filled().len() - before);
+        Poll::Ready(Ok(()))
     }
 }
 

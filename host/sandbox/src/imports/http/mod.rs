@@ -245,6 +245,12 @@ impl HttpGate {
     }
 }
 
+impl Drop for HttpGate {
+    fn drop(&mut self) {
+        self.policy.attempt_ended.cancel();
+    }
+}
+
 impl WasiHttpHooks for HttpGate {
     fn send_request(
         &mut self,

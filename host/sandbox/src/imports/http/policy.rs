@@ -5,6 +5,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use tokio_util::sync::CancellationToken;
+
 use super::errors::{Failure, SendError};
 use crate::grants::Grants;
 use crate::grants::address::reserved;
@@ -23,6 +25,8 @@ pub(super) struct HttpPolicy {
     pub(super) max_response: usize,
     /// When the attempt, and every request with it, ends.
     pub(super) deadline: Instant,
+    /// Cancelled when the attempt has ended, which may be long before its deadline.
+    pub(super) attempt_ended: CancellationToken,
     pub(super) job_type: Arc<str>,
     pub(super) open: Arc<OpenConnections>,
     warnings: Warnings,
@@ -42,6 +46,7 @@ impl HttpPolicy {
             headers,
             max_response,
             deadline,
+            attempt_ended: CancellationToken::new(),
             job_type,
             open: Arc::default(),
             warnings: Warnings::new(output),

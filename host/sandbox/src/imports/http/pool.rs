@@ -5,7 +5,6 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use http::{Request, Response};
@@ -15,7 +14,7 @@ use tokio::task::JoinHandle;
 
 use super::connection::{Connection, NoResponse};
 use super::metered::Meter;
-use super::request_body::RequestBody;
+use super::request_body::{RequestBody, Upload};
 use crate::grants::origin::Origin;
 
 /// Connections kept in all. Each is a file descriptor.
@@ -69,7 +68,7 @@ impl Pool {
 
     /// Takes charge of a connection, which may be kept later.
     pub(super) fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
-        Lease { pool: Arc::clone(self), connection, key, body_sent: Arc::default() }
+        Lease { pool: Arc::clone(self), connection, key, upload: Upload::default() }
     }
 
     /// The connection that was idle for the shortest time.
@@ -129,13 +128,12 @@ pub(super) struct Lease {
     pool: Arc<Pool>,
     connection: Connection,
     key: Key,
-    /// Whether the whole body of the request has been sent.
-    body_sent: Arc<AtomicBool>,
+    pub(super) upload: Upload,
 }
 
 impl Lease {
     pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<NoResponse>> {
-        self.body_sent = request.body().sent();
+        self.upload = request.body().upload();
         self.connection.send(request, &self.key.origin).await
     }
 
@@ -145,7 +143,7 @@ impl Lease {
 
     /// Keeps the connection for the next request, now that the response has been read.
     pub(super) fn check_in(self) {
-        if self.body_sent.load(Ordering::Acquire) {
+        if self.upload.is_complete() {
             self.pool.keep(self.key, self.connection);
         }
     }

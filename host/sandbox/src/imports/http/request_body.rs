@@ -7,6 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use tokio_util::sync::CancellationToken;
 use wasmtime_wasi_http::{Error, WasiBody};
 
 /// Bytes of the body of one streamed request.
@@ -18,7 +19,26 @@ const CHUNK: usize = 64 << 10;
 /// A body that is sent.
 pub(super) struct RequestBody {
     content: Content,
-    sent: Arc<AtomicBool>,
+    upload: Upload,
+}
+
+/// The progress of a [`RequestBody`].
+#[derive(Clone, Default)]
+pub(super) struct Upload {
+    is_complete: Arc<AtomicBool>,
+    dropped: CancellationToken,
+}
+
+impl Upload {
+    /// Whether all of the body has been handed to the connection.
+    pub(super) fn is_complete(&self) -> bool {
+        self.is_complete.load(Ordering::Acquire)
+    }
+
+    /// Waits until the connection has taken all of the body, or has given up on it.
+    pub(super) async fn ended(&self) {
+        self.dropped.cancelled().await;
+    }
 }
 
 enum Content {
@@ -40,8 +60,8 @@ impl RequestBody {
     }
 
     fn new(content: Content) -> Self {
-        let mut body = Self { content, sent: Arc::default() };
-        body.sent = Arc::new(AtomicBool::new(body.is_end_stream()));
+        let body = Self { content, upload: Upload::default() };
+        body.upload.is_complete.store(body.is_end_stream(), Ordering::Release);
         body
     }
 
@@ -53,9 +73,14 @@ impl RequestBody {
         }
     }
 
-    /// Becomes true when all of it was handed to the connection.
-    pub(super) fn sent(&self) -> Arc<AtomicBool> {
-        Arc::clone(&self.sent)
+    pub(super) fn upload(&self) -> Upload {
+        self.upload.clone()
+    }
+}
+
+impl Drop for RequestBody {
+    fn drop(&mut self) {
+        self.upload.dropped.cancel();
     }
 }
 
@@ -78,7 +103,7 @@ impl Body for RequestBody {
             }),
         };
         if frame.is_none() || self.is_end_stream() {
-            self.sent.store(true, Ordering::Release);
+            self.upload.is_complete.store(true, Ordering::Release);
         }
         Poll::Ready(frame)
     }

@@ -6,9 +6,13 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::StatusCode;
 use http_body::{Body, Frame, SizeHint};
+use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use tokio::task::JoinHandle;
 use tokio::time::{Sleep, sleep};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::errors::SendError;
 use super::metered::Meter;
@@ -21,6 +25,7 @@ use crate::imports::open_connections::OpenConnection;
 /// closes.
 pub(crate) struct ResponseBody {
     incoming: Incoming,
+    status: StatusCode,
     origin: Origin,
     policy: Arc<HttpPolicy>,
     meter: Meter,
@@ -29,18 +34,32 @@ pub(crate) struct ResponseBody {
     /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
     waiting: Option<Pin<Box<Sleep>>>,
     used: Option<(Lease, OpenConnection)>,
+    /// Finishes sending the request, if the server has accepted it early.
+    upload: Option<JoinHandle<()>>,
 }
 
 impl ResponseBody {
     pub(super) fn new(
         incoming: Incoming,
+        status: StatusCode,
         origin: Origin,
         policy: Arc<HttpPolicy>,
         pause: Duration,
         used: (Lease, OpenConnection),
     ) -> Result<Self, SendError> {
         let (meter, left) = (used.0.meter(), policy.max_response as u64);
-        let mut body = Self { incoming, origin, policy, meter, left, pause, waiting: None, used: Some(used) };
+        let mut body = Self {
+            incoming,
+            status,
+            origin,
+            policy,
+            meter,
+            left,
+            pause,
+            waiting: None,
+            used: Some(used),
+            upload: None,
+        };
         if body.incoming.size_hint().lower() > left {
             return Err(body.too_large());
         }
@@ -48,6 +67,19 @@ impl ResponseBody {
             body.end();
         }
         Ok(body)
+    }
+
+    /// Reads the whole body. After a success, also waits until the whole request has been sent.
+    pub(crate) async fn read_to_end(mut self) -> Result<Bytes, SendError> {
+        let mut bytes = Vec::new();
+        // Copy each chunk, because even a chunk of one byte keeps a whole read buffer alive.
+        while let Some(frame) = self.frame().await {
+            bytes.extend_from_slice(&frame?.into_data().unwrap_or_default());
+        }
+        if let Some(upload) = self.upload {
+            _ = AbortOnDropHandle::new(upload).await;
+        }
+        Ok(bytes.into())
     }
 
     fn too_large(&mut self) -> SendError {
@@ -58,9 +90,18 @@ impl ResponseBody {
     }
 
     fn end(&mut self) {
-        if let Some((lease, _slot)) = self.used.take() {
-            lease.check_in();
+        let Some((lease, slot)) = self.used.take() else { return };
+        self.meter.end_response();
+        if lease.upload.is_complete() || !self.status.is_success() {
+            return lease.check_in();
         }
+        // Closing the connection now would truncate a request that the guest believes was delivered.
+        let attempt_ended = self.policy.attempt_ended.clone();
+        self.upload = Some(tokio::spawn(async move {
+            attempt_ended.run_until_cancelled(lease.upload.ended()).await;
+            lease.check_in();
+            drop(slot);
+        }));
     }
 }
 
@@ -88,9 +129,8 @@ impl Body for ResponseBody {
                 return Poll::Ready(Some(Err(SendError::hyper(&error, &self.origin))));
             }
         };
-        let len = frame.data_ref().map_or(0, Bytes::len);
-        self.meter.consumed(len);
-        let Some(left) = self.left.checked_sub(len as u64) else { return Poll::Ready(Some(Err(self.too_large()))) };
+        let len = frame.data_ref().map_or(0, |data| data.len() as u64);
+        let Some(left) = self.left.checked_sub(len) else { return Poll::Ready(Some(Err(self.too_large()))) };
         self.left = left;
         if self.incoming.is_end_stream() {
             self.end();

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use http_body::Body as _;
-use http_body_util::BodyExt;
 use tokio::time::{timeout, timeout_at};
 
 use self::decode::DecodeError;
@@ -67,17 +66,8 @@ async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpErr
 /// Reads the rest of a short body.
 async fn drain(body: ResponseBody) {
     if body.size_hint().upper().is_some_and(|bytes| bytes <= MAX_DRAINED) {
-        _ = timeout(DRAIN_TIMEOUT, read_to_end(body)).await;
+        _ = timeout(DRAIN_TIMEOUT, body.read_to_end()).await;
     }
-}
-
-/// Copies each chunk, because even a chunk of one byte keeps a whole read buffer alive.
-async fn read_to_end(mut body: ResponseBody) -> Result<Bytes, SendError> {
-    let mut bytes = Vec::new();
-    while let Some(frame) = body.frame().await {
-        bytes.extend_from_slice(&frame?.into_data().unwrap_or_default());
-    }
-    Ok(bytes.into())
 }
 
 async fn whole(
@@ -87,7 +77,7 @@ async fn whole(
 ) -> Result<Response, HttpError> {
     let (head, body) = response.into_parts();
     let (status, mut headers) = (head.status, head.headers);
-    let body = read_to_end(body).await?;
+    let body = body.read_to_end().await?;
     let body = if request.decodes { decoded(gate, &mut headers, body, request).await? } else { body.into() };
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let headers = headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
