@@ -16,7 +16,10 @@ const BLOCK: u64 = 4 << 10;
 /// Ends the attempt. If the guest got an error code instead, it could ignore it and complete with a truncated file.
 #[derive(Debug, Error)]
 pub(crate) enum WriteRefused {
-    #[error("it wrote more than `max_write` allows ({0}); each new or renamed file, directory or link counts as 4 KiB")]
+    #[error(
+        "it wrote more than `max_write` allows ({0}), counting 4 KiB for each new or renamed file, directory or link; \
+         raise the setting for its job type in jobq.toml"
+    )]
     MaxWrite(ByteSize),
     #[error(
         "a write would leave less than `disk_reserve` ({0}) free on the disk of a writable directory in `dirs`; \

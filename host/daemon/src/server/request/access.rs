@@ -58,7 +58,7 @@ impl Client {
                 Err(Problem::forbidden(detail).hint(hint))
             }
             Self::Anonymous => {
-                let detail = "this needs a token that the settings name";
+                let detail = "the token is missing, unknown or revoked";
                 let hint = "send `Authorization: Bearer TOKEN`; `jobq token new NAME` makes a token";
                 Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).hint(hint))
             }
