@@ -10,6 +10,9 @@ use super::guest::{handler, program};
 
 const ATTACKERS: usize = 3;
 
+/// Each of its lines is searched for separately.
+const SECRET: &str = "secrets = { KEY = { file = 'key' } }";
+
 const MEMORY: [&str; 2] = ["out_of_memory:", "`memory`"];
 const MAX_WRITE: [&str; 2] = ["failed:", "`max_write`"];
 const HANDLES: [&str; 2] = ["trapped:", "open handles"];
@@ -41,7 +44,11 @@ fn ends(expected: [&str; 2], guest: &[u8]) {
 
 /// Asserts that the guest doesn't block others while it runs, and that a timeout and a shutdown each stop it.
 fn is_preempted(guest: &[u8]) {
-    let arena = Arena::start("");
+    is_preempted_with("", guest);
+}
+
+fn is_preempted_with(settings: &str, guest: &[u8]) {
+    let arena = Arena::start(settings);
     arena.install(guest);
     launch(&arena, "100ms");
     assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
@@ -158,6 +165,12 @@ attacks! {
     stderr_flood: is_preempted(&program("", &forever("", "(call $fd_write [2] (call $buffer [0x800000]) [0])")));
     log_flood: is_preempted(&handler("", &forever("", "(call $log.write [3] [0x100000] [0x800000])")));
     progress_flood: is_preempted(&handler("", &forever("", "(call $context.progress [1] [0x100000] [0x800000])")));
+    searches_for_secrets: is_preempted_with(SECRET, &handler("", &forever("", "
+        (call $log.write [3] [0x100000] [0x800000])
+        (call $context.progress [1] [0x100000] [0x800000])
+        (call $steps.begin [0x100000] [0x800000] [0])
+        (call $queue.enqueue [0x100000] [0x800000] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])
+        (call $queue.enqueue ['unserved'] [0x100000] [0x800000] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])")));
     denied_lookups: is_preempted(&handler("", &forever(
         "(local.set $a (call $instance-network.instance-network))",
         "(call $ip-name-lookup.resolve-addresses [a] (call $name) [0])",

@@ -12,7 +12,6 @@ use wasmtime_wasi::I32Exit;
 use super::call::Kind;
 use super::trace;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
-use crate::grants::secrets::Secrets;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::limits::write::WriteRefused;
 use crate::limits::{Limits, MAX_COMPONENT_HANDLES, host_shortage};
@@ -92,21 +91,6 @@ pub(crate) enum GuestReturn {
     Program(Result<(), ()>),
 }
 
-impl GuestReturn {
-    /// The same without secrets.
-    pub(crate) fn redacted(self, secrets: &Secrets) -> Self {
-        let Self::Handler(returned) = self else { return self };
-        Self::Handler(returned.map(|result| secrets.redact_result(result)).map_err(|error| match error {
-            JobError::Retry(message) => JobError::Retry(secrets.redact(message)),
-            JobError::RetryAfter(DelayedRetry { message, after_ms }) => {
-                JobError::RetryAfter(DelayedRetry { message: secrets.redact(message), after_ms })
-            }
-            JobError::Fatal(message) => JobError::Fatal(secrets.redact(message)),
-            JobError::Snooze(ms) => JobError::Snooze(ms),
-        }))
-    }
-}
-
 /// Why the host interrupted a guest.
 #[derive(Clone, Copy, Debug, Error)]
 pub(crate) enum Interrupt {
@@ -159,7 +143,11 @@ impl EndedAttempt<'_> {
         }
     }
 
-    fn handler_returned(&self, result: String) -> GuestOutcome {
+    fn handler_returned(&self, mut result: String) -> GuestOutcome {
+        // A longer result is discarded, and searching it could take seconds.
+        if result.len() <= self.limits.max_result {
+            result = self.output.secrets().redact_result(result);
+        }
         match result.len() {
             len if len > self.limits.max_result => self.result_too_large(len as u64),
             _ => GuestOutcome::Completed(result),
@@ -316,15 +304,12 @@ impl EndedAttempt<'_> {
         if tail.is_empty() { format!("{cause}{frames}") } else { format!("{tail}\n{cause}{}", trace::named(frames)) }
     }
 
-    /// A message may be as long as a result.
-    fn truncated(&self, mut message: String) -> String {
-        let keep = message.floor_char_boundary(self.limits.max_result);
-        if keep < message.len() {
-            let more = message.len() - keep;
-            message.truncate(keep);
-            message.push_str(&format!("… ({more} bytes more)"));
+    /// Redacts an error message, and truncates it to the size of a result.
+    fn truncated(&self, message: String) -> String {
+        match self.output.secrets().redact_truncated(message, self.limits.max_result) {
+            (message, 0) => message,
+            (message, more) => format!("{message}… ({more} bytes more)"),
         }
-        message
     }
 }
 

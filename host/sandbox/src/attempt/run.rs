@@ -86,7 +86,6 @@ impl Sandbox {
             let run = pin!(plugin.enter(&mut store, job.as_ref()));
             until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
         };
-        let result = result.map(|returned| returned.redacted(&grants.secrets));
         let duration = start.elapsed();
         let frames = match &result {
             Ok(_) => String::new(),

@@ -12,6 +12,9 @@ pub const MIN_SECRET_LEN: usize = 8;
 /// Bytes of the longest secret.
 pub const MAX_SECRET_LEN: usize = 8 << 10;
 
+/// Bytes of a long text that are searched before other tasks get a turn.
+const SLICE: usize = 64 << 10;
+
 /// Directives for tracing's `Targets` that a program must apply on top of its own log filter.
 ///
 /// These libraries log on a guest's behalf. The guest could flood the log, and their lines can contain its secrets.
@@ -82,6 +85,34 @@ impl Secrets {
     pub(crate) fn found_in(&self, text: &str) -> Option<&str> {
         let known = self.0.as_ref()?;
         known.forms.iter().find(|form| text.contains(&form.text)).map(|form| form.name.as_str())
+    }
+
+    /// Like [`found_in`](Self::found_in), but yields between slices of a long text, so that the timeout applies.
+    pub(crate) async fn found_in_long(&self, mut text: &str) -> Option<&str> {
+        let window = SLICE + self.longest();
+        while !self.is_empty() && text.len() > window {
+            if let Some(name) = self.found_in(&text[..text.ceil_char_boundary(window)]) {
+                return Some(name);
+            }
+            text = &text[text.floor_char_boundary(SLICE)..];
+            tokio::task::yield_now().await;
+        }
+        self.found_in(text)
+    }
+
+    /// Redacts `text` and truncates it to `max_len` bytes. Also returns the number of bytes that were cut off.
+    ///
+    /// The cost depends on `max_len`, not on the length of the text, which a guest controls.
+    pub(crate) fn redact_truncated(&self, mut text: String, max_len: usize) -> (String, usize) {
+        let unsearched = text.len() - text.floor_char_boundary(max_len.saturating_add(self.longest()));
+        text.truncate(text.len() - unsearched);
+        let mut text = self.redact(text);
+        let partial = if unsearched > 0 { self.partial_at_end_of(text.as_bytes()) } else { 0 };
+        let kept = text.floor_char_boundary(max_len.min(text.len() - partial));
+        let cut = unsearched + text.len() - kept;
+        text.truncate(kept);
+        text.shrink_to_fit();
+        (text, cut)
     }
 
     /// Replaces each secret in `text` with `[secret NAME]`.
@@ -266,6 +297,28 @@ mod tests {
         for (text, len) in [("a hunter2", 7), ("a hunter2h", 8), ("a", 0), ("", 0), ("hunter2hunter2", 7), ("x h", 1)] {
             assert_eq!(secrets.partial_at_end_of(text.as_bytes()), len, "{text}");
         }
+    }
+
+    #[test]
+    fn no_cut_reveals_part_of_a_secret() {
+        let value = "Z".repeat(40);
+        let (secrets, text) = (secrets(&value), format!("é{value}é").repeat(8));
+        let whole = secrets.redact(text.clone());
+        for max_len in 0..=text.len() {
+            let (kept, cut) = secrets.redact_truncated(text.clone(), max_len);
+            assert!(kept.len() <= max_len && whole.starts_with(&kept), "{max_len}: {kept}");
+            assert_eq!(cut == 0, kept == whole, "{max_len}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_secret_is_found_across_the_slices_of_a_long_text() {
+        let secrets = secrets("hunter2hunter2");
+        for start in SLICE - 20..SLICE + 20 {
+            let text = format!("{}hunter2hunter2{}", "x".repeat(start), "é".repeat(100));
+            assert_eq!(secrets.found_in_long(&text).await, Some("KEY"), "{start}");
+        }
+        assert_eq!(secrets.found_in_long(&"é".repeat(3 * SLICE)).await, None);
     }
 
     #[test]

@@ -92,9 +92,8 @@ impl Denials {
 
     /// `path` as the guest sees it, truncated to fit a line.
     fn joined(&self, dir: &str, path: &str) -> String {
-        let path = self.secrets.redact(path.to_owned());
-        let path = &path[..path.floor_char_boundary(MAX_PATH)];
-        match path {
+        let (path, _) = self.secrets.redact_truncated(path.to_owned(), MAX_PATH);
+        match path.as_str() {
             "" | "." => dir.to_owned(),
             _ => format!("{}/{}", dir.trim_end_matches('/'), path.trim_start_matches("./").trim_start_matches('/')),
         }

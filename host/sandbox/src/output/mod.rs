@@ -78,10 +78,16 @@ impl Output {
         &self.handle
     }
 
+    pub(crate) fn secrets(&self) -> &Secrets {
+        &self.secrets
+    }
+
     /// Adds a message of the `log` import.
     pub(crate) fn log(&self, level: &'static str, message: String) {
-        let message = self.secrets.redact(message);
-        self.kept().line(&self.handle, Source::Log, Some(level), message);
+        let mut kept = self.kept();
+        let (message, cut) = self.secrets.redact_truncated(message, kept.left);
+        kept.dropped += cut as u64;
+        kept.line(&self.handle, Source::Log, Some(level), message);
     }
 
     /// Adds a warning of the host itself. There are few of them, so the limit doesn't apply.
@@ -92,9 +98,7 @@ impl Output {
 
     /// Sets the progress of the guest.
     pub(crate) fn progress(&self, percent: u8, message: String) {
-        let mut message = self.secrets.redact(message);
-        message.truncate(message.floor_char_boundary(MAX_PROGRESS));
-        message.shrink_to_fit();
+        let (message, _) = self.secrets.redact_truncated(message, MAX_PROGRESS);
         self.handle.report(percent.min(100), message);
     }
 

@@ -80,7 +80,7 @@ impl FollowUpGate {
 
     pub(crate) async fn enqueue(&mut self, job: FollowUp) -> Result<String, FollowUpError> {
         if !self.granted.contains(&job.job_type) {
-            return Err(FollowUpError::Denied(self.not_granted(&job.job_type)));
+            return Err(FollowUpError::Denied(self.not_granted(job.job_type)));
         }
         let texts = || [&job.payload, &job.options].into_iter().chain(&job.unique_key);
         let bytes = job.job_type.len() + texts().map(String::len).sum::<usize>();
@@ -95,7 +95,8 @@ impl FollowUpGate {
             let limit = bytesize::ByteSize::b(MAX_OPTIONS as u64);
             return Err(FollowUpError::Invalid(format!("the options of a follow-up job may have at most {limit}")));
         }
-        if let Some(name) = texts().find_map(|text| self.secrets.found_in(text)) {
+        for text in texts() {
+            let Some(name) = self.secrets.found_in_long(text).await else { continue };
             return Err(FollowUpError::Denied(format!(
                 "the payload, key or options of the follow-up job contains the secret {name} and would store it; grant the secret \
                  to `{}` as well",
@@ -109,8 +110,8 @@ impl FollowUpGate {
     }
 
     /// Names the line of the settings that would allow it.
-    fn not_granted(&self, wanted: &str) -> String {
-        let wanted: String = self.secrets.redact(wanted.to_owned()).chars().take(64).collect();
+    fn not_granted(&self, wanted: String) -> String {
+        let (wanted, _) = self.secrets.redact_truncated(wanted, 64);
         let all: Vec<_> = self.granted.iter().chain([&wanted]).map(|name| format!("{name:?}")).collect();
         let (job_type, list, table) = (&self.job_type, all.join(", "), table_of(&self.job_type));
         format!("`{job_type}` may not enqueue `{wanted}`: it needs `enqueue = [{list}]` under `{table}` in jobq.toml")

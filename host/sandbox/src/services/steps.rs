@@ -132,8 +132,8 @@ impl StepGate {
     /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
     /// underlying [`Steps`] fails.
     pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
-        self.check_text("name", name.as_bytes())?;
         check_name(&name)?;
+        self.check_text("name", name.as_bytes())?;
         if self.begun.contains(&name) {
             return Err(StepError::Duplicate);
         }
@@ -150,7 +150,7 @@ impl StepGate {
     /// secret, or if the underlying [`Steps`] fails.
     pub async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         if !self.begun.contains(name) {
-            let name = self.secrets.redact(name.chars().take(StepLimits::NAME).collect());
+            let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
             return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
         }
         if value.len() > StepLimits::VALUE {
