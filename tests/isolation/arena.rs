@@ -68,7 +68,7 @@ impl Arena {
         project.plugin("healthy", "noop");
         fs::create_dir(project.path("data")).unwrap();
         fs::write(project.path("data/file"), [b'x'; 100_000]).unwrap();
-        let key: String = (0..400).map(|line| format!("aaaaaaaa/{line}\n")).collect();
+        let key: String = (0..20).map(|line| format!("aaaaaaaa/{line}\n")).collect();
         fs::write(project.path("key"), key).unwrap();
         mkfifoat(CWD, project.path("data/fifo"), Mode::RWXU).unwrap();
         UnixListener::bind(project.path("data/sock")).unwrap();

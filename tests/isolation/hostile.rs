@@ -11,7 +11,7 @@ use super::guest::{handler, program};
 const ATTACKERS: usize = 3;
 
 /// Each of its lines is searched for separately.
-const SECRET: &str = "secrets = { KEY = { file = 'key' } }";
+const SECRET: &str = "secrets = { KEY = { file = 'key' } }\nmax_log = '1KiB'";
 
 const MEMORY: [&str; 2] = ["out_of_memory:", "`memory`"];
 const MAX_WRITE: [&str; 2] = ["failed:", "`max_write`"];
