@@ -10,7 +10,7 @@ use super::guest::{handler, program};
 
 const ATTACKERS: usize = 3;
 
-/// Each of its lines is searched for separately.
+/// A multi-line secret. Redaction searches for each line separately.
 const SECRET: &str = "secrets = { KEY = { file = 'key' } }\nmax_log = '1KiB'";
 
 const MEMORY: [&str; 2] = ["out_of_memory:", "`memory`"];
@@ -99,7 +99,7 @@ fn repeated_line_table() -> String {
     sections.map(|(name, bytes)| format!(r#"(@custom ".debug_{name}" "{}")"#, escaped(bytes))).concat()
 }
 
-/// A mangled Rust name of 1.5 KB. Each of its tuples refers eight times to the one before, and the first to a long path.
+/// A 1.5 KB mangled Rust name. Each tuple refers to the previous one eight times, and the first refers to a long path.
 fn exponential_name() -> String {
     let digit = |value: usize| char::from(b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"[value]);
     let (mut name, mut previous) = (format!("IC1a{}C0{}", "Nv".repeat(440), "0".repeat(440)), 4);
@@ -111,7 +111,7 @@ fn exponential_name() -> String {
     format!("_R{name}E")
 }
 
-/// `depth` components, each inside the one before.
+/// `depth` components, each nested in the previous one.
 fn nested_components(depth: usize) -> Vec<u8> {
     const HEADER: &[u8] = b"\0asm\x0d\0\x01\0";
     (0..depth).fold(HEADER.to_vec(), |inner, _| {

@@ -34,7 +34,7 @@ impl<'a> Setting<'a> {
     pub(super) fn text(&self, expected: &str) -> Result<&'a str, Problem> {
         match &self.value.shape {
             Shape::Text(text) => Ok(text),
-            // `JOBQ_QUEUE__DATABASE__PASSWORD` makes `database` a table. Its text isn't the value of `database`.
+            // `JOBQ_QUEUE__DATABASE__PASSWORD` makes `database` a table. Don't use the variable's text as its value.
             Shape::Table(_) if !self.value.span.text().starts_with('{') => Err(self.mismatch(expected)),
             _ if self.is_variable() => Ok(self.value.span.text()),
             _ => Err(self.mismatch(expected)),

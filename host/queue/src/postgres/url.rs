@@ -107,7 +107,7 @@ impl PostgresUrl {
         Ok(Self { shown, server: Arc::new(Server { config, tls, is_pooled }) })
     }
 
-    /// The file from `sslrootcert` or `PGSSLROOTCERT`, or `None` if the system's certificate authorities apply.
+    /// The file from `sslrootcert` or `PGSSLROOTCERT`, or `None` if the system's certificate authorities are used.
     pub fn root_certificates(&self) -> Option<&Path> {
         self.server.tls.roots.as_deref()
     }

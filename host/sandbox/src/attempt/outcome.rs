@@ -123,7 +123,7 @@ pub(crate) struct EndedAttempt<'a> {
     pub(crate) limits: &'a Limits,
     /// The number of handles that the guest could hold.
     pub(crate) handles: usize,
-    /// The bytes that one call could copy into the host.
+    /// The maximum number of bytes that one call could copy into the host.
     pub(crate) max_copy: usize,
     pub(crate) memory: &'a Memory,
     pub(crate) output: &'a Output,
@@ -144,7 +144,7 @@ impl EndedAttempt<'_> {
     }
 
     fn handler_returned(&self, mut result: String) -> GuestOutcome {
-        // A longer result is discarded, and searching it could take seconds.
+        // An oversized result is discarded anyway, and searching it for secrets could take seconds.
         if result.len() <= self.limits.max_result {
             result = self.output.secrets().redact_result(result);
         }
@@ -304,7 +304,7 @@ impl EndedAttempt<'_> {
         if tail.is_empty() { format!("{cause}{frames}") } else { format!("{tail}\n{cause}{}", trace::named(frames)) }
     }
 
-    /// Redacts an error message, and truncates it to the size of a result.
+    /// Redacts an error message, and truncates it to `max_result` bytes.
     fn truncated(&self, message: String) -> String {
         match self.output.secrets().redact_truncated(message, self.limits.max_result) {
             (message, 0) => message,

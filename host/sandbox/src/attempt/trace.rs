@@ -132,7 +132,7 @@ fn readable(name: &str) -> String {
     let mangled = if name.len() > MAX_MANGLED { "" } else { name };
     match rustc_demangle::try_demangle(mangled) {
         Ok(name) => {
-            // Back references let a short name expand for minutes. A full buffer stops that with an error.
+            // With backreferences, even a short name can take minutes to demangle. Stop when the buffer is full.
             let mut start = Cursor::new([0; MAX_NAME]);
             _ = write!(start, "{name:#}");
             let text = start.get_ref()[..start.position() as usize].utf8_chunks().next();

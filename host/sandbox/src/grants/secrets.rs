@@ -12,7 +12,7 @@ pub const MIN_SECRET_LEN: usize = 8;
 /// Bytes of the longest secret.
 pub const MAX_SECRET_LEN: usize = 8 << 10;
 
-/// Bytes of a long text that are searched before other tasks get a turn.
+/// The number of bytes of a long text to search before yielding to other tasks.
 const SLICE: usize = 64 << 10;
 
 /// Directives for tracing's `Targets` that a program must apply on top of its own log filter.

@@ -16,7 +16,7 @@ use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
 /// Handles that one guest may hold at most; no ordinary guest needs more.
 const MAX_HANDLES: usize = 1_000;
 
-/// Live handles of a component, including its own resources and the borrows of a call, such as the items of a poll list.
+/// The maximum number of live handles in a component, including its own resources and borrows such as poll list items.
 pub(crate) const MAX_COMPONENT_HANDLES: usize = 4 * MAX_HANDLES;
 
 /// Handles that a guest gets at least; a language runtime opens about a dozen at its start.
@@ -51,7 +51,8 @@ pub struct Limits {
     pub max_response: usize,
     /// Bytes that the TCP connections of the attempt may transfer together, in both directions. Default 1 GiB.
     pub max_transfer: usize,
-    /// Bytes that the attempt may write to files. Each new or renamed file, directory or link counts as 4 KiB. Default 1 GiB.
+    /// Bytes that the attempt may write to files. Each new or renamed file, directory or link counts as 4 KiB.
+    /// Default 1 GiB.
     pub max_write: usize,
     /// The space that writes must leave free on the file systems of the writable grants.
     pub disk_reserve: DiskReserve,

@@ -16,7 +16,7 @@ use super::core_program::START;
 use super::error::LoadError;
 use super::sections::{sections, unreadable};
 
-/// The maximum number of imports of a core module. They are indexed in this process, before the module is validated.
+/// The maximum number of imports in a core module. They are indexed in this process before the module is validated.
 const MAX_IMPORTS: usize = 10_000;
 
 /// Characters of a text file, or bytes of any other, that an error message shows.

@@ -1,15 +1,15 @@
-//! Limits the component instances that a plugin creates. Each has a handle table outside the memory limit.
+//! Limits how many component instances a plugin creates. Each has a handle table that the memory limit doesn't cover.
 //!
-//! wasmtime limits only core instances, and a few nested definitions can multiply into thousands of component instances.
+//! wasmtime limits only core instances, and a few nested definitions can create thousands of component instances.
 
 use wasmparser::{ComponentAlias, ComponentExternalKind, ComponentInstance, ComponentOuterAliasKind};
 use wasmparser::{ComponentTypeRef, Payload};
 use wasmtime::Result;
 
-/// The maximum number of component instances. A plugin usually has two, and two more for each composed component.
+/// The maximum number of component instances. A plugin usually has two, plus two for each composed component.
 const MAX_INSTANCES: usize = 64;
 
-/// Follows the definitions that are being parsed, outermost first.
+/// The stack of definitions being parsed, outermost first.
 #[derive(Default)]
 pub(super) struct Instances(Vec<Definition>);
 
@@ -17,9 +17,9 @@ pub(super) struct Instances(Vec<Definition>);
 #[derive(Default)]
 struct Definition {
     is_component: bool,
-    /// The instances that instantiating it creates, excluding its own.
+    /// The number of nested instances that are created when it is instantiated.
     nested: usize,
-    /// The instances that each component in its index space would create, or `None` if it is defined elsewhere.
+    /// How many instances each component in its index space would create, or `None` for one defined elsewhere.
     components: Vec<Option<usize>>,
 }
 

@@ -34,7 +34,7 @@ pub struct Tool {
 pub struct Metadata {
     /// Component or core module.
     pub form: Form,
-    /// The tools that produced it, up to 100.
+    /// Up to 100 of the tools that produced it.
     pub tools: BTreeSet<Tool>,
     /// Whether stack frames show function names.
     pub has_names: bool,
@@ -66,7 +66,7 @@ impl Metadata {
     }
 }
 
-/// Adds the tools in a `producers` section, as far as it is valid.
+/// Adds the tools in a `producers` section to `tools`, stopping at the first error.
 fn add_tools(section: &[u8], tools: &mut BTreeSet<Tool>) -> wasmparser::Result<()> {
     for field in ProducersSectionReader::new(BinaryReader::new(section, 0))? {
         let field = field?;

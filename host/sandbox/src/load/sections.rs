@@ -7,7 +7,7 @@ use super::error::LoadError;
 /// The maximum number of modules and components in a file. The parser keeps state for each level of nesting.
 const MAX_DEFINITIONS: usize = 1_000;
 
-/// Returns the sections of `wasm`, including nested ones. Stop at the first error.
+/// Returns the sections of `wasm`, including nested ones. The caller must stop at the first error.
 pub(super) fn sections(wasm: &[u8]) -> impl Iterator<Item = Result<Payload<'_>, LoadError>> {
     let mut definitions = 0;
     Parser::new(0).parse_all(wasm).map(move |payload| {

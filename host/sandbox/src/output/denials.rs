@@ -80,7 +80,7 @@ impl Denials {
         remember(&mut self.special_files, path);
     }
 
-    /// A path, or the target of a link, was too long or too deep.
+    /// A path, or the target of a symbolic link, was too long or too deep.
     pub(crate) fn deny_long_path(&mut self) {
         self.has_long_path = true;
     }

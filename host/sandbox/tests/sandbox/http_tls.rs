@@ -220,7 +220,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     [&len[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
 }
 
-/// The guest waits for the heads of two responses, so it doesn't read the first while the server floods it.
+/// The guest waits for the heads of two responses, so it doesn't read the first body while the server floods it.
 #[test]
 async fn a_server_cannot_fill_memory_with_padding_around_an_unread_response() {
     const ROUNDS: usize = 10_000;
@@ -242,7 +242,7 @@ async fn a_server_cannot_fill_memory_with_padding_around_an_unread_response() {
             if sent.load(Ordering::SeqCst) == 0 {
                 stream.write_all(&frame(HEADERS, 4, 1, &[0x88])).await.unwrap();
                 let round = [frame(0, 0, 1, b"x"), frame(99, 0, 0, &[0; 16_000])].concat();
-                // No event says that a peer has stopped reading. Giving up too early can only make the test pass.
+                // Only a timeout shows that the peer has stopped reading. Timing out early can't fail the test.
                 while sent.fetch_add(1, Ordering::SeqCst) < ROUNDS
                     && matches!(timeout(Duration::from_secs(1), stream.write_all(&round)).await, Ok(Ok(())))
                 {

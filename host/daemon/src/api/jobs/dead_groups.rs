@@ -56,7 +56,7 @@ impl DeadGroups {
         Ok(store.summaries(Self::filter()).await?.into())
     }
 
-    /// Selects the jobs to group.
+    /// Returns the filter that selects the jobs to group.
     pub(crate) fn filter() -> Filter {
         Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() }
     }

@@ -45,10 +45,10 @@ const MAX_LEASES: usize = 1_000;
 /// The maximum number of jobs that a completion can enqueue.
 const MAX_FOLLOW_UPS: usize = 10_000;
 
-/// The maximum size of those jobs in bytes, as for plugins, unless `max_payload` allows a larger single job.
+/// The room for follow-up jobs in a completion, in bytes, as for plugins, unless `max_payload` allows a larger single job.
 const MAX_FOLLOW_UP_BYTES: usize = 16 << 20;
 
-/// The maximum size of a claim in bytes. It stays in memory while the request waits.
+/// The maximum size of a claim's body in bytes. The body stays in memory while the request waits.
 pub(crate) const MAX_CLAIM_BYTES: usize = 16 << 10;
 
 /// The most characters of the name of a worker.

@@ -15,13 +15,13 @@ const PROBES: u32 = 16;
 // Only admitted requests protect their connections from eviction, so a new connection always finds room.
 const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
 
-/// The size in bytes above which a body is large. Such bodies have their own quota, so they can't delay smaller ones.
+/// Bodies larger than this many bytes have their own quota, so they can't delay smaller ones.
 const LARGE_BODY: usize = 4 << 20;
 
 /// Bytes of large bodies in memory.
 const LARGE_BODIES: u32 = 128 << 20;
 
-/// Bytes of other metered bodies in memory.
+/// Bytes of smaller bodies in memory, excluding those too small to be metered.
 const SMALL_BODIES: u32 = 32 << 20;
 
 /// Bytes of the bodies that handlers are working on. Parsing can multiply their size.

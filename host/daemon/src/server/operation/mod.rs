@@ -19,7 +19,7 @@ use crate::config::{Role, Settings};
 /// Where the schemas are in the document.
 const SCHEMAS: &str = "/components/schemas";
 
-/// Bytes of a body that a route accepts by default, however low `max_payload` is. Logs, errors and steps aren't payloads.
+/// The lower bound on a route's default body limit, in bytes. A low `max_payload` mustn't limit logs, errors or steps.
 const MIN_BODY_LIMIT: usize = 1 << 20;
 
 /// Makes the schema of a type.
@@ -83,7 +83,7 @@ impl Operation {
         Self { policy: Policy { lane, ..self.policy }, ..self }
     }
 
-    /// Sets the maximum size of the body in bytes. Default: that of one job, but at least [`MIN_BODY_LIMIT`].
+    /// Sets the maximum size of the body in bytes. Defaults to the limit for one job, but at least [`MIN_BODY_LIMIT`].
     pub(super) fn max_body(self, limit: fn(&Settings) -> usize) -> Self {
         Self { policy: Policy { max_body: Some(limit), ..self.policy }, ..self }
     }

@@ -63,7 +63,7 @@ impl<T> RawBody<T> {
     }
 }
 
-/// Reads a body of at most `limit` bytes. Beyond [`UNMETERED`] bytes, it first waits for memory.
+/// Reads a body of at most `limit` bytes. Waits for memory before reading beyond [`UNMETERED`] bytes.
 pub(crate) async fn read(
     mut body: Body,
     limit: usize,

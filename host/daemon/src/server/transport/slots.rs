@@ -16,10 +16,10 @@ pub(crate) const MAX_CONNECTIONS: usize = 512;
 /// A new connection has at least this long to send its request, however fast others connect.
 const GRACE: Duration = Duration::from_millis(50);
 
-/// A client with this many idle connections is greedy, and loses its connections first.
+/// A client with at least this many idle connections is greedy, and its connections are evicted first.
 ///
-/// Accepting pauses while the victim is within its [`GRACE`]. If a client with only a few connections counted as greedy,
-/// the server would accept only that many per grace period.
+/// The server stops accepting while the connection to evict is within its [`GRACE`] period. With a low threshold, it
+/// would accept only a few connections per grace period.
 const GREEDY: usize = 64;
 
 /// The open connections.
@@ -71,7 +71,7 @@ impl Slots {
         self.0.len() >= MAX_CONNECTIONS
     }
 
-    /// Returns the longest-idle connection of the greediest client (address and token), or of all if none is greedy.
+    /// Returns the longest-idle connection of the greediest client (address and token), or overall if none is greedy.
     fn victim(&self) -> Option<Arc<Slot>> {
         let mut by_client = BTreeMap::<_, Vec<_>>::new();
         for slot in self.0.iter().filter_map(Weak::upgrade) {

@@ -154,7 +154,7 @@ async fn jobq_never_calls_a_function_that_was_planted_on_its_search_path() {
     daemon.assert_runs_a_daemon().await;
 }
 
-/// With a pooler, settings last for one transaction, and this check runs outside any.
+/// With a pooler, settings last for only one transaction, and the check for a lost commit runs outside a transaction.
 #[test]
 async fn checking_a_lost_commit_through_a_pooler_calls_no_planted_function() {
     let daemon = Role::documented("ON SCHEMA jobq TO jobq").await;

@@ -47,7 +47,7 @@ impl Files<'_> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
 
-    /// Fails if `path` is too long, or has more than `max_depth` names.
+    /// Fails if `path` is too long, or has more than `max_depth` levels.
     fn check_size(&mut self, path: &str, max_depth: usize) -> FsResult<()> {
         if path.len() > MAX_PATH || depth(path) > max_depth {
             self.denials.deny_long_path();
@@ -56,7 +56,7 @@ impl Files<'_> {
         Ok(())
     }
 
-    /// Fails, and records a denial, if `path` is too large or `fd` is the root, which is no granted directory.
+    /// Fails, and records a denial, if `path` is too long or too deep, or if `fd` is the root, which is never granted.
     fn granted(&mut self, fd: &Fd, path: &str) -> FsResult<()> {
         self.check_size(path, MAX_DEPTH)?;
         if is_root(fd) {
@@ -280,7 +280,7 @@ impl HostDescriptor for Files<'_> {
         self.granted(&fd, &old)?;
         self.granted(&new_fd, &new)?;
         let (rep, new_rep) = (fd.rep(), new_fd.rep());
-        // The new directory may grow, and the old one doesn't shrink.
+        // Charge for a new entry: the destination directory may grow, and the source directory doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
         let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
         let renamed = self.noted(rep, &old, settle(charge, renamed));

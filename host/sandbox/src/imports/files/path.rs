@@ -1,21 +1,21 @@
 //! Limits on the paths that a guest passes to the host.
 //!
-//! When the kernel can't resolve a path in one call, which a concurrent rename can provoke, wasmtime-wasi walks it and
-//! holds a descriptor for each level. One lookup follows up to 40 links, so their targets count 40 times.
+//! When the kernel can't resolve a path in one call, for example because of a concurrent rename, wasmtime-wasi walks it
+//! and holds a descriptor for each level. One lookup follows up to 40 symbolic links, and each target adds its levels.
 
-/// The maximum length of a path, in bytes. It is copied into host memory.
+/// The maximum length of a path, in bytes. Paths are copied into host memory.
 pub(crate) const MAX_PATH: usize = 64 << 10;
 
-/// The maximum number of names in a path.
+/// The maximum number of levels in a path.
 pub(crate) const MAX_DEPTH: usize = 128;
 
-/// The maximum number of names in the target of a new symbolic link.
+/// The maximum number of levels in the target of a new symbolic link.
 pub(crate) const MAX_LINK_DEPTH: usize = 20;
 
 /// The maximum number of descriptors that one lookup holds.
 pub(crate) const MAX_LOOKUP_DESCRIPTORS: usize = MAX_DEPTH + 40 * MAX_LINK_DEPTH;
 
-/// Returns the number of names in `path`, not counting `.` and `..`.
+/// Returns the number of levels in `path`, not counting `.` and `..`.
 pub(crate) fn depth(path: &str) -> usize {
     path.split('/').filter(|name| !matches!(*name, "" | "." | "..")).count()
 }

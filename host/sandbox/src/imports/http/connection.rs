@@ -19,13 +19,13 @@ use super::metered::{Meter, Metered};
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
-/// Bytes of an HTTP/2 response that are sent before the guest has read them.
+/// The number of bytes of an HTTP/2 response that a server may send before the guest reads them.
 pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 
-/// h2 derives from this how many small frames may be buffered, so it is larger than the one stream needs.
+/// Larger than a single stream needs, because h2 derives its limit on buffered small frames from this window.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
-/// The next chunk of an HTTP/2 request waits while this many bytes are unsent. Chunks of one byte cost far more to queue.
+/// The next chunk of an HTTP/2 request waits while this many bytes are unsent. Tiny chunks have a high memory overhead.
 const SEND_BUFFER: usize = 1 << 10;
 
 /// How long a connection may take to become ready for the next request. It needs only to be scheduled.
@@ -161,7 +161,7 @@ impl Connection {
     }
 }
 
-/// Runs the tasks of one connection until it is dropped.
+/// Runs a connection's tasks until the connection is dropped.
 #[derive(Clone)]
 struct Tasks(CancellationToken);
 

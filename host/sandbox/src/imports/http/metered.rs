@@ -1,7 +1,7 @@
 //! Stops reading from a connection while its guest isn't reading the response.
 //!
 //! HTTP/2 flow control counts only body bytes, but each buffered frame keeps a whole read buffer alive. A server that
-//! surrounds frames of one byte with other frames could fill hundreds of megabytes within one window.
+//! surrounds one-byte data frames with other frames could fill hundreds of megabytes within one window.
 
 use std::io;
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::connection::{STREAM_WINDOW, Stream};
 
-/// Reading pauses after this many bytes. It exceeds the window, so flow control stops an ordinary server first.
+/// Reading pauses after this many unread bytes. This exceeds the window, so flow control stops a normal server first.
 const MAX_UNREAD: usize = STREAM_WINDOW as usize + (64 << 10);
 
 /// What a connection has received for its current request.
@@ -23,7 +23,7 @@ pub(super) struct Meter(Arc<Mutex<Received>>);
 #[derive(Default)]
 struct Received {
     any: bool,
-    /// Bytes since the response body was last found empty. `None` while there is no body to buffer.
+    /// Bytes received since the response body was last drained. `None` while there is no body to buffer.
     unread: Option<usize>,
     paused: Option<Waker>,
 }
@@ -37,7 +37,7 @@ impl Meter {
         self.0.lock().any
     }
 
-    /// Records that nothing of the response body is buffered, and more may follow.
+    /// Records that no part of the response body is buffered, though more may arrive.
     pub(super) fn drained(&self) {
         self.resume(Some(0));
     }

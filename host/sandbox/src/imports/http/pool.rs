@@ -66,7 +66,7 @@ impl Pool {
         }
     }
 
-    /// Takes charge of a connection, which may be kept later.
+    /// Wraps a connection in a lease, so that it can be returned to the pool after use.
     pub(super) fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
         Lease { pool: Arc::clone(self), connection, key, upload: Upload::default() }
     }

@@ -30,12 +30,12 @@ pub(super) struct Upload {
 }
 
 impl Upload {
-    /// Whether all of the body has been handed to the connection.
+    /// Whether the whole body has been handed to the connection.
     pub(super) fn is_complete(&self) -> bool {
         self.is_complete.load(Ordering::Acquire)
     }
 
-    /// Waits until the connection has taken all of the body, or has given up on it.
+    /// Waits until the connection has consumed the whole body or abandoned it.
     pub(super) async fn ended(&self) {
         self.dropped.cancelled().await;
     }

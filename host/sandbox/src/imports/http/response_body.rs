@@ -34,7 +34,7 @@ pub(crate) struct ResponseBody {
     /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
     waiting: Option<Pin<Box<Sleep>>>,
     used: Option<(Lease, OpenConnection)>,
-    /// Finishes sending the request, if the server has accepted it early.
+    /// Finishes sending the request, if the server responded with 2xx before receiving all of it.
     upload: Option<JoinHandle<()>>,
 }
 
@@ -69,10 +69,10 @@ impl ResponseBody {
         Ok(body)
     }
 
-    /// Reads the whole body. After a success, also waits until the whole request has been sent.
+    /// Reads the whole body. If the status is 2xx, also waits until the whole request has been sent.
     pub(crate) async fn read_to_end(mut self) -> Result<Bytes, SendError> {
         let mut bytes = Vec::new();
-        // Copy each chunk, because even a chunk of one byte keeps a whole read buffer alive.
+        // Copy each chunk, because even a one-byte chunk keeps a whole read buffer alive.
         while let Some(frame) = self.frame().await {
             bytes.extend_from_slice(&frame?.into_data().unwrap_or_default());
         }

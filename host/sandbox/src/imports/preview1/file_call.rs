@@ -17,7 +17,7 @@ pub(super) enum Effect {
     None,
     /// Modifies or removes a directory entry.
     Change,
-    /// Adds a directory entry. A rename does too, because the old directory doesn't shrink.
+    /// Adds a directory entry. This includes renames, because the source directory doesn't shrink.
     Create,
     /// Adds a symbolic link.
     Symlink {
@@ -90,7 +90,7 @@ fn read_lossy(memory: &GuestMemory<'_>, text: GuestPtr<str>) -> String {
     memory.as_cow(text.as_bytes()).map_or_else(|_| String::new(), |bytes| String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Fails if `path` is too long, or has more than `max_depth` names.
+/// Fails if `path` is too long, or has more than `max_depth` levels.
 fn check_size(host: &mut Host, memory: &GuestMemory<'_>, path: GuestPtr<str>, max_depth: usize) -> Result<(), Error> {
     if path.len() as usize > MAX_PATH || depth(&read_lossy(memory, path)) > max_depth {
         host.denials.deny_long_path();
