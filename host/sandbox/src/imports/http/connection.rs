@@ -15,12 +15,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use wasmtime_wasi_http::io::TokioIo;
 
 use super::errors::{MAX_HEAD, MAX_HEADERS};
-use super::metered::{Meter, Metered};
+use super::metered::{Meter, Metered, STREAM_WINDOW};
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
-
-/// The number of bytes of an HTTP/2 response that a server may send before the guest reads them.
-pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 
 /// Larger than a single stream needs, because h2 derives its limit on buffered small frames from this window.
 const CONNECTION_WINDOW: u32 = 8 << 20;

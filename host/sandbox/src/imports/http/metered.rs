@@ -11,7 +11,8 @@ use std::task::{Context, Poll, Waker, ready};
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::connection::{STREAM_WINDOW, Stream};
+/// The number of bytes of an HTTP/2 response that a server may send before the guest reads them.
+pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 
 /// Reading pauses after this many unread bytes. This exceeds the window, so flow control stops a normal server first.
 const MAX_UNREAD: usize = STREAM_WINDOW as usize + (64 << 10);
@@ -70,12 +71,12 @@ impl Meter {
 }
 
 /// A stream that reports to a [`Meter`].
-pub(super) struct Metered {
-    pub(super) stream: Box<dyn Stream>,
+pub(super) struct Metered<S> {
+    pub(super) stream: S,
     pub(super) meter: Meter,
 }
 
-impl AsyncRead for Metered {
+impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         ready!(self.meter.poll_room(cx));
         let before = buf.filled().len();
@@ -85,7 +86,7 @@ impl AsyncRead for Metered {
     }
 }
 
-impl AsyncWrite for Metered {
+impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
