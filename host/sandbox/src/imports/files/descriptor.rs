@@ -15,7 +15,7 @@ use wasmtime_wasi::p2::{DynInputStream, DynOutputStream, FsError, FsResult};
 
 use super::gate::FileGate;
 use super::listing::Listing;
-use super::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, depth};
+use super::path::{MAX_DEPTH, MAX_LINK_DEPTH, is_too_long};
 use super::streams::{FileReader, FileWriter};
 use crate::grants::DirGrant;
 use crate::limits::write::Charge;
@@ -49,7 +49,7 @@ impl Files<'_> {
 
     /// Fails if `path` is too long, or has more than `max_depth` levels.
     fn check_size(&mut self, path: &str, max_depth: usize) -> FsResult<()> {
-        if path.len() > MAX_PATH || depth(path) > max_depth {
+        if is_too_long(path.as_bytes(), max_depth) {
             self.denials.deny_long_path();
             return Err(ErrorCode::NameTooLong.into());
         }

@@ -15,7 +15,8 @@ pub(crate) const MAX_LINK_DEPTH: usize = 20;
 /// The maximum number of descriptors that one lookup holds.
 pub(crate) const MAX_LOOKUP_DESCRIPTORS: usize = MAX_DEPTH + 40 * MAX_LINK_DEPTH;
 
-/// Returns the number of levels in `path`, not counting `.` and `..`.
-pub(crate) fn depth(path: &str) -> usize {
-    path.split('/').filter(|name| !matches!(*name, "" | "." | "..")).count()
+/// Whether `path` exceeds [`MAX_PATH`] or has more than `max_depth` levels, not counting `.` and `..`.
+pub(crate) fn is_too_long(path: &[u8], max_depth: usize) -> bool {
+    let levels = path.split(|byte| *byte == b'/').filter(|name| !matches!(*name, b"" | b"." | b".."));
+    path.len() > MAX_PATH || levels.count() > max_depth
 }

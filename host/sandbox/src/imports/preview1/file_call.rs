@@ -5,7 +5,7 @@ use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
 use wiggle::{GuestMemory, GuestPtr};
 
 use crate::attempt::state::Host;
-use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, depth};
+use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
 
 /// The number of leading empty buffers at which a read or write fails. This is `IOV_MAX` on Linux.
@@ -92,7 +92,7 @@ fn read_lossy(memory: &GuestMemory<'_>, text: GuestPtr<str>) -> String {
 
 /// Fails if `path` is too long, or has more than `max_depth` levels.
 fn check_size(host: &mut Host, memory: &GuestMemory<'_>, path: GuestPtr<str>, max_depth: usize) -> Result<(), Error> {
-    if path.len() as usize > MAX_PATH || depth(&read_lossy(memory, path)) > max_depth {
+    if is_too_long(&memory.as_cow(path.as_bytes())?, max_depth) {
         host.denials.deny_long_path();
         return Err(Errno::Nametoolong.into());
     }
