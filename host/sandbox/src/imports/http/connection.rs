@@ -14,8 +14,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use wasmtime_wasi_http::io::TokioIo;
 
+use super::backpressure::{GatedStream, ReadGate, STREAM_WINDOW};
 use super::errors::{MAX_HEAD, MAX_HEADERS};
-use super::metered::{Meter, Metered, STREAM_WINDOW};
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
@@ -50,7 +50,7 @@ pub(super) struct Connection {
     pub(super) address: Option<IpAddr>,
     absolute: bool,
     since: Instant,
-    pub(super) meter: Meter,
+    pub(super) gate: ReadGate,
     _tasks: DropGuard,
 }
 
@@ -71,9 +71,9 @@ pub(super) struct NoResponse {
 impl Connection {
     pub(super) async fn open(opened: Opened) -> Result<Self, hyper::Error> {
         let Opened { stream, address, http2, absolute } = opened;
-        let (meter, tasks) = (Meter::default(), Tasks(CancellationToken::new()));
+        let (gate, tasks) = (ReadGate::default(), Tasks(CancellationToken::new()));
         let _tasks = tasks.0.clone().drop_guard();
-        let io = TokioIo::new(Metered { stream, meter: meter.clone() });
+        let io = TokioIo::new(GatedStream { stream, gate: gate.clone() });
         // A failure reaches the guest through the response or its body.
         let sender = if http2 {
             let mut builder = http2::Builder::new(tasks.clone());
@@ -92,7 +92,7 @@ impl Connection {
             tasks.execute(connection);
             Sender::Http1(sender)
         };
-        Ok(Self { sender, address, absolute, since: Instant::now(), meter, _tasks })
+        Ok(Self { sender, address, absolute, since: Instant::now(), gate, _tasks })
     }
 
     /// Sends a request to `origin` and waits for the head of the response.
@@ -102,15 +102,15 @@ impl Connection {
         origin: &Origin,
     ) -> Result<Response<Incoming>, Box<NoResponse>> {
         let request = self.fitted(request, origin);
-        self.meter.start_request();
+        self.gate.start_request();
         let sent = match &mut self.sender {
             Sender::Http1(sender) => sender.try_send_request(request).await,
             Sender::Http2(sender) => sender.try_send_request(request).await,
         };
-        sent.inspect(|_| self.meter.drained()).map_err(|mut error| {
+        sent.inspect(|_| self.gate.drained()).map_err(|mut error| {
             let unsent = error.take_message();
             // Over HTTP/2, control frames are received too.
-            let received = !self.is_http2() && self.meter.has_received();
+            let received = !self.is_http2() && self.gate.has_received();
             Box::new(NoResponse { error: error.into_error(), unsent, received })
         })
     }

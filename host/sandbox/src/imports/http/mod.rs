@@ -8,11 +8,11 @@
 //! request and waits for the head of the response, and `response_body` limits what the guest reads. A response that isn't
 //! read to its end closes its connection, also when the attempt ends.
 
+mod backpressure;
 mod connect;
 mod connection;
 mod errors;
 mod exchange;
-mod metered;
 mod policy;
 pub(crate) mod pool;
 mod proxy;

@@ -12,8 +12,8 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
+use super::backpressure::ReadGate;
 use super::connection::{Connection, NoResponse};
-use super::metered::Meter;
 use super::request_body::{RequestBody, Upload};
 use crate::grants::origin::Origin;
 
@@ -137,8 +137,8 @@ impl Lease {
         self.connection.send(request, &self.key.origin).await
     }
 
-    pub(super) fn meter(&self) -> Meter {
-        self.connection.meter.clone()
+    pub(super) fn gate(&self) -> ReadGate {
+        self.connection.gate.clone()
     }
 
     /// Keeps the connection for the next request, now that the response has been read.

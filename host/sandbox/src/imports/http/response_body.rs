@@ -14,8 +14,8 @@ use tokio::task::JoinHandle;
 use tokio::time::{Sleep, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::backpressure::ReadGate;
 use super::errors::SendError;
-use super::metered::Meter;
 use super::policy::HttpPolicy;
 use super::pool::Lease;
 use crate::grants::origin::Origin;
@@ -28,7 +28,7 @@ pub(crate) struct ResponseBody {
     status: StatusCode,
     origin: Origin,
     policy: Arc<HttpPolicy>,
-    meter: Meter,
+    gate: ReadGate,
     left: u64,
     pause: Duration,
     /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
@@ -47,19 +47,9 @@ impl ResponseBody {
         pause: Duration,
         used: (Lease, OpenConnection),
     ) -> Result<Self, SendError> {
-        let (meter, left) = (used.0.meter(), policy.max_response as u64);
-        let mut body = Self {
-            incoming,
-            status,
-            origin,
-            policy,
-            meter,
-            left,
-            pause,
-            waiting: None,
-            used: Some(used),
-            upload: None,
-        };
+        let (gate, left) = (used.0.gate(), policy.max_response as u64);
+        let mut body =
+            Self { incoming, status, origin, policy, gate, left, pause, waiting: None, used: Some(used), upload: None };
         if body.incoming.size_hint().lower() > left {
             return Err(body.too_large());
         }
@@ -91,7 +81,7 @@ impl ResponseBody {
 
     fn end(&mut self) {
         let Some((lease, slot)) = self.used.take() else { return };
-        self.meter.end_response();
+        self.gate.end_response();
         if lease.upload.is_complete() || !self.status.is_success() {
             return lease.check_in();
         }
@@ -111,7 +101,7 @@ impl Body for ResponseBody {
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, SendError>>> {
         let Poll::Ready(frame) = Pin::new(&mut self.incoming).poll_frame(cx) else {
-            self.meter.drained();
+            self.gate.drained();
             let pause = self.pause;
             ready!(self.waiting.get_or_insert_with(|| Box::pin(sleep(pause))).as_mut().poll(cx));
             self.used = None;

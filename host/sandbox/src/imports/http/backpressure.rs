@@ -17,9 +17,9 @@ pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 /// Reading pauses after this many unread bytes. This exceeds the window, so flow control stops a normal server first.
 const MAX_UNREAD: usize = STREAM_WINDOW as usize + (64 << 10);
 
-/// What a connection has received for its current request.
+/// Tracks what a connection has received for its current request, and pauses reads when too much is unread.
 #[derive(Clone, Default)]
-pub(super) struct Meter(Arc<Mutex<Received>>);
+pub(super) struct ReadGate(Arc<Mutex<Received>>);
 
 #[derive(Default)]
 struct Received {
@@ -29,7 +29,7 @@ struct Received {
     paused: Option<Waker>,
 }
 
-impl Meter {
+impl ReadGate {
     pub(super) fn start_request(&self) {
         self.0.lock().any = false;
     }
@@ -70,23 +70,23 @@ impl Meter {
     }
 }
 
-/// A stream that reports to a [`Meter`].
-pub(super) struct Metered<S> {
+/// A stream whose reads pass through a [`ReadGate`].
+pub(super) struct GatedStream<S> {
     pub(super) stream: S,
-    pub(super) meter: Meter,
+    pub(super) gate: ReadGate,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for GatedStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        ready!(self.meter.poll_room(cx));
+        ready!(self.gate.poll_room(cx));
         let before = buf.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
-        self.meter.add(buf.filled().len() - before);
+        self.gate.add(buf.filled().len() - before);
         Poll::Ready(Ok(()))
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for GatedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
