@@ -1,6 +1,7 @@
 //! A guest can't crash the daemon, block other handlers, or reach what its type isn't granted (I9, I23).
 
 mod arena;
+mod descriptors;
 mod disk;
 mod follow_ups;
 mod generated_calls;

@@ -75,10 +75,16 @@ impl Files<'_> {
         result
     }
 
-    /// Returns the size of the file at `path`, or `None` if there is none. Refuses special files.
+    /// Returns the size of the file at `path`, or `None` if there is none. Refuses special files, and files of unknown type.
     async fn size_before_open(&mut self, dir: u32, flags: PathFlags, path: &str) -> FsResult<Option<u64>> {
         let stat = self.gate.threads.scope(self.inner.stat_at(Resource::new_borrow(dir), flags, path.to_owned())).await;
-        let Ok(DescriptorStat { type_, size, .. }) = stat else { return Ok(None) };
+        let DescriptorStat { type_, size, .. } = match stat {
+            // The open call creates the file or reports its own error.
+            Err(error) if matches!(error.downcast_ref(), Some(ErrorCode::NoEntry | ErrorCode::NotPermitted)) => {
+                return Ok(None);
+            }
+            stat => stat?,
+        };
         if !matches!(type_, DescriptorType::RegularFile | DescriptorType::Directory | DescriptorType::SymbolicLink) {
             self.denials.deny_special_file(path);
             return Err(ErrorCode::NotPermitted.into());

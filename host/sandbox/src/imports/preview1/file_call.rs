@@ -185,7 +185,7 @@ impl<'a> FileCall<'a> {
     }
 }
 
-/// Returns the size of the file at `path`, or `None` if there is none. Refuses special files.
+/// Returns the size of the file at `path`, or `None` if there is none. Refuses special files, and files of unknown type.
 async fn size_before_open(
     host: &mut Host,
     memory: &mut GuestMemory<'_>,
@@ -193,8 +193,13 @@ async fn size_before_open(
     follow: Lookupflags,
 ) -> Result<Option<u64>, Error> {
     host.preview1().set_hostcall_fuel(MAX_PATH);
-    let Ok(stat) = host.preview1().path_filestat_get(memory, path.dir.into(), follow, path.text).await else {
-        return Ok(None);
+    let stat = match host.preview1().path_filestat_get(memory, path.dir.into(), follow, path.text).await {
+        Ok(stat) => stat,
+        // The open call creates the file or reports its own error. A trap means a bad pointer or a socket.
+        Err(error) if matches!(error.downcast_ref(), None | Some(Errno::Noent | Errno::Perm | Errno::Badf)) => {
+            return Ok(None);
+        }
+        Err(error) => return Err(error),
     };
     if !matches!(stat.filetype, Filetype::RegularFile | Filetype::Directory | Filetype::SymbolicLink) {
         host.denials.deny_special_file(&read_lossy(memory, path.text));
