@@ -322,6 +322,13 @@ mod tests {
     }
 
     #[test]
+    fn a_search_through_a_long_text_yields() {
+        let (secrets, text) = (secrets("hunter2hunter2"), "x".repeat(2 * SLICE));
+        let search = std::pin::pin!(secrets.found_in_long(&text));
+        assert!(search.poll(&mut std::task::Context::from_waker(std::task::Waker::noop())).is_pending());
+    }
+
+    #[test]
     fn without_secrets_nothing_changes() {
         let none = Secrets::default();
         assert!(none.is_empty() && [].into_iter().collect::<Secrets>().is_empty());

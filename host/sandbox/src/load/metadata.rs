@@ -78,3 +78,18 @@ fn add_tools(section: &[u8], tools: &mut BTreeSet<Tool>) -> wasmparser::Result<(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_number_of_tools_is_limited_across_sections() {
+        let module = |first: usize| {
+            let tools: String = (first..first + 60).map(|n| format!(r#"(sdk "tool{n}" "1")"#)).collect();
+            format!("(core module (@producers {tools}))")
+        };
+        let wasm = wat::parse_str(format!("(component {} {} {})", module(0), module(60), module(120))).unwrap();
+        assert_eq!(Metadata::of(&wasm).unwrap().tools.len(), MAX_TOOLS);
+    }
+}

@@ -10,7 +10,8 @@ use async_trait::async_trait;
 use jobq_harness::ReservedPort;
 use jobq_sandbox::{GuestOutcome, HttpGrant, NetworkOptions, Resolver, Secret, SystemResolver};
 use serde_json::{Value, json};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::mpsc::unbounded_channel;
 
 use super::server::{Server, head_of, header, ok};
 use super::support::Run;
@@ -389,6 +390,27 @@ async fn an_early_response_does_not_wait_for_the_body() {
     let all = responses(&sending(json!([request, request]), &[&server.http()])).await;
     assert!(all.iter().all(|response| response["status"] == 413), "{all:?}");
     assert_eq!(server.connections(), 2, "its connection is not used again");
+}
+
+#[test]
+async fn an_upload_continues_after_an_early_success() {
+    const LEN: usize = 8 << 20;
+    for connection in ["keep-alive", "close"] {
+        let (sizes, mut received) = unbounded_channel();
+        let server = Server::doing(move |mut stream, _| {
+            let sizes = sizes.clone();
+            async move {
+                head_of(&mut stream).await;
+                let response = format!("HTTP/1.1 200 OK\r\nconnection: {connection}\r\ncontent-length: 2\r\n\r\nok");
+                stream.write_all(response.as_bytes()).await.unwrap();
+                _ = sizes.send(tokio::io::copy(&mut stream.take(LEN as u64), &mut tokio::io::sink()).await.ok());
+            }
+        })
+        .await;
+        let request = json!({"url": server.http(), "method": "POST", "body_bytes": LEN});
+        assert_eq!(response(request, &[&server.http()]).await["status"], 200, "{connection}");
+        assert_eq!(received.recv().await.flatten(), Some(LEN as u64), "{connection}");
+    }
 }
 
 fn encoded(encoding: &str, body: &[u8]) -> Vec<u8> {
