@@ -9,6 +9,7 @@ mod generated_modules;
 mod grants;
 mod guest;
 mod hostile;
+mod http_messages;
 mod hung_files;
 mod imports;
 mod network;

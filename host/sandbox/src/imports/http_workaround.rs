@@ -8,8 +8,11 @@ use wasmtime_wasi_http::p2::types::{HostFutureIncomingResponse, HostOutgoingRequ
 use wasmtime_wasi_http::{Error, RequestOptions, WasiHttpView};
 
 use super::host_memory::request_line;
-use super::http::{Failure, MAX_PART};
+use super::http::{Failure, fields};
 use crate::attempt::state::Host;
+
+/// The maximum combined length of a request's method, authority and path, in bytes.
+const MAX_REQUEST_LINE: usize = 128 << 10;
 
 type Sent = Result<Resource<HostFutureIncomingResponse>, ErrorCode>;
 
@@ -28,7 +31,7 @@ fn handle(
     let mut http = store.data_mut().http();
     let options_handle = options.as_ref().map(Resource::rep);
     // A request in flight is counted at a fixed size.
-    let sent = if request_line(http.table.get(&request)?) > 2 * MAX_PART {
+    let sent = if request_line(http.table.get(&request)?) > MAX_REQUEST_LINE {
         http.table.delete(request)?;
         Err(ErrorCode::HttpRequestUriTooLong.into())
     } else {
@@ -56,6 +59,7 @@ fn code(failure: Failure) -> ErrorCode {
         Failure::Denied => ErrorCode::HttpRequestDenied,
         Failure::TooManyOpen => ErrorCode::ConnectionLimitReached,
         Failure::Method => ErrorCode::HttpRequestMethodInvalid,
+        Failure::RequestFields => ErrorCode::HttpRequestHeaderSectionSize(Some(fields::MAX_BYTES as u32)),
         _ => ErrorCode::HttpRequestUriInvalid,
     }
 }
@@ -68,6 +72,7 @@ fn error_code(
     let error = store.data_mut().http().table.get(&error)?;
     let of_body = error.downcast_ref::<Error>().map(|error| match error {
         Error::HttpResponseBodySize(size) => ErrorCode::HttpResponseBodySize(*size),
+        Error::HttpResponseHeaderSectionSize(size) => ErrorCode::HttpResponseHeaderSectionSize(*size),
         Error::HttpResponseIncomplete => ErrorCode::HttpResponseIncomplete,
         Error::ConnectionReadTimeout => ErrorCode::ConnectionReadTimeout,
         Error::ConnectionTerminated => ErrorCode::ConnectionTerminated,

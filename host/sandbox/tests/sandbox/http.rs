@@ -382,8 +382,10 @@ async fn connection_headers_are_set_by_the_host() {
         let (error, _) = refused(payload, &[&server.http()]).await;
         assert!(error.contains("is no URL"), "{name} is taken: {error}");
     }
-    let (error, _) = refused(json!({"url": server.http(), "method": "CONNECT"}), &[&server.http()]).await;
-    assert!(error.contains("HttpRequestMethodInvalid"), "{error}");
+    for method in ["CONNECT", "connect"] {
+        let (error, _) = refused(json!({"url": server.http(), "method": method}), &[&server.http()]).await;
+        assert!(error.contains("HttpRequestMethodInvalid"), "{error}");
+    }
     assert_eq!(server.connections(), 0);
 }
 

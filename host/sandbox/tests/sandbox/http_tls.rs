@@ -134,7 +134,7 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
     assert!(head.contains("x-own: 1") && !head.contains("authorization"), "{followed}");
 }
 
-/// HTTP/2: responds with the version, the length of the body and the `host`, or with 1,000 headers.
+/// HTTP/2: responds with the version, the length of the body and the `host`, or with 1,000 headers or trailers.
 async fn http2() -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
     let (acceptor, seen) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]), Arc::clone(&requests));
@@ -156,13 +156,11 @@ async fn http2() -> (Server, Arc<AtomicUsize>) {
                         "/long" => "x".repeat(3_000_000),
                         _ => format!("{:?} {} {bytes} {host}", head.version, head.uri),
                     };
-                    let mut response = http::Response::new(Full::new(bytes::Bytes::from(text)));
-                    if head.uri.path() == "/headers" {
-                        for n in 0..1000 {
-                            let name = http::HeaderName::try_from(format!("x-{n}")).expect("a name");
-                            response.headers_mut().insert(name, http::HeaderValue::from_static("1"));
-                        }
-                    }
+                    let field = |n| (format!("x-{n}").parse().expect("a name"), http::HeaderValue::from_static("1"));
+                    let fields_at = |path| (head.uri.path() == path).then(|| (0..1000).map(field).collect());
+                    let trailers = std::future::ready(fields_at("/trailers").map(Ok));
+                    let mut response = http::Response::new(Full::new(bytes::Bytes::from(text)).with_trailers(trailers));
+                    *response.headers_mut() = fields_at("/headers").unwrap_or_default();
                     Ok::<_, Infallible>(response)
                 }
             });
@@ -194,8 +192,10 @@ async fn http2_is_used_where_the_server_has_it() {
     assert_eq!(all[3]["body"], format!("HTTP/2.0 {origin}/post 2000000 false"));
     assert_eq!(all[4]["bytes"], 3_000_000);
     assert_eq!((server.connections(), requests.load(Ordering::SeqCst)), (1, 5));
-    let headers = response(json!({"url": format!("{origin}/headers")}), &[&origin]).await;
-    assert_eq!(headers["error"], "broken", "{headers}");
+    for fields in ["headers", "trailers"] {
+        let response = response(json!({"url": format!("{origin}/{fields}")}), &[&origin]).await;
+        assert_eq!(response["error"], "broken", "{fields}");
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use wasmtime_wasi_http::io::TokioIo;
 
 use super::backpressure::{GatedStream, ReadGate, STREAM_WINDOW};
-use super::errors::{MAX_HEAD, MAX_HEADERS};
+use super::fields;
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
@@ -81,13 +81,13 @@ impl Connection {
                 .initial_stream_window_size(STREAM_WINDOW)
                 .initial_connection_window_size(CONNECTION_WINDOW)
                 .max_send_buf_size(SEND_BUFFER)
-                .max_header_list_size(MAX_HEAD as u32);
+                .max_header_list_size(fields::MAX_BYTES as u32);
             let (sender, connection) = builder.handshake(io).await?;
             tasks.execute(connection);
             Sender::Http2(sender)
         } else {
             let mut builder = http1::Builder::new();
-            builder.max_buf_size(MAX_HEAD).max_headers(MAX_HEADERS);
+            builder.max_buf_size(fields::MAX_BYTES).max_headers(fields::MAX_LINES);
             let (sender, connection) = builder.handshake(io).await?;
             tasks.execute(connection);
             Sender::Http1(sender)

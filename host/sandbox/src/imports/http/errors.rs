@@ -8,10 +8,8 @@ use std::io;
 use thiserror::Error;
 use wasmtime_wasi_http::Error as WasiError;
 
+use super::fields::{MAX_BYTES, TooLarge};
 use crate::grants::origin::Origin;
-
-/// Bytes of the head of a response.
-pub(super) const MAX_HEAD: usize = 64 << 10;
 
 /// What failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +39,10 @@ pub(crate) enum Failure {
     RequestTooLarge(u64),
     /// The limit.
     ResponseTooLarge(u64),
-    HeadTooLarge,
+    /// The headers or trailers of a request are too large.
+    RequestFields,
+    /// The headers or trailers of a response are too large.
+    ResponseFields,
     Incomplete,
     Malformed,
     Terminated,
@@ -90,12 +91,15 @@ impl SendError {
         if let Some(WasiError::HttpRequestBodySize(Some(limit))) = cause(error) {
             return Self::new(Failure::RequestTooLarge(*limit), format!("a request to {origin} is too large"));
         }
+        if let Some(WasiError::HttpRequestTrailerSectionSize(_)) = cause(error) {
+            return Self::new(Failure::RequestFields, format!("the trailers for {origin} are too large: {TooLarge}"));
+        }
         if cause::<WasiError>(error).is_some() {
             return Self::new(Failure::Malformed, format!("the body of a request to {origin} ended early"));
         }
         let kind = cause::<io::Error>(error).map(io::Error::kind);
         if error.is_parse_too_large() {
-            return Self::head_too_large(origin);
+            return Self::response_fields(origin);
         }
         if kind == Some(io::ErrorKind::UnexpectedEof) || error.is_incomplete_message() {
             let text = format!("{origin} closed the connection before its response was complete");
@@ -108,17 +112,10 @@ impl SendError {
         Self::new(Failure::Terminated, format!("the connection to {origin} broke: {}", innermost(error)))
     }
 
-    pub(super) fn head_too_large(origin: &Origin) -> Self {
-        let text = format!(
-            "the headers of a response of {origin} are too large: at most {} KiB and {MAX_HEADERS} lines",
-            MAX_HEAD >> 10
-        );
-        Self::new(Failure::HeadTooLarge, text)
+    pub(super) fn response_fields(origin: &Origin) -> Self {
+        Self::new(Failure::ResponseFields, format!("the headers or trailers from {origin} are too large: {TooLarge}"))
     }
 }
-
-/// Header lines of a response.
-pub(super) const MAX_HEADERS: usize = 200;
 
 fn cause<T: std::error::Error + 'static>(error: &hyper::Error) -> Option<&T> {
     error.source().and_then(|source| source.downcast_ref())
@@ -152,7 +149,8 @@ impl From<SendError> for WasiError {
             Failure::ReadTimeout => Self::ConnectionReadTimeout,
             Failure::RequestTooLarge(limit) => Self::HttpRequestBodySize(Some(limit)),
             Failure::ResponseTooLarge(limit) => Self::HttpResponseBodySize(Some(limit)),
-            Failure::HeadTooLarge => Self::HttpResponseHeaderSectionSize(Some(MAX_HEAD as u32)),
+            Failure::RequestFields => Self::HttpRequestHeaderSectionSize(Some(MAX_BYTES as u32)),
+            Failure::ResponseFields => Self::HttpResponseHeaderSectionSize(Some(MAX_BYTES as u32)),
             Failure::Incomplete => Self::HttpResponseIncomplete,
             Failure::Malformed => Self::HttpProtocolError,
             Failure::Terminated => Self::ConnectionTerminated,

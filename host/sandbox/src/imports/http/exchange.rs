@@ -10,7 +10,8 @@ use wasmtime_wasi_http::RequestOptions;
 
 use super::connect::connect;
 use super::connection::{Connection, NoResponse};
-use super::errors::{MAX_HEADERS, SendError};
+use super::errors::SendError;
+use super::fields;
 use super::policy::HttpPolicy;
 use super::pool::{Key, Lease};
 use super::request_body::RequestBody;
@@ -57,9 +58,7 @@ pub(super) async fn exchange(
 ) -> Result<Response<ResponseBody>, SendError> {
     let timeouts = Timeouts::new(options, policy.deadline);
     let (response, lease) = await_response(request, &origin, &timeouts, &policy, &network).await?;
-    if response.headers().len() > MAX_HEADERS {
-        return Err(SendError::head_too_large(&origin));
-    }
+    fields::check(response.headers()).map_err(|_| SendError::response_fields(&origin))?;
     let (head, incoming) = response.into_parts();
     let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (lease, slot))?;
     Ok(Response::from_parts(head, body))

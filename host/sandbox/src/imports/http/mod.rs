@@ -13,6 +13,7 @@ mod connect;
 mod connection;
 mod errors;
 mod exchange;
+pub(crate) mod fields;
 mod policy;
 pub(crate) mod pool;
 mod proxy;
@@ -24,7 +25,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use http::{HeaderName, HeaderValue, Method, Request, Response};
+use http::{HeaderName, HeaderValue, Request, Response};
 use http_body_util::BodyExt;
 use wasmtime_wasi_http::p2::bindings::http::types::ErrorCode;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpHooks};
@@ -41,8 +42,8 @@ use crate::grants::secrets::Secrets;
 use crate::limits::Limits;
 use crate::output::Output;
 
-/// Bytes of the headers of a request, and of one chunk of its body.
-pub(crate) const MAX_PART: usize = 64 << 10;
+/// Bytes of one chunk of a streamed request body.
+const MAX_CHUNK: usize = 64 << 10;
 
 /// The header by which services pass on a trace.
 const TRACE_PARENT: HeaderName = HeaderName::from_static("traceparent");
@@ -123,7 +124,7 @@ impl HttpGate {
 
     pub(crate) fn context() -> WasiHttpCtx {
         let mut context = WasiHttpCtx::new();
-        context.set_field_size_limit(MAX_PART);
+        context.set_field_size_limit(fields::MAX_BYTES);
         context
     }
 
@@ -206,7 +207,7 @@ impl HttpGate {
         if request.method().as_str().len() > MAX_METHOD {
             return Err(SendError::new(Failure::Method, format!("the method is longer than {MAX_METHOD} bytes")));
         }
-        if *request.method() == Method::CONNECT {
+        if request.method().as_str().eq_ignore_ascii_case("CONNECT") {
             return Err(SendError::new(Failure::Method, "the method CONNECT opens tunnels, which are not supported"));
         }
         self.sent += 1;
@@ -258,7 +259,11 @@ impl WasiHttpHooks for HttpGate {
         options: Option<RequestOptions>,
         _: Transmission,
     ) -> Exchange {
-        match self.start(request.map(RequestBody::streamed), options.unwrap_or_default()) {
+        let started = fields::check(request.headers())
+            .map_err(|limits| SendError::new(Failure::RequestFields, format!("denied a request's headers: {limits}")))
+            .inspect_err(|error| self.policy.log(error))
+            .and_then(|()| self.start(request.map(RequestBody::streamed), options.unwrap_or_default()));
+        match started {
             Ok(sending) => Box::new(async {
                 let response = sending.await?.map(|body| body.map_err(Error::from).boxed_unsync());
                 // The connection belongs to the body.
@@ -273,7 +278,7 @@ impl WasiHttpHooks for HttpGate {
     }
 
     fn p2_outgoing_body_chunk_size(&mut self) -> usize {
-        MAX_PART
+        MAX_CHUNK
     }
 
     fn p2_error_from_hyper(&mut self, _: &hyper::Error) -> ErrorCode {

@@ -10,6 +10,8 @@ use http_body::{Body, Frame, SizeHint};
 use tokio_util::sync::CancellationToken;
 use wasmtime_wasi_http::{Error, WasiBody};
 
+use super::fields;
+
 /// Bytes of the body of one streamed request.
 const MAX_STREAMED: u64 = 256 << 20;
 
@@ -97,6 +99,9 @@ impl Body for RequestBody {
             }
             Content::Streamed { body, left } => ready!(Pin::new(body).poll_frame(cx)).map(|frame| {
                 let frame = frame?;
+                if let Some(trailers) = frame.trailers_ref() {
+                    fields::check(trailers).map_err(|_| Error::HttpRequestTrailerSectionSize(None))?;
+                }
                 let len = frame.data_ref().map_or(0, |data| data.len() as u64);
                 *left = left.checked_sub(len).ok_or(Error::HttpRequestBodySize(Some(MAX_STREAMED)))?;
                 Ok(frame)

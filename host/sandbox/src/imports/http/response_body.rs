@@ -16,6 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::backpressure::ReadGate;
 use super::errors::SendError;
+use super::fields;
 use super::policy::HttpPolicy;
 use super::pool::Lease;
 use crate::grants::origin::Origin;
@@ -119,6 +120,10 @@ impl Body for ResponseBody {
                 return Poll::Ready(Some(Err(SendError::hyper(&error, &self.origin))));
             }
         };
+        if frame.trailers_ref().is_some_and(|trailers| fields::check(trailers).is_err()) {
+            self.used = None;
+            return Poll::Ready(Some(Err(SendError::response_fields(&self.origin))));
+        }
         let len = frame.data_ref().map_or(0, |data| data.len() as u64);
         let Some(left) = self.left.checked_sub(len) else { return Poll::Ready(Some(Err(self.too_large()))) };
         self.left = left;

@@ -7,10 +7,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
 use super::url;
 use crate::bindings::jobq::handler::http::{HttpError, Request};
 use crate::grants::header::CONNECTION_HEADERS;
-use crate::imports::http::{CrossOrigin, MAX_PART};
-
-/// Headers of one request.
-const MAX_HEADERS: usize = 200;
+use crate::imports::http::{CrossOrigin, fields};
 
 /// Bytes of a header name that are quoted in an error.
 const SHOWN: usize = 100;
@@ -35,9 +32,6 @@ impl Prepared {
         let method = Method::from_bytes(method.as_bytes()).map_err(|_| {
             HttpError::Invalid("the method must be a word such as GET, without spaces or line breaks".into())
         })?;
-        if method == Method::CONNECT {
-            return Err(HttpError::Invalid("the method CONNECT opens tunnels, which are not supported".into()));
-        }
         let url = url::parse(&url).map_err(HttpError::Invalid)?;
         let mut headers = checked(headers).map_err(HttpError::Invalid)?;
         if let Some(host) = headers.remove(HOST)
@@ -82,13 +76,8 @@ impl Prepared {
 }
 
 fn checked(list: Vec<(String, String)>) -> Result<HeaderMap, String> {
-    if list.len() > MAX_HEADERS {
-        return Err(format!("the request has {} headers; at most {MAX_HEADERS} are allowed", list.len()));
-    }
-    let bytes: usize = list.iter().map(|(name, value)| name.len() + value.len()).sum();
-    if bytes > MAX_PART {
-        return Err(format!("the headers have {bytes} bytes; at most {MAX_PART} are allowed"));
-    }
+    let lengths = list.iter().map(|(name, value)| name.len() + value.len());
+    fields::check_lengths(lengths).map_err(|limits| format!("the headers are too large: {limits}"))?;
     let mut headers = HeaderMap::with_capacity(list.len() + 4);
     for (name, value) in list {
         let shown = || name[..name.floor_char_boundary(SHOWN)].escape_default();

@@ -1,0 +1,26 @@
+//! The limits on the headers or trailers of a request or response.
+
+use http::HeaderMap;
+use thiserror::Error;
+
+/// The maximum combined length of names and values, in bytes.
+pub(crate) const MAX_BYTES: usize = 64 << 10;
+
+/// The maximum number of fields.
+pub(super) const MAX_LINES: usize = 200;
+
+/// Headers or trailers exceed a limit.
+#[derive(Debug, Error)]
+#[error("the fixed limits are {} KiB and {MAX_LINES} lines", MAX_BYTES >> 10)]
+pub(crate) struct TooLarge;
+
+/// Checks fields, given the length of each one's name plus value.
+pub(crate) fn check_lengths(lengths: impl Iterator<Item = usize>) -> Result<(), TooLarge> {
+    let (lines, bytes) = lengths.fold((0, 0), |(lines, bytes), len| (lines + 1, bytes + len));
+    if lines > MAX_LINES || bytes > MAX_BYTES { Err(TooLarge) } else { Ok(()) }
+}
+
+/// Checks fields as they are sent. wasmtime-wasi-http counts a repeated name only once, so its limit allows 25 MB.
+pub(super) fn check(fields: &HeaderMap) -> Result<(), TooLarge> {
+    check_lengths(fields.iter().map(|(name, value)| name.as_str().len() + value.len()))
+}
