@@ -23,6 +23,7 @@ fn main() -> std::process::ExitCode {
         ("daemon::pause", &[Sqlite, Postgres]),
         ("daemon::suspects", &[Sqlite, Postgres]),
         ("isolation::follow_ups", &[Sqlite, Postgres]),
+        ("isolation::large_writes", &[Postgres]),
         ("server::events", &[Sqlite, Postgres]),
         ("server::reads", &[Sqlite, Postgres]),
         ("server::scope", &[Sqlite, Postgres]),

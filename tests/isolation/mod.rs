@@ -12,6 +12,7 @@ mod hostile;
 mod http_messages;
 mod hung_files;
 mod imports;
+mod large_writes;
 mod network;
 
 use std::ops::Range;

@@ -13,7 +13,7 @@ use crate::job_options::JobOptions;
 use crate::state::PoolState;
 
 /// The maximum number of dependencies of one attempt's follow-ups, which are all written in one transaction.
-const MAX_DEPENDENCIES: usize = 10_000;
+const MAX_DEPENDENCIES: usize = 2_000;
 
 /// The follow-up jobs of one attempt.
 pub(crate) struct Outbox {

@@ -18,6 +18,11 @@ const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 /// The longest pause between two retries.
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
+/// Results with more follow-up jobs and dependencies than this are written one at a time.
+///
+/// The store commits all waiting writes together. Several large ones would delay lease renewals until the leases expire.
+const LARGE_WRITE: usize = 100;
+
 /// Decides what follows the outcome of an attempt of job `id`. `max_attempts` is the job's own limit.
 pub(crate) async fn conclude(
     pool: &PoolState,
@@ -113,9 +118,10 @@ async fn write(
 ) -> Result<AttemptWrite, StoreError> {
     match end {
         AttemptEnd::Complete(result) => {
-            let adds_jobs = !follow_ups.is_empty();
+            let rows: usize = follow_ups.iter().map(|job| 1 + job.after.len()).sum();
+            let _turn = if rows > LARGE_WRITE { Some(pool.large_write.lock().await) } else { None };
             let recorded = pool.store.complete(receipt, result, follow_ups).await?;
-            if adds_jobs {
+            if rows > 0 {
                 pool.wake.notify_one();
             }
             Ok(recorded)

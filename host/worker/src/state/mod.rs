@@ -41,6 +41,8 @@ pub(crate) struct PoolState {
     pub(crate) in_flight: Arc<InFlight>,
     pub(crate) capacity: Capacity,
     pub(crate) cpu_runtime: CpuRuntime,
+    /// Held while a result with many follow-up jobs is written.
+    pub(crate) large_write: tokio::sync::Mutex<()>,
     pub(crate) counted_versions: CountedVersions,
     /// When external workers last asked for jobs.
     pub(crate) demand: Demand,
@@ -106,6 +108,7 @@ impl PoolState {
             in_flight: Arc::default(),
             capacity: Capacity::default(),
             cpu_runtime: CpuRuntime::default(),
+            large_write: tokio::sync::Mutex::default(),
             counted_versions: CountedVersions::default(),
             demand: Demand::default(),
             recorded: AtomicU64::new(0),
