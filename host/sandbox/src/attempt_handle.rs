@@ -102,7 +102,7 @@ impl AttemptHandle {
         end.saturating_duration_since(Instant::now())
     }
 
-    /// Whether the guest has computed for about 10 ms, waits not included.
+    /// Whether the guest has computed for about 10 ms, waits not included, or has a memory limit above 256 MiB.
     pub fn is_cpu_bound(&self) -> bool {
         self.ticks.load(Ordering::Relaxed) >= LONG
     }
@@ -110,6 +110,10 @@ impl AttemptHandle {
     /// Records that the guest was computing at a tick.
     pub fn tick(&self) {
         self.ticks.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn mark_cpu_bound(&self) {
+        self.ticks.fetch_max(LONG, Ordering::Relaxed);
     }
 
     pub(crate) fn is_stopped(&self) -> bool {

@@ -33,6 +33,10 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// Bytes that one call of a guest may copy into the host besides a value that has a limit of its own.
 const EXTRA_COPY: usize = 64 << 10;
 
+/// A guest that may have more memory than this counts as CPU-bound from its start. A single `memory.fill` or
+/// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
+const LARGE_MEMORY: usize = 256 << 20;
+
 impl Sandbox {
     /// Runs one attempt on a fresh instance and reports how it ended. Waits for a free slot first; the clock starts after that.
     ///
@@ -46,6 +50,10 @@ impl Sandbox {
         handle: Arc<AttemptHandle>,
         services: Services,
     ) -> AttemptReport {
+        if limits.memory > LARGE_MEMORY {
+            handle.mark_cpu_bound();
+            tokio::task::yield_now().await;
+        }
         let Some(_slot) = slot(plugin, &handle).await else {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };

@@ -1,5 +1,8 @@
 //! The time limit.
 
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use jobq_sandbox::{GuestOutcome, Metering};
@@ -102,4 +105,13 @@ async fn a_loop_that_fills_a_large_memory_is_stopped() {
     let plugin = load(&handler_doing("", fill), Metering::Time).expect("a handler");
     let (report, _) = Run::of(plugin, "{}").timeout(LIMIT).beside_a_neighbour().await;
     assert_timed_out(&report.outcome, "at handle");
+}
+
+#[test]
+async fn a_guest_with_a_large_memory_limit_is_cpu_bound_before_it_starts() {
+    let run = Run::handler_doing("", "").memory(257 << 20);
+    let mut attempt = pin!(run.alone());
+    let is_pending = poll_fn(|context| Poll::Ready(attempt.as_mut().poll(context).is_pending())).await;
+    assert!(is_pending && run.handle.is_cpu_bound());
+    assert_eq!(attempt.await.outcome, GuestOutcome::Completed(String::new()));
 }
