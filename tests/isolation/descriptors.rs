@@ -44,11 +44,12 @@ fn a_low_hard_limit_stops_the_guest_before_the_daemon_runs_out() {
     assert!(job["error"].as_str().is_some_and(|error| error.contains("open handles")), "{job}");
 }
 
-/// Preview 1 can't represent times after the year 2554, so `stat` fails on this FIFO. A tmpfs can store them.
+/// Preview 1 can't represent times after the year 2554, so `stat` fails on this FIFO with `overflow` (61). A tmpfs can
+/// store such times.
 #[test]
 fn a_special_file_is_not_opened_when_its_type_is_unknown() {
     let setup = "mkfifo disk/fifo && touch -d @99999999999 disk/fifo && exec 9<>disk/fifo";
-    let body = "(if (i32.eqz (call $path_open [3] [0] ['fifo'] [0] [2L] [0L] [0] [0])) (then unreachable))";
+    let body = "(if (i32.ne (call $path_open [3] [0] ['fifo'] [0] [2L] [0L] [0] [0]) [61]) (then unreachable))";
     let job = run_after(setup, |project| project.with_tmpfs("size=1m", "sh"), body);
     assert_eq!(job["status"], "completed", "{job}");
 }

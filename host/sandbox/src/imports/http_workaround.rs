@@ -59,7 +59,7 @@ fn code(failure: Failure) -> ErrorCode {
         Failure::Denied => ErrorCode::HttpRequestDenied,
         Failure::TooManyOpen => ErrorCode::ConnectionLimitReached,
         Failure::Method => ErrorCode::HttpRequestMethodInvalid,
-        Failure::RequestFields => ErrorCode::HttpRequestHeaderSectionSize(Some(fields::MAX_BYTES as u32)),
+        Failure::RequestFieldsTooLarge => ErrorCode::HttpRequestHeaderSectionSize(Some(fields::MAX_BYTES as u32)),
         _ => ErrorCode::HttpRequestUriInvalid,
     }
 }

@@ -63,17 +63,18 @@ async fn a_granted_request_gets_its_response() {
     assert_eq!(run.handle.take_lines(), []);
 }
 
+/// The response has no body, so it has ended while the guest is still writing.
 #[test]
 async fn a_request_body_can_be_written_after_an_early_success() {
     let server = Server::doing(|mut stream, _| async move {
         head_of(&mut stream).await;
-        _ = stream.write_all(ok("early").as_bytes()).await;
+        _ = stream.write_all(ok("").as_bytes()).await;
         until_closed(&mut stream).await;
     })
     .await;
     let request = json!({"url": server.http(), "method": "POST", "body_bytes": 2 << 20});
     let response = completed(&requesting(request, &[&server.http()])).await;
-    assert_eq!(response["response"]["body"], "early", "{response}");
+    assert_eq!(response["response"]["status"], 200, "{response}");
 }
 
 #[test]

@@ -140,6 +140,7 @@ async fn a_malformed_request_is_never_sent() {
         (with("Upgrade", "h2c"), "`upgrade` can't be set"),
         (with("Proxy-Authorization", "hunter2"), "`proxy-authorization` can't be set"),
         (with("x", &"y".repeat(70_000)), "64 KiB and 200 lines"),
+        (json!({"url": url, "headers": vec![["x", "1"]; 201]}), "64 KiB and 200 lines"),
     ] {
         let response = response(request.clone(), &[&url]).await;
         let name = request.to_string();

@@ -39,10 +39,9 @@ pub(crate) enum Failure {
     RequestTooLarge(u64),
     /// The limit.
     ResponseTooLarge(u64),
-    /// The headers or trailers of a request are too large.
-    RequestFields,
-    /// The headers or trailers of a response are too large.
-    ResponseFields,
+    /// The fields of a message are its headers or trailers.
+    RequestFieldsTooLarge,
+    ResponseFieldsTooLarge,
     Incomplete,
     Malformed,
     Terminated,
@@ -92,14 +91,17 @@ impl SendError {
             return Self::new(Failure::RequestTooLarge(*limit), format!("a request to {origin} is too large"));
         }
         if let Some(WasiError::HttpRequestTrailerSectionSize(_)) = cause(error) {
-            return Self::new(Failure::RequestFields, format!("the trailers for {origin} are too large: {TooLarge}"));
+            return Self::new(
+                Failure::RequestFieldsTooLarge,
+                format!("the trailers for {origin} are too large: {TooLarge}"),
+            );
         }
         if cause::<WasiError>(error).is_some() {
             return Self::new(Failure::Malformed, format!("the body of a request to {origin} ended early"));
         }
         let kind = cause::<io::Error>(error).map(io::Error::kind);
         if error.is_parse_too_large() {
-            return Self::response_fields(origin);
+            return Self::response_fields_too_large(origin);
         }
         if kind == Some(io::ErrorKind::UnexpectedEof) || error.is_incomplete_message() {
             let text = format!("{origin} closed the connection before its response was complete");
@@ -112,8 +114,11 @@ impl SendError {
         Self::new(Failure::Terminated, format!("the connection to {origin} broke: {}", innermost(error)))
     }
 
-    pub(super) fn response_fields(origin: &Origin) -> Self {
-        Self::new(Failure::ResponseFields, format!("the headers or trailers from {origin} are too large: {TooLarge}"))
+    pub(super) fn response_fields_too_large(origin: &Origin) -> Self {
+        Self::new(
+            Failure::ResponseFieldsTooLarge,
+            format!("the headers or trailers from {origin} are too large: {TooLarge}"),
+        )
     }
 }
 
@@ -149,8 +154,8 @@ impl From<SendError> for WasiError {
             Failure::ReadTimeout => Self::ConnectionReadTimeout,
             Failure::RequestTooLarge(limit) => Self::HttpRequestBodySize(Some(limit)),
             Failure::ResponseTooLarge(limit) => Self::HttpResponseBodySize(Some(limit)),
-            Failure::RequestFields => Self::HttpRequestHeaderSectionSize(Some(MAX_BYTES as u32)),
-            Failure::ResponseFields => Self::HttpResponseHeaderSectionSize(Some(MAX_BYTES as u32)),
+            Failure::RequestFieldsTooLarge => Self::HttpRequestHeaderSectionSize(Some(MAX_BYTES as u32)),
+            Failure::ResponseFieldsTooLarge => Self::HttpResponseHeaderSectionSize(Some(MAX_BYTES as u32)),
             Failure::Incomplete => Self::HttpResponseIncomplete,
             Failure::Malformed => Self::HttpProtocolError,
             Failure::Terminated => Self::ConnectionTerminated,

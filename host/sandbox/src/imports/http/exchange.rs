@@ -58,7 +58,7 @@ pub(super) async fn exchange(
 ) -> Result<Response<ResponseBody>, SendError> {
     let timeouts = Timeouts::new(options, policy.deadline);
     let (response, lease) = await_response(request, &origin, &timeouts, &policy, &network).await?;
-    fields::check(response.headers()).map_err(|_| SendError::response_fields(&origin))?;
+    fields::check(response.headers()).map_err(|_| SendError::response_fields_too_large(&origin))?;
     let (head, incoming) = response.into_parts();
     let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (lease, slot))?;
     Ok(Response::from_parts(head, body))

@@ -179,6 +179,16 @@ impl HttpGate {
         self.refused.take()
     }
 
+    /// Starts a request of `wasi:http`. `send` checks its headers earlier, before the host adds its own.
+    fn start_streamed(&mut self, request: Request<WasiBody>, options: RequestOptions) -> Result<Sending, SendError> {
+        if let Err(limits) = fields::check(request.headers()) {
+            let text = format!("denied a request whose headers are too large: {limits}");
+            self.policy.log(&text);
+            return Err(SendError::new(Failure::RequestFieldsTooLarge, text));
+        }
+        self.start(request.map(RequestBody::streamed), options)
+    }
+
     fn start(&mut self, mut request: Request<RequestBody>, options: RequestOptions) -> Result<Sending, SendError> {
         if let Some(trace_parent) = &self.trace_parent {
             request.headers_mut().entry(TRACE_PARENT).or_insert_with(|| trace_parent.clone());
@@ -259,11 +269,7 @@ impl WasiHttpHooks for HttpGate {
         options: Option<RequestOptions>,
         _: Transmission,
     ) -> Exchange {
-        let started = fields::check(request.headers())
-            .map_err(|limits| SendError::new(Failure::RequestFields, format!("denied a request's headers: {limits}")))
-            .inspect_err(|error| self.policy.log(error))
-            .and_then(|()| self.start(request.map(RequestBody::streamed), options.unwrap_or_default()));
-        match started {
+        match self.start_streamed(request, options.unwrap_or_default()) {
             Ok(sending) => Box::new(async {
                 let response = sending.await?.map(|body| body.map_err(Error::from).boxed_unsync());
                 // The connection belongs to the body.

@@ -122,7 +122,7 @@ impl Body for ResponseBody {
         };
         if frame.trailers_ref().is_some_and(|trailers| fields::check(trailers).is_err()) {
             self.used = None;
-            return Poll::Ready(Some(Err(SendError::response_fields(&self.origin))));
+            return Poll::Ready(Some(Err(SendError::response_fields_too_large(&self.origin))));
         }
         let len = frame.data_ref().map_or(0, |data| data.len() as u64);
         let Some(left) = self.left.checked_sub(len) else { return Poll::Ready(Some(Err(self.too_large()))) };

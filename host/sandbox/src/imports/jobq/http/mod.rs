@@ -111,7 +111,7 @@ impl From<SendError> for HttpError {
     fn from(SendError { failure, text }: SendError) -> Self {
         match failure {
             Failure::Denied | Failure::Reserved | Failure::TooManyOpen => Self::Denied(text),
-            Failure::Url | Failure::Method | Failure::RequestFields => Self::Invalid(text),
+            Failure::Url | Failure::Method | Failure::RequestFieldsTooLarge => Self::Invalid(text),
             Failure::RequestTooLarge(limit) | Failure::ResponseTooLarge(limit) => Self::TooLarge(limit),
             Failure::ReadTimeout => Self::TimedOut,
             Failure::Dns
@@ -123,7 +123,7 @@ impl From<SendError> for HttpError {
             Failure::Certificate | Failure::Handshake | Failure::HandshakeTimeout | Failure::Authorities => {
                 Self::Tls(text)
             }
-            Failure::ResponseFields | Failure::Incomplete | Failure::Malformed | Failure::Terminated => {
+            Failure::ResponseFieldsTooLarge | Failure::Incomplete | Failure::Malformed | Failure::Terminated => {
                 Self::Broken(text)
             }
         }
