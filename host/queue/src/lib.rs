@@ -65,6 +65,7 @@ pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
 pub use self::store::maintenance::Maintenance;
+pub use self::store::manual_clock::ManualClock;
 pub use self::store::monitor::Monitor;
 pub use self::store::options::{Durability, OpenMode};
 pub use self::store::parked_claim::{ParkedClaim, ParkedReply};

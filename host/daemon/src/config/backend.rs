@@ -20,12 +20,19 @@ impl Settings {
     /// The queue of the settings, in this file.
     pub fn file_options(&self, database: PathBuf, lock_timeout: Option<Duration>) -> QueueOptions {
         let Queue { table, durability, .. } = self.queue.clone();
-        QueueOptions { database, table, durability, busy_timeout: lock_timeout }
+        QueueOptions { database, table, durability, busy_timeout: lock_timeout, clock: None }
     }
 
     /// The queue of the settings, on this server.
     pub fn server_options(&self, url: PostgresUrl) -> PostgresOptions {
         let Queue { schema, table, durability, .. } = self.queue.clone();
-        PostgresOptions { url, schema, table, durability, worker_files: Some(self.plugins.cache_dir.join("workers")) }
+        PostgresOptions {
+            url,
+            schema,
+            table,
+            durability,
+            worker_files: Some(self.plugins.cache_dir.join("workers")),
+            clock: None,
+        }
     }
 }

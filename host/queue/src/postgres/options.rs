@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::PathBuf;
 
 use super::url::{PostgresUrl, PostgresUrlError};
-use crate::{Durability, TableName};
+use crate::{Durability, ManualClock, TableName};
 
 /// Where the queue is and how it is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub struct PostgresOptions {
     /// that it was killed, and which of its jobs had started. They have to name the same directory. Default: none, and the jobs of a
     /// killed worker wait for their leases to expire.
     pub worker_files: Option<PathBuf>,
+    /// Replaces the server's clock, for tests. Default: `None`.
+    pub clock: Option<ManualClock>,
 }
 
 impl PostgresOptions {
@@ -36,6 +38,7 @@ impl PostgresOptions {
             table: TableName::default(),
             durability: Durability::Full,
             worker_files: None,
+            clock: None,
         })
     }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::{Durability, TableName};
+use crate::{Durability, ManualClock, TableName};
 
 /// Where the queue is and how it is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +17,8 @@ pub struct QueueOptions {
     /// How long a write waits for another process that holds the lock, before it fails with
     /// [`StoreError::Busy`](crate::StoreError::Busy). Default: `None`, without limit; a warning is logged every 5 s.
     pub busy_timeout: Option<Duration>,
+    /// Replaces the system clock, for tests. Default: `None`.
+    pub clock: Option<ManualClock>,
 }
 
 impl QueueOptions {
@@ -27,6 +29,7 @@ impl QueueOptions {
             table: TableName::default(),
             durability: Durability::Full,
             busy_timeout: None,
+            clock: None,
         }
     }
 }

@@ -14,8 +14,8 @@ use tokio::sync::oneshot;
 use super::db::open;
 use super::db::session::Session;
 use super::files::db_files::DbFiles;
+use super::options::QueueOptions;
 use crate::StoreError;
-use crate::model::value::table_name::TableName;
 
 /// Reads that run at the same time. Others wait.
 const THREADS: usize = 2;
@@ -31,13 +31,13 @@ pub(super) struct Readers {
 }
 
 impl Readers {
-    pub(super) fn start(files: Arc<DbFiles>, table: TableName) -> io::Result<Self> {
+    pub(super) fn start(files: Arc<DbFiles>, options: &QueueOptions) -> io::Result<Self> {
         let (calls, waiting) = mpsc::channel();
         let (alive, ended) = tokio::sync::mpsc::channel(1);
         let waiting = Arc::new(Mutex::new(waiting));
         for _ in 0..THREADS {
             let (waiting, alive) = (Arc::clone(&waiting), alive.clone());
-            let reader = ReaderThread { files: files.clone(), table: table.clone(), connection: None };
+            let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
                 // Dropped after the connection. SQLite removes the log when the last connection is closed, and this one may not.
                 let _alive = alive;
@@ -84,7 +84,7 @@ fn next(waiting: &Mutex<Receiver<Call>>) -> Option<Call> {
 /// A thread and its connection, which is opened on first use and again after an error.
 struct ReaderThread {
     files: Arc<DbFiles>,
-    table: TableName,
+    options: QueueOptions,
     connection: Option<Connection>,
 }
 
@@ -94,7 +94,7 @@ impl ReaderThread {
             Some(connection) => connection,
             None => open::read_only(self.files.database()).map_err(|error| self.files.record_error(error.into()))?,
         };
-        let result = snapshot(&Session::new(&connection, &self.table), read);
+        let result = snapshot(&Session::with_clock(&connection, &self.options.table, self.options.clock.clone()), read);
         let result = result.map_err(|error| self.files.record_error(error.into()))?;
         self.connection = Some(connection);
         Ok(result)

@@ -38,7 +38,7 @@ use crate::{
     PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved,
     Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease,
     Status, StepBegin, StepFinish, StepRecord, StepWrite, Storage, Store, StoreError, StoredStep, Tick, Ticked,
-    Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
+    TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
 };
 
 /// A queue in a SQLite file. Used inside a tokio runtime, from any number of tasks.
@@ -62,8 +62,8 @@ impl SqliteStore {
         let files = Arc::new(DbFiles::of(&options.database)?);
         let workers = Arc::new(Workers::of(files.database(), &options.table)?);
         Ok(Self {
-            writer: WriterThread::start(connection, options.table.clone(), options.busy_timeout, files.clone())?,
-            readers: Readers::start(files.clone(), options.table)?,
+            writer: WriterThread::start(connection, options.clone(), files.clone())?,
+            readers: Readers::start(files.clone(), &options)?,
             watch: ChangeWatcher::start(files.clone())?,
             files,
             workers,
@@ -487,11 +487,13 @@ impl Maintenance for SqliteStore {
         max_lease: Option<Duration>,
         limit: usize,
     ) -> Result<Vec<Rescued>, StoreError> {
-        // The time is taken before the wait for the lock: leases that expire during it belong to workers that wait for the same
-        // lock to renew them.
-        let expiry = max_lease.map(|max_lease| Expiry { horizon: Timestamp::now(), max_lease });
         let workers = Arc::clone(&self.workers);
-        let found = self.readers.read(move |db| rescue::precheck(db, &workers, expiry, limit)).await?;
+        let precheck = move |db: &Session<'_>| {
+            // Leases that expire while this call waits for the write lock don't count: their workers wait for it too.
+            let expiry = max_lease.map(|max_lease| Expiry { horizon: db.now(), max_lease });
+            Ok((expiry, rescue::precheck(db, &workers, expiry, limit)?))
+        };
+        let (expiry, found) = self.readers.read(precheck).await?;
         let Some((evidence, stopped)) = found else { return Ok(Vec::new()) };
         let request = (policies, evidence, expiry, limit);
         let rescue = self

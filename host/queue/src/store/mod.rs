@@ -6,6 +6,7 @@ pub(crate) mod executor;
 pub(crate) mod fleet;
 pub(crate) mod inspector;
 pub(crate) mod maintenance;
+pub(crate) mod manual_clock;
 pub(crate) mod monitor;
 pub(crate) mod options;
 pub(crate) mod parked_claim;

@@ -15,7 +15,7 @@ use super::copy_text::ColumnKind;
 use super::error::{Error, Result};
 use super::session_key::SessionKey;
 use crate::postgres::options::PostgresOptions;
-use crate::{Durability, TableName};
+use crate::{Durability, ManualClock, TableName};
 
 /// The values of parameters, in order.
 pub(crate) type Params<'a> = &'a [&'a (dyn ToSql + Sync)];
@@ -78,6 +78,7 @@ pub(crate) struct Connection {
     statements: RefCell<HashMap<(usize, usize), Statement>>,
     /// With a pooler that gives each transaction another session: what each of them begins with.
     prelude: Option<String>,
+    clock: Option<ManualClock>,
 }
 
 impl Connection {
@@ -113,7 +114,7 @@ impl Connection {
             None
         };
         let names = Names { schema: options.schema.clone(), table: options.table.clone() };
-        let connection = Self { client, names, statements: RefCell::default(), prelude };
+        let connection = Self { client, names, statements: RefCell::default(), prelude, clock: options.clock.clone() };
         if let Some(key) = session_key {
             connection.batch(&format!("{LISTEN}; {}", key.lock())).await?;
         }
@@ -122,6 +123,10 @@ impl Connection {
 
     pub(crate) fn names(&self) -> &Names {
         &self.names
+    }
+
+    pub(crate) const fn manual_clock(&self) -> Option<&ManualClock> {
+        self.clock.as_ref()
     }
 
     pub(crate) fn is_closed(&self) -> bool {

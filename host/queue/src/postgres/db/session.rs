@@ -52,9 +52,8 @@ impl Session {
         author: Arc<str>,
     ) -> Result<Self> {
         connection.begin(begin).await?;
-        let rows = connection.query(NOW, &[]).await?;
-        let now = rows.first().map(|found| row::instant(found, 0)).transpose()?;
-        Ok(Self { connection, now: now.unwrap_or_else(Timestamp::now), author, shared })
+        let now = read_clock(&connection).await?;
+        Ok(Self { connection, now, author, shared })
     }
 
     /// The same transaction, for a command of `author`.
@@ -136,4 +135,12 @@ impl Session {
     ) -> Result<Vec<T>> {
         self.connection.query(sql, params).await?.iter().map(read).collect()
     }
+}
+
+async fn read_clock(connection: &Connection) -> Result<Timestamp> {
+    if let Some(clock) = connection.manual_clock() {
+        return Ok(clock.now());
+    }
+    let rows = connection.query(NOW, &[]).await?;
+    Ok(rows.first().map(|found| row::instant(found, 0)).transpose()?.unwrap_or_else(Timestamp::now))
 }

@@ -11,12 +11,13 @@ use rusqlite::{CachedStatement, Connection, OptionalExtension, Params, Result, R
 use crate::model::author::author;
 use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
-use crate::{JobRef, JobType, Timestamp};
+use crate::{JobRef, JobType, ManualClock, Timestamp};
 
 /// Start here to write an operation: its SQL is a constant for a queue named `jobs`, and a session runs it.
 pub(crate) struct Session<'c> {
     connection: &'c Connection,
     table: &'c TableName,
+    clock: Option<ManualClock>,
     now: Cell<Timestamp>,
     /// By address of the SQL constant, which is cheaper to hash than its text.
     statements: RefCell<HashMap<(usize, usize), Prepared<'c>>>,
@@ -37,10 +38,15 @@ impl<'c> Session<'c> {
     const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 
     pub(crate) fn new(connection: &'c Connection, table: &'c TableName) -> Self {
-        let now = Timestamp::now();
+        Self::with_clock(connection, table, None)
+    }
+
+    pub(crate) fn with_clock(connection: &'c Connection, table: &'c TableName, clock: Option<ManualClock>) -> Self {
+        let now = read_clock(clock.as_ref());
         Self {
             connection,
             table,
+            clock,
             now: Cell::new(now),
             statements: RefCell::default(),
             author: RefCell::new(author()),
@@ -57,7 +63,7 @@ impl<'c> Session<'c> {
 
     /// Reads the clock, for the transaction that begins now.
     pub(crate) fn tick(&self) {
-        self.now.set(Timestamp::now());
+        self.now.set(read_clock(self.clock.as_ref()));
         self.take_tally();
     }
 
@@ -160,4 +166,8 @@ impl<'c> Session<'c> {
         self.statements.borrow_mut().insert(key, Rc::clone(&statement));
         Ok(statement)
     }
+}
+
+fn read_clock(clock: Option<&ManualClock>) -> Timestamp {
+    clock.map_or_else(Timestamp::now, ManualClock::now)
 }

@@ -13,7 +13,7 @@ use std::cell::{Cell, RefCell};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use std::{io, thread};
 
 use parking_lot::{Mutex, MutexGuard};
@@ -31,8 +31,8 @@ use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
+use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
-use crate::model::value::table_name::TableName;
 use crate::{Claim, Claims, ParkedClaim, StoreError, WriteTimes};
 
 /// The most commands in one transaction.
@@ -82,19 +82,14 @@ enum Message {
 }
 
 impl WriterThread {
-    pub(super) fn start(
-        connection: Connection,
-        table: TableName,
-        busy_timeout: Option<Duration>,
-        files: Arc<DbFiles>,
-    ) -> io::Result<Self> {
+    pub(super) fn start(connection: Connection, options: QueueOptions, files: Arc<DbFiles>) -> io::Result<Self> {
         let (inbox, inbox_end) = mpsc::channel();
         let shared = Arc::<Shared>::default();
         let of_thread = shared.clone();
         let checkpointer = Arc::new(Checkpointer::start(files.clone())?);
         let checkpoints = checkpointer.clone();
         let run = move || {
-            WriterLoop::new(&connection, &table, inbox_end, busy_timeout, of_thread, &files, &checkpoints).run();
+            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints).run();
             checkpoints.close();
             maintenance::close(connection, &files);
         };
@@ -199,17 +194,16 @@ struct WriterLoop<'c> {
 impl<'c> WriterLoop<'c> {
     fn new(
         connection: &'c Connection,
-        table: &'c TableName,
+        options: &'c QueueOptions,
         inbox: Receiver<Message>,
-        busy_timeout: Option<Duration>,
         shared: Arc<Shared>,
         files: &'c DbFiles,
         checkpointer: &'c Checkpointer,
     ) -> Self {
         Self {
-            session: Session::new(connection, table),
+            session: Session::with_clock(connection, &options.table, options.clock.clone()),
             inbox,
-            lock_wait: LockWait::to_write(busy_timeout),
+            lock_wait: LockWait::to_write(options.busy_timeout),
             shared,
             files,
             maintenance: Maintenance::new(files, checkpointer),
@@ -380,7 +374,6 @@ mod tests {
     use super::*;
     use crate::sqlite::db::open;
     use crate::sqlite::lifecycle::enqueue;
-    use crate::sqlite::options::QueueOptions;
     use crate::{JobType, NewJob, OpenMode, Payload};
 
     fn big_job() -> NewJob {
@@ -403,7 +396,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
         connection.pragma_update(None, "max_page_count", 100).unwrap();
-        let writer = WriterThread::start(connection, TableName::default(), None, files).unwrap();
+        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files).unwrap();
 
         let mut stored = 0;
         let refused = loop {
