@@ -36,6 +36,23 @@ impl Table {
         added
     }
 
+    /// Adds jobs as an application does with `INSERT … ON CONFLICT DO NOTHING`, then the dependencies of each child.
+    ///
+    /// A dependency is skipped if either job doesn't exist.
+    pub fn insert(&mut self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)], now: Timestamp) {
+        for job in jobs {
+            let holder = job.key.as_ref().and_then(|key| self.unfinished_holder(job.job_type.as_str(), key.as_str()));
+            if holder.is_none() {
+                _ = self.add_row(job, now);
+            }
+        }
+        for (child, dependency) in dependencies {
+            if let Some(child) = self.indexes.of_id(child) {
+                self.add_dependency(child, dependency);
+            }
+        }
+    }
+
     /// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
     pub fn holder(&self, job_type: &str, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
         let Some(row) = self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)) else {
@@ -123,6 +140,10 @@ impl Table {
                 }
             };
         }
+        self.add_row(new, now)
+    }
+
+    fn add_row(&mut self, new: NewJob, now: Timestamp) -> Result<Enqueued, StoreError> {
         if new.max_attempts == Some(0) {
             return Err(StoreError::Refused("max_attempts must be at least 1".to_owned()));
         }

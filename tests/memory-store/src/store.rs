@@ -9,9 +9,9 @@ use jobq_queue::model::author::author;
 use jobq_queue::model::job::Leased;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, Deleted, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, Filter,
-    Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine, Maintenance,
-    ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload,
+    Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,
+    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine,
+    Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload,
     PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved,
     Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease,
     Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp,
@@ -56,6 +56,11 @@ impl MemoryStore {
     pub fn with_clock(clock: impl Fn() -> Timestamp + Send + Sync + 'static) -> Self {
         let changes = watch::Sender::new(ChangeCursor::default().next());
         Self { state: Mutex::default(), changes, clock: Box::new(clock) }
+    }
+
+    /// See [`Table::insert`].
+    pub fn insert(&self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)]) {
+        _ = self.write(|state, now| state.table.insert(jobs, dependencies, now));
     }
 
     /// Reads the queue.

@@ -5,6 +5,7 @@
 #[macro_use]
 extern crate jobq_harness;
 
+mod model;
 mod postgres;
 mod sqlite;
 mod store;

@@ -24,7 +24,6 @@ mod hooks;
 mod key_scope;
 mod lease_states;
 pub(crate) mod limits;
-mod model;
 mod parked_claim;
 mod pause;
 mod plugin_files;

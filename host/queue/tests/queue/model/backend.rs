@@ -1,0 +1,101 @@
+//! A fresh queue with a manual clock, and an application's connection to its database.
+
+use std::sync::Arc;
+
+use jobq_harness::Backend;
+use jobq_memory::MemoryStore;
+use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::sqlite::SqliteStore;
+use jobq_queue::{
+    Dependency, Durability, Id, ManualClock, NewJob, OpenMode, QueueOptions, Store, TableName, Timestamp,
+};
+use tempfile::TempDir;
+
+const TABLE: &str = "Order";
+
+pub(super) enum Application {
+    Memory(Arc<MemoryStore>),
+    Sqlite(TempDir),
+    Postgres { client: tokio_postgres::Client, schema: TableName },
+}
+
+pub(super) async fn open(backend: Backend, clock: ManualClock) -> (Arc<dyn Store>, Application) {
+    let table = TableName::parse(TABLE).unwrap();
+    match backend {
+        Backend::Memory => {
+            let store = Arc::new(MemoryStore::with_clock(move || clock.now()));
+            (store.clone(), Application::Memory(store))
+        }
+        Backend::Sqlite => {
+            let directory = tempfile::tempdir().unwrap();
+            let defaults = QueueOptions::new(directory.path().join("queue.db"));
+            let options = QueueOptions { table, durability: Durability::Normal, clock: Some(clock), ..defaults };
+            (Arc::new(SqliteStore::open(options, OpenMode::Create).unwrap()), Application::Sqlite(directory))
+        }
+        Backend::Postgres => {
+            let options = PostgresOptions { table, clock: Some(clock), ..crate::postgres::options() };
+            let client = jobq_queue::postgres::connect(&options.url).await.unwrap();
+            client.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
+            let application = Application::Postgres { client, schema: options.schema.clone() };
+            (Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap()), application)
+        }
+    }
+}
+
+impl Application {
+    /// Inserts jobs and their dependencies in one transaction, as the documentation shows.
+    pub(super) async fn insert(&self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)], now: Timestamp) {
+        match self {
+            Self::Memory(store) => store.insert(jobs, dependencies),
+            Self::Sqlite(directory) => {
+                let script = script(&jobs, dependencies, now, |time| time.as_millis().to_string());
+                rusqlite::Connection::open(directory.path().join("queue.db")).unwrap().execute_batch(&script).unwrap();
+            }
+            Self::Postgres { client, .. } => {
+                client.batch_execute(&script(&jobs, dependencies, now, |time| format!("'{time}'"))).await.unwrap();
+            }
+        }
+    }
+
+    /// Frees the server's disk, which thousands of histories would fill.
+    pub(super) async fn drop_queue(self) {
+        if let Self::Postgres { client, schema } = self {
+            client.batch_execute(&format!("DROP SCHEMA {schema} CASCADE")).await.unwrap();
+        }
+    }
+}
+
+fn script(jobs: &[NewJob], dependencies: &[(Id, Dependency)], now: Timestamp, time: fn(Timestamp) -> String) -> String {
+    let text = |text: Option<&str>| text.map_or("NULL".to_owned(), |text| format!("'{text}'"));
+    let jobs = jobs.iter().map(|job| {
+        let due = job.due.instant(now);
+        let values = [
+            text(Some(job.id.as_str())),
+            text(Some(job.job_type.as_str())),
+            text(Some(job.payload.as_str())),
+            job.priority.to_string(),
+            job.max_attempts.map_or("NULL".to_owned(), |max| max.to_string()),
+            time(due),
+            time(now),
+            text(job.key.as_ref().map(|key| key.as_str())),
+            text(job.group.as_ref().map(|group| group.as_str())),
+            text(job.tags.to_json().as_deref()),
+            job.start_by(due, now).map_or("NULL".to_owned(), time),
+            job.unique_until(now).map_or("NULL".to_owned(), time),
+        ];
+        format!(
+            r#"INSERT INTO "{TABLE}" (id, type, payload, priority, max_attempts, scheduled_at, created_at, unique_key,
+                 group_key, tags, start_by, unique_until)
+               VALUES ({}) ON CONFLICT DO NOTHING;"#,
+            values.join(", ")
+        )
+    });
+    let dependencies = dependencies.iter().map(|(child, Dependency { parent, any_end })| {
+        format!(
+            r#"INSERT INTO "{TABLE}__after" (seq, parent, any_end)
+               SELECT child.seq, parent.seq, {any_end} FROM "{TABLE}" AS child, "{TABLE}" AS parent
+               WHERE child.id = '{child}' AND parent.id = '{parent}';"#
+        )
+    });
+    format!("BEGIN; {} COMMIT", jobs.chain(dependencies).collect::<String>())
+}

@@ -1,0 +1,427 @@
+//! Checks the invariants from outside: from what was requested, what was replied, and the rows before and after.
+//!
+//! This uses none of the queue's own rules, because all three backends share those and could be wrong together. The
+//! numbers refer to ARCHITECTURE.md.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jobq_queue::{
+    AttemptRecord, Claimed, Claims, Enqueued, Id, Job, JobType, NewJob, OnHeldKey, Pause, PauseScope, Quota, Retention,
+    Status, StepRecord, Timestamp, TypeLimits,
+};
+
+use super::operation::{LEASE, START_WITHIN, Work};
+use super::stop::{Checked, ensure};
+
+/// What an operation was acknowledged to have done.
+pub(super) enum Fact {
+    Nothing,
+    Enqueued(Vec<(NewJob, Enqueued)>),
+    Inserted(Vec<NewJob>),
+    Claimed(Claims),
+    Worked { job: Box<Claimed>, work: Work, is_written: bool, follow_ups: Vec<NewJob> },
+    Cancelled(Vec<Id>),
+    Retried { ids: Vec<Id>, drops_steps: bool },
+    Edited(Id),
+    Deleted(Vec<Id>),
+    Pruned(Retention),
+    Expired(BTreeSet<Id>),
+    Rescued(Vec<Id>),
+    Refunded,
+    Paused(PauseScope, Option<Pause>),
+    Limited(JobType, TypeLimits),
+}
+
+#[derive(Default)]
+pub(super) struct Oracle {
+    /// The rows after the latest operation, oldest first.
+    jobs: Vec<Job>,
+    known: BTreeMap<Id, Known>,
+    pauses: BTreeMap<String, Pause>,
+    limits: BTreeMap<String, TypeLimits>,
+    /// The type, group and time of each start since the limits changed or the clock was set back.
+    starts: Vec<(String, Option<String>, Timestamp)>,
+    now: Option<Timestamp>,
+}
+
+/// What the rows don't show about a job.
+#[derive(Default)]
+struct Known {
+    /// Each parent, and whether the job may run if that parent is dead or cancelled.
+    parents: BTreeMap<Id, bool>,
+    has_completed: bool,
+    was_retried: bool,
+    is_cancelled_by_hand: bool,
+    /// Its start deadline counts from this time at the earliest.
+    ready_at: Option<Timestamp>,
+    /// The leases whose attempt has ended.
+    ended: Vec<i64>,
+    /// The leases under which its handler has done something.
+    begun: BTreeSet<i64>,
+    finished_steps: BTreeSet<String>,
+}
+
+impl Oracle {
+    pub(super) fn jobs(&self) -> &[Job] {
+        &self.jobs
+    }
+
+    pub(super) fn job(&self, id: &Id) -> Option<&Job> {
+        find(&self.jobs, id)
+    }
+
+    pub(super) fn holds(&self, claimed: &Claimed) -> bool {
+        holds(&self.jobs, claimed)
+    }
+
+    pub(super) fn has_begun(&self, claimed: &Claimed) -> bool {
+        self.known[&claimed.id].begun.contains(&claimed.lease.token)
+    }
+
+    /// Checks the rows `after` an operation.
+    pub(super) fn check(&mut self, fact: &Fact, after: Vec<Job>, now: Timestamp) -> Checked {
+        let before = std::mem::replace(&mut self.jobs, after);
+        if self.now.replace(now) > Some(now) {
+            self.starts.clear();
+            self.known.values_mut().for_each(|known| known.ready_at = None);
+        }
+        for job in &self.jobs {
+            self.known.entry(job.id.clone()).or_insert_with(|| Known { ready_at: Some(now), ..Known::default() });
+        }
+        self.check_fact(fact, &before, now)?;
+        for old in &before {
+            match self.job(&old.id) {
+                Some(new) => check_change(fact, old, new)?,
+                None => self.check_deletion(fact, old, &before, now)?,
+            }
+        }
+        for job in &self.jobs {
+            self.check_row(job)?;
+            self.known.get_mut(&job.id).unwrap().has_completed = job.status == Status::Completed;
+            if self.unfinished_parent(&job.id).is_some() {
+                self.known.get_mut(&job.id).unwrap().ready_at = Some(now);
+            }
+        }
+        Ok(())
+    }
+
+    fn check_fact(&mut self, fact: &Fact, before: &[Job], now: Timestamp) -> Checked {
+        let changed = |id: &&Id| find(before, id) != find(&self.jobs, id);
+        match fact {
+            Fact::Nothing => ensure!(before == self.jobs, "jobs changed without a write"),
+            Fact::Enqueued(jobs) => {
+                for (job, result) in jobs {
+                    ensure!(self.job(result.id()).is_some(), "I1: {} was acknowledged as {result:?}", job.id);
+                }
+                self.record_parents(&jobs.iter().map(|(job, _)| job.clone()).collect::<Vec<_>>(), before);
+            }
+            Fact::Inserted(jobs) => {
+                for job in jobs.iter().filter(|job| find(&self.jobs, &job.id).is_some()) {
+                    let after = job.after.iter().filter(|after| find(&self.jobs, &after.parent).is_some());
+                    let parents = after.map(|after| (after.parent.clone(), after.any_end)).collect();
+                    self.known.get_mut(&job.id).unwrap().parents = parents;
+                }
+            }
+            Fact::Claimed(claims) => self.check_claims(claims, before, now)?,
+            Fact::Worked { job, work, is_written, follow_ups } => {
+                ensure!(*is_written == holds(before, job), "I3: written is {is_written} for {:?}", job.lease);
+                ensure!(*is_written || before == self.jobs, "I3: a stale lease changed a job");
+                self.record_work(job, work, *is_written);
+                if *is_written {
+                    self.record_parents(follow_ups, before);
+                }
+            }
+            Fact::Cancelled(ids) => {
+                for id in ids {
+                    let (known, old) = (self.known.get_mut(id).unwrap(), find(before, id).unwrap());
+                    known.is_cancelled_by_hand = true;
+                    known.ended.extend((old.status == Status::Running).then_some(old.lease));
+                }
+            }
+            Fact::Retried { ids, drops_steps } => {
+                for id in ids.iter().filter(changed) {
+                    let known = self.known.get_mut(id).unwrap();
+                    (known.was_retried, known.is_cancelled_by_hand, known.ready_at) = (true, false, Some(now));
+                    known.finished_steps.retain(|_| !drops_steps);
+                }
+            }
+            Fact::Expired(ids) => {
+                ids.iter().try_for_each(|id| self.check_expiry(find(before, id).unwrap(), before, now))?
+            }
+            Fact::Rescued(ids) => {
+                for old in ids.iter().map(|id| find(before, id).unwrap()) {
+                    let until = old.lease_until.unwrap();
+                    ensure!(until <= now || until > now.after(LEASE), "I3: {} lost a valid lease", old.id);
+                    self.known.get_mut(&old.id).unwrap().ended.push(old.lease);
+                }
+            }
+            Fact::Paused(scope, Some(pause)) => _ = self.pauses.insert(scope.as_str().to_owned(), pause.clone()),
+            Fact::Paused(scope, None) => _ = self.pauses.remove(scope.as_str()),
+            Fact::Limited(job_type, limits) => {
+                if self.limits.insert(job_type.as_str().to_owned(), *limits) != Some(*limits) {
+                    self.starts.retain(|(name, ..)| name != job_type.as_str());
+                }
+            }
+            Fact::Edited(_) | Fact::Deleted(_) | Fact::Pruned(_) | Fact::Refunded => {}
+        }
+        Ok(())
+    }
+
+    /// Works out from the rows which job each new one became, and records what that job must wait for.
+    fn record_parents(&mut self, jobs: &[NewJob], before: &[Job]) {
+        let mut became: BTreeMap<&Id, Id> = BTreeMap::new();
+        let mut added: Vec<&NewJob> = Vec::new();
+        for job in jobs {
+            let has_key = |old: &&Job| {
+                let key = job.key.as_ref().map(|key| key.as_str());
+                key.is_some() && old.key.as_deref() == key && old.job_type == job.job_type.as_str()
+            };
+            let old_holder = before.iter().filter(has_key).find(|old| !old.status.is_terminal());
+            let new_holder = added.iter().rfind(|earlier| earlier.shares_key_with(job)).map(|earlier| &earlier.id);
+            let holder = new_holder.or(old_holder.map(|old| &old.id)).cloned();
+            let now = self.now;
+            let completed =
+                self.jobs.iter().filter(has_key).find(|old| old.status == Status::Completed && old.unique_until > now);
+            let id = if self.job(&job.id).is_some() {
+                added.push(job);
+                holder.inspect(|holder| self.record_successor(&job.id, holder));
+                job.id.clone()
+            } else if let Some(id) = completed.map(|job| job.id.clone()).or(holder) {
+                became.insert(&job.id, id.clone());
+                if completed.is_some() || job.on_held_key == OnHeldKey::Keep {
+                    continue;
+                }
+                id
+            } else {
+                continue;
+            };
+            for after in &job.after {
+                let mut parent = became.get(&after.parent).unwrap_or(&after.parent).clone();
+                // A parent that this very call superseded has passed its dependents on.
+                if self.is_superseded(&parent) && find(before, &parent).is_some_and(|old| !old.status.is_terminal()) {
+                    let old = find(before, &parent).unwrap();
+                    let is_successor = |new: &&NewJob| {
+                        new.key.as_ref().map(|key| key.as_str()) == old.key.as_deref()
+                            && new.job_type.as_str() == old.job_type
+                    };
+                    parent =
+                        jobs.iter().filter(|new| self.job(&new.id).is_some()).find(is_successor).unwrap().id.clone();
+                }
+                if parent != id {
+                    *self.known.get_mut(&id).unwrap().parents.entry(parent).or_insert(true) &= after.any_end;
+                }
+            }
+        }
+    }
+
+    fn is_superseded(&self, id: &Id) -> bool {
+        self.job(id).and_then(|job| job.error.as_deref()).is_some_and(|error| error.starts_with("superseded"))
+    }
+
+    fn record_successor(&mut self, successor: &Id, holder: &Id) {
+        if !self.is_superseded(holder) {
+            self.known.get_mut(successor).unwrap().parents.insert(holder.clone(), true);
+            return;
+        }
+        let unfinished = |(parent, _): &(&Id, &bool)| self.job(parent).is_some_and(|job| !job.status.is_terminal());
+        let inherited =
+            self.known[holder].parents.iter().filter(unfinished).map(|(id, any_end)| (id.clone(), *any_end));
+        self.known.get_mut(successor).unwrap().parents = inherited.collect();
+        for (_, known) in self.known.iter_mut().filter(|(id, _)| *id != successor) {
+            if let Some(any_end) = known.parents.remove(holder) {
+                known.parents.insert(successor.clone(), any_end);
+            }
+        }
+    }
+
+    fn record_work(&mut self, job: &Claimed, work: &Work, is_written: bool) {
+        let (known, token) = (self.known.get_mut(&job.id).unwrap(), job.lease.token);
+        match work {
+            _ if !is_written => {}
+            Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
+            Work::Unclaim | Work::ExpireClaimed => {}
+            Work::Heartbeat | Work::Step { .. } | Work::ForgetStep { .. } => _ = known.begun.insert(token),
+        }
+        match work {
+            _ if !is_written => {}
+            Work::Step { name, finishes: true } => _ = known.finished_steps.insert(format!("step{name}")),
+            Work::ForgetStep { name } => _ = known.finished_steps.remove(&format!("step{name}")),
+            Work::Complete { drops_steps: true, .. } => known.finished_steps.clear(),
+            _ => {}
+        }
+    }
+
+    fn check_claims(&mut self, claims: &Claims, before: &[Job], now: Timestamp) -> Checked {
+        for claimed in &claims.jobs {
+            let (id, old, job) = (&claimed.id, find(before, &claimed.id).unwrap(), self.job(&claimed.id).unwrap());
+            ensure!(old.status != Status::Running && claimed.lease.token > old.lease, "I3: {id} has two leases");
+            ensure!(job.scheduled_at <= now, "I2: {id} started early");
+            ensure!(!self.is_paused(&job.job_type, now), "{id} started during a pause");
+            ensure!(self.unfinished_parent(id).is_none(), "I20: {id} started before {:?}", self.unfinished_parent(id));
+            let known = &self.known[id];
+            ensure!(
+                known.was_retried || self.failed_parent(id, &self.jobs).is_none(),
+                "{id} started without its parent"
+            );
+            let position = |job: &Job| (-job.priority, job.scheduled_at, job.reference);
+            let passed =
+                self.ready(&job.job_type, now).find(|other| job.group.is_none() && position(other) < position(job));
+            ensure!(passed.is_none(), "I7: {id} started before {passed:?}");
+            self.starts.push((job.job_type.clone(), job.group.clone(), now));
+        }
+        for job in claims.jobs.iter().map(|claimed| self.job(&claimed.id).unwrap()) {
+            let limits = self.limits.get(&job.job_type).copied().unwrap_or_default();
+            self.check_quota(limits.total, &job.job_type, None, now)?;
+            if job.group.is_some() {
+                self.check_quota(limits.per_group, &job.job_type, job.group.as_ref(), now)?;
+            }
+        }
+        for name in claims.exhausted.iter().map(|exhausted| exhausted.job_type.as_str()) {
+            let is_free =
+                !self.is_paused(name, now) && self.limits.get(name).is_none_or(|it| it.total == Quota::default());
+            let left = self.ready(name, now).next().filter(|_| is_free);
+            ensure!(left.is_none(), "I14: `{name}` is reported as exhausted, but has {left:?}");
+        }
+        Ok(())
+    }
+
+    fn check_quota(&self, quota: Quota, job_type: &str, group: Option<&String>, now: Timestamp) -> Checked {
+        let counts = |name: &str, of: &Option<String>| name == job_type && (group.is_none() || of.as_ref() == group);
+        let running = self.jobs.iter().filter(|job| job.status == Status::Running && counts(&job.job_type, &job.group));
+        ensure!(quota.max_running.is_none_or(|max| running.count() <= max.get() as usize), "I16: over {quota}");
+        let Some(rate) = quota.rate else { return Ok(()) };
+        for (later, (.., time)) in self.starts.iter().rev().filter(|(name, of, _)| counts(name, of)).enumerate() {
+            let refilled = now.since(*time).as_millis() * u128::from(rate.starts.get()) / rate.period.as_millis();
+            ensure!((later as u128) < u128::from(rate.burst.get()) + refilled, "I16: over {quota}");
+        }
+        Ok(())
+    }
+
+    fn check_expiry(&self, job: &Job, before: &[Job], now: Timestamp) -> Checked {
+        let (id, known) = (&job.id, &self.known[&job.id]);
+        let waits = known.parents.keys().any(|parent| find(before, parent).is_some_and(|it| !it.status.is_terminal()));
+        ensure!(!waits && known.ended.is_empty(), "{id} expired although it waits for a parent or has started");
+        let deadline = known.ready_at.map(|ready_at| ready_at.after(START_WITHIN));
+        ensure!(deadline < Some(now), "{id} expired at {now}, but could not start before {:?}", known.ready_at);
+        Ok(())
+    }
+
+    fn check_deletion(&self, fact: &Fact, job: &Job, before: &[Job], now: Timestamp) -> Checked {
+        let id = &job.id;
+        let child = self
+            .jobs
+            .iter()
+            .find(|child| !child.status.is_terminal() && self.known[&child.id].parents.contains_key(id));
+        ensure!(child.is_none(), "{id} was deleted while its child is unfinished: {child:?}");
+        match fact {
+            Fact::Deleted(ids) => ensure!(ids.contains(id) && job.status != Status::Running, "I1: {id} was deleted"),
+            Fact::Pruned(retention) => {
+                let kept = match job.status {
+                    Status::Completed => retention.completed,
+                    Status::Cancelled => retention.cancelled,
+                    Status::Dead => retention.dead,
+                    _ => None,
+                };
+                ensure!(kept.is_some_and(|kept| job.completed_at <= Some(now.before(kept))), "I12: {id} was pruned");
+                let parent = self.failed_parent(id, before).filter(|parent| self.job(parent).is_some());
+                let would_return = self.follows_parent(job) && !self.known[id].was_retried && parent.is_some();
+                ensure!(!would_return, "I1: {id} was pruned, so retrying {parent:?} would silently skip it");
+            }
+            _ => ensure!(false, "I1: {id} has vanished"),
+        }
+        Ok(())
+    }
+
+    fn check_row(&self, job: &Job) -> Checked {
+        let (id, status) = (&job.id, job.status);
+        ensure!(job.completed_at.is_some() == status.is_terminal(), "{id} is {status} with {:?}", job.completed_at);
+        ensure!(
+            job.lease_until.is_some() == (status == Status::Running),
+            "{id} is {status} with {:?}",
+            job.lease_until
+        );
+        ensure!(job.result.is_some() == (status == Status::Completed), "{id} is {status} with {:?}", job.result);
+        let is_kept = !self.known[id].is_cancelled_by_hand || status == Status::Cancelled;
+        ensure!(is_kept, "I20: {id} was cancelled by hand, and is {status} again");
+        let holders = self.jobs.iter().filter(|other| {
+            job.key.is_some()
+                && (&other.job_type, &other.key) == (&job.job_type, &job.key)
+                && !other.status.is_terminal()
+        });
+        ensure!(holders.count() <= 1, "two unfinished jobs hold the key of {id}");
+        Ok(())
+    }
+
+    /// Checks what the store has recorded about a job's attempts.
+    pub(super) fn check_history(&self, id: &Id, attempts: &[AttemptRecord], steps: &[StepRecord]) -> Checked {
+        let known = &self.known[id];
+        let leases: Vec<i64> = attempts.iter().map(|attempt| attempt.lease).collect();
+        ensure!(leases == known.ended, "I4: {id} has attempts {leases:?} instead of {:?}", known.ended);
+        for name in &known.finished_steps {
+            let is_kept = steps.iter().any(|step| step.name == *name && step.finished_at.is_some());
+            ensure!(is_kept, "I18: {id} has lost its finished {name}");
+        }
+        Ok(())
+    }
+
+    /// Checks that no job stays cancelled because of parents that have all completed since.
+    pub(super) fn check_drained(&self) -> Checked {
+        for job in self.jobs.iter().filter(|job| self.follows_parent(job)) {
+            ensure!(self.failed_parent(&job.id, &self.jobs).is_some(), "I14: nothing keeps {job:?} cancelled");
+        }
+        Ok(())
+    }
+
+    /// Whether a job is cancelled only because of a parent.
+    fn follows_parent(&self, job: &Job) -> bool {
+        let blames_parent = job.error.as_deref().is_some_and(|error| error.contains("parent"));
+        job.status == Status::Cancelled && blames_parent && !self.known[&job.id].is_cancelled_by_hand
+    }
+
+    fn unfinished_parent(&self, id: &Id) -> Option<&Id> {
+        self.known[id].parents.keys().find(|parent| self.job(parent).is_some_and(|job| !job.status.is_terminal()))
+    }
+
+    /// A parent that had to complete and didn't. One that still exists is preferred.
+    fn failed_parent(&self, id: &Id, jobs: &[Job]) -> Option<&Id> {
+        let required = self.known[id].parents.iter().filter(|(_, any_end)| !**any_end).map(|(parent, _)| parent);
+        let has_failed = |parent: &&Id| match find(jobs, parent) {
+            Some(parent) => matches!(parent.status, Status::Dead | Status::Cancelled),
+            None => !self.known[*parent].has_completed,
+        };
+        required.filter(has_failed).max_by_key(|parent| self.job(parent).is_some())
+    }
+
+    /// The waiting jobs of a type that are due and have neither a group nor a parent that holds them up.
+    fn ready(&self, job_type: &str, now: Timestamp) -> impl Iterator<Item = &Job> {
+        self.jobs.iter().filter(move |job| {
+            let waits = matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;
+            waits && job.job_type == job_type && job.group.is_none() && self.unfinished_parent(&job.id).is_none()
+        })
+    }
+
+    fn is_paused(&self, job_type: &str, now: Timestamp) -> bool {
+        let mut pauses = [job_type, "*"].into_iter().filter_map(|scope| self.pauses.get(scope));
+        pauses.any(|pause| pause.until.is_none_or(|until| until > now))
+    }
+}
+
+fn check_change(fact: &Fact, old: &Job, new: &Job) -> Checked {
+    let id = &old.id;
+    let is_retried = matches!(fact, Fact::Retried { ids, .. } if ids.contains(id));
+    ensure!(old.status != Status::Completed || new.status == old.status, "I5: {id} was completed");
+    let may_revive = is_retried || matches!(fact, Fact::Refunded);
+    ensure!(old.status != Status::Dead || new.status == old.status || may_revive, "I5: {id} was dead");
+    ensure!(new.lease >= old.lease, "I3: the token of {id} went down");
+    let is_edited = is_retried || matches!(fact, Fact::Edited(edited) if edited == id);
+    ensure!(new.payload == old.payload || old.started_at.is_none() || is_edited, "I11: {id} ran with another payload");
+    Ok(())
+}
+
+fn find<'a>(jobs: &'a [Job], id: &Id) -> Option<&'a Job> {
+    jobs.iter().find(|job| job.id == *id)
+}
+
+fn holds(jobs: &[Job], claimed: &Claimed) -> bool {
+    find(jobs, &claimed.id).is_some_and(|job| job.status == Status::Running && job.lease == claimed.lease.token)
+}

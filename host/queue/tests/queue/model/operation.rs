@@ -1,0 +1,174 @@
+//! The operations of a history. They refer to jobs and leases by position, so that any subsequence is valid too.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use jobq_queue::{Due, Next, Outcome, Quota, Rate, Status, Timestamp};
+
+pub(super) const TYPES: [&str; 2] = ["work", "mail"];
+pub(super) const MINUTE: Duration = Duration::from_secs(60);
+
+/// The clock moves in whole minutes and a few milliseconds, so no lease is ever about to expire. That matters because a
+/// rescue allows for the real time that it has waited for the database.
+pub(super) const LEASE: Duration = Duration::from_secs(150);
+
+/// The start deadline of every job and type that has one.
+pub(super) const START_WITHIN: Duration = Duration::from_secs(330);
+
+/// Selects one of several candidates, counting from the newest.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pick(pub(super) usize);
+
+impl Pick {
+    pub(super) fn of<T: Clone>(self, candidates: &[T]) -> Option<T> {
+        candidates.iter().rev().cycle().nth(self.0).cloned()
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Operation {
+    Enqueue(Vec<Spec>),
+    /// Plain SQL. A job's parents may come after it, so cycles are possible.
+    Insert(Vec<Spec>),
+    Claim {
+        worker: u8,
+        slots: usize,
+        per_type: [usize; 2],
+        ahead: usize,
+    },
+    /// A write by a worker: with a lease that is still valid, or with any that was ever granted.
+    Work {
+        lease: Pick,
+        is_valid: bool,
+        work: Work,
+    },
+    Cancel(Pick),
+    Retry {
+        job: Pick,
+        drop_steps: Option<u8>,
+        new_payload: bool,
+    },
+    Edit {
+        job: Pick,
+        priority: Option<i16>,
+        due: Option<When>,
+        group: Option<u8>,
+    },
+    Bulk {
+        action: Bulk,
+        status: Status,
+        job_type: Option<usize>,
+        limit: usize,
+    },
+    /// A type, or all of them.
+    Pause {
+        job_type: Option<usize>,
+        minutes: Option<u32>,
+    },
+    Resume {
+        job_type: Option<usize>,
+    },
+    SetLimits {
+        job_type: usize,
+        total: Limit,
+        per_group: Limit,
+    },
+    Expire {
+        by_type: bool,
+    },
+    Rescue,
+    /// The retention of completed, cancelled and dead jobs in minutes.
+    Prune([Option<u32>; 3]),
+    Activate {
+        job_type: usize,
+        version: u8,
+    },
+    Refund {
+        job_type: usize,
+    },
+    Release {
+        job_type: usize,
+    },
+    /// The interval in minutes of each of two schedules, if it exists.
+    SetSchedules([Option<u32>; 2]),
+    PauseSchedule {
+        name: usize,
+        is_paused: bool,
+    },
+    /// Two daemons race to enqueue a schedule's next job.
+    Tick {
+        name: usize,
+        is_exclusive: bool,
+    },
+    AdvanceHook,
+    /// Moves the clock by this many minutes.
+    Clock(i64),
+    Inspect,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Work {
+    Complete { follow_ups: Vec<Spec>, drops_steps: bool },
+    Fail { outcome: Outcome, next: Next, holds_group: bool },
+    Snooze,
+    Requeue,
+    Unclaim,
+    ExpireClaimed,
+    Heartbeat,
+    Step { name: u8, finishes: bool },
+    ForgetStep { name: u8 },
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Bulk {
+    Cancel,
+    Retry,
+    Delete,
+}
+
+/// The options of a new job.
+#[derive(Clone, Debug)]
+pub(super) struct Spec {
+    pub(super) job_type: usize,
+    pub(super) priority: i16,
+    pub(super) due: When,
+    pub(super) max_attempts: Option<u32>,
+    pub(super) key: Option<u8>,
+    /// Whether it replaces the holder of its key, and its `max_wait` in minutes.
+    pub(super) replace: Option<Option<u32>>,
+    pub(super) unique_for: bool,
+    pub(super) group: Option<u8>,
+    pub(super) start_within: bool,
+    /// Its parents, and whether any end of each will do.
+    pub(super) after: Vec<(Pick, bool)>,
+}
+
+/// Minutes from now.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct When(pub(super) i64);
+
+impl When {
+    pub(super) fn due(self, now: Timestamp) -> Due {
+        match u32::try_from(self.0) {
+            Ok(minutes) => Due::In(minutes * MINUTE),
+            Err(_) => Due::At(Timestamp::from_millis(now.as_millis() + self.0 * 60_000)),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limit {
+    pub(super) max_running: Option<u32>,
+    /// Starts per so many minutes.
+    pub(super) rate: Option<(u32, u32)>,
+}
+
+impl Limit {
+    pub(super) fn quota(self) -> Quota {
+        let rate = |(starts, minutes): (u32, u32)| {
+            let starts = NonZeroU32::new(starts).unwrap();
+            Rate { starts, period: minutes * MINUTE, burst: starts }
+        };
+        Quota { max_running: self.max_running.and_then(NonZeroU32::new), rate: self.rate.map(rate) }
+    }
+}

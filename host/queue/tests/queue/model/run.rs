@@ -1,0 +1,409 @@
+//! Runs a history on one backend and records what happens.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_harness::Backend;
+use jobq_queue::{
+    AttemptFailure, AttemptWrite, Cancelled, Claim, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
+    Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, ManualClock, NewJob, OnHeldKey, PauseScope,
+    Payload, Progress, Receipt, Retention, Retried, ScheduleSpec, Status, StepBegin, StepFinish, StepWrite, Store,
+    StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits, Want, WorkerName,
+};
+
+use super::backend::{self, Application};
+use super::invariants::{Fact, Oracle};
+use super::operation::{Bulk, LEASE, MINUTE, Operation, Pick, START_WITHIN, Spec, TYPES, Work};
+use super::reads;
+use super::stop::{Checked, Stop};
+use crate::store::{job_type, line, policies, receipt};
+
+const START: Timestamp = Timestamp::from_millis(1_800_000_000_000);
+const SCHEDULES: [&str; 2] = ["hourly", "nightly"];
+
+pub(super) struct Run {
+    pub(super) store: Arc<dyn Store>,
+    pub(super) clock: ManualClock,
+    pub(super) oracle: Oracle,
+    application: Application,
+    /// How many ids and payloads have been made.
+    serial: usize,
+    /// Every lease that was granted.
+    leases: Vec<Claimed>,
+    /// The newest plugin version of each type.
+    versions: BTreeMap<JobType, Digest>,
+    /// Row numbers differ between backends, so the transcript shows ids instead.
+    ids: BTreeMap<JobRef, Id>,
+    lines: Vec<String>,
+}
+
+impl Run {
+    /// Returns one line for each operation, reply and changed job.
+    pub(super) async fn transcript(backend: Backend, history: &[Operation]) -> Result<Vec<String>, String> {
+        let clock = ManualClock::new(START);
+        let (store, application) = backend::open(backend, clock.clone()).await;
+        let (oracle, leases, lines) = Default::default();
+        let (versions, ids) = Default::default();
+        let mut run = Self { store, clock, oracle, application, serial: 0, leases, versions, ids, lines };
+        let result = run.all(history).await;
+        run.store.close().await;
+        run.application.drop_queue().await;
+        match result {
+            Ok(()) => Ok(run.lines),
+            Err(Stop(violation)) => {
+                let last = run.lines[run.lines.len().saturating_sub(30)..].join("\n");
+                Err(format!("{backend:?}: {violation}\n{last}"))
+            }
+        }
+    }
+
+    async fn all(&mut self, history: &[Operation]) -> Checked {
+        for operation in history.iter().chain([&Operation::Inspect]) {
+            self.step(operation).await?;
+        }
+        super::liveness::drain(self).await
+    }
+
+    /// Runs one operation and checks the invariants.
+    pub(super) async fn step(&mut self, operation: &Operation) -> Checked<Fact> {
+        self.clock.set(self.clock.now().after(Duration::from_millis(1)));
+        self.lines.push(format!("{operation:?}"));
+        let fact = self.apply(operation).await?;
+        let mut jobs = self.store.list(Filter::default()).await?.jobs;
+        jobs.reverse();
+        self.ids.extend(jobs.iter().map(|job| (job.reference, job.id.clone())));
+        let changed: Vec<&Job> = jobs.iter().filter(|job| self.oracle.job(&job.id) != Some(job)).collect();
+        changed.into_iter().for_each(|job| self.note(job));
+        self.note(&jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>().join(" "));
+        self.oracle.check(&fact, jobs, self.clock.now())?;
+        Ok(fact)
+    }
+
+    /// Adds a value to the transcript.
+    pub(super) fn note(&mut self, value: &impl Debug) {
+        let text = format!("{value:?}");
+        let mut parts = text.split("JobRef(");
+        let mut line = format!("  {}", parts.next().unwrap());
+        for (seq, rest) in parts.map(|part| part.split_once(')').unwrap()) {
+            line += self.ids[&JobRef::from_seq(seq.parse().unwrap())].as_str();
+            line += rest;
+        }
+        self.lines.push(line);
+    }
+
+    fn noted<T: Debug>(&mut self, value: T) -> T {
+        self.note(&value);
+        value
+    }
+
+    async fn apply(&mut self, operation: &Operation) -> Checked<Fact> {
+        let (store, now) = (self.store.clone(), self.clock.now());
+        let scope = |index: Option<usize>| index.map_or(PauseScope::AllTypes, |index| PauseScope::Type(named(index)));
+        match *operation {
+            Operation::Enqueue(ref specs) => {
+                let jobs = self.new_jobs(specs, false);
+                let results = self.noted(unless_cycle(store.enqueue(jobs.clone()).await)?);
+                return Ok(Fact::Enqueued(jobs.into_iter().zip(results.unwrap_or_default()).collect()));
+            }
+            Operation::Insert(ref specs) => return Ok(self.insert(specs).await),
+            Operation::Claim { worker, slots, per_type, ahead } => {
+                let wants =
+                    (0..TYPES.len()).map(|index| Want { job_type: named(index), slots: per_type[index], ahead });
+                let worker = WorkerName::new(format!("worker{worker}"));
+                let claims = store.claim(Claim { wants: wants.collect(), slots, lease: LEASE, worker }).await?;
+                return Ok(self.claimed(claims));
+            }
+            Operation::Work { lease, is_valid, ref work } => return self.work(lease, is_valid, work).await,
+            Operation::Cancel(job) => {
+                let Some(id) = self.pick(job, |status| !status.is_terminal()) else { return Ok(Fact::Nothing) };
+                if let Cancelled::From(_) = self.noted(store.cancel(&id).await?) {
+                    return Ok(Fact::Cancelled(vec![id]));
+                }
+            }
+            Operation::Retry { job, drop_steps, new_payload } => return self.retry(job, drop_steps, new_payload).await,
+            Operation::Edit { job, priority, due, group } => {
+                let Some(id) = self.pick(job, |status| !status.is_terminal()) else { return Ok(Fact::Nothing) };
+                let (payload, due, group) = (Some(self.payload()), due.map(|due| due.due(now)), group.map(group_of));
+                let edit = Edit { payload, priority, due, group, ..Edit::default() };
+                if self.noted(store.edit(&id, edit).await?) == Edited::Done {
+                    return Ok(Fact::Edited(id));
+                }
+            }
+            Operation::Bulk { action, status, job_type, limit } => {
+                return self.bulk(action, status, job_type, limit).await;
+            }
+            Operation::Pause { job_type, minutes } => {
+                let length = minutes.map(|minutes| minutes * MINUTE);
+                let pause = self.noted(store.pause(scope(job_type), length, Some("why".into())).await?);
+                return Ok(Fact::Paused(scope(job_type), Some(pause)));
+            }
+            Operation::Resume { job_type } => {
+                self.note(&store.resume(scope(job_type)).await?);
+                return Ok(Fact::Paused(scope(job_type), None));
+            }
+            Operation::SetLimits { job_type, total, per_group } => {
+                let limits = TypeLimits { total: total.quota(), per_group: per_group.quota() };
+                store.set_limits(vec![(named(job_type), limits)]).await?;
+                return Ok(Fact::Limited(named(job_type), limits));
+            }
+            Operation::Expire { by_type } => {
+                let deadlines = by_type.then(|| (named(0), START_WITHIN)).into_iter().collect();
+                let expired = store.expire(deadlines, 999).await?;
+                return Ok(Fact::Expired(self.noted(expired.into_iter().map(|job| job.id).collect())));
+            }
+            Operation::Rescue => {
+                let rescued = self.noted(store.rescue(policies(), Some(2 * LEASE), 999).await?);
+                return Ok(Fact::Rescued(rescued.into_iter().map(|job| job.id).collect()));
+            }
+            Operation::Prune(minutes) => return self.prune(minutes).await,
+            Operation::Activate { job_type, version } => {
+                self.versions.insert(named(job_type), Digest([version; 32]));
+                store.activate_version(named(job_type), Digest([version; 32])).await?;
+            }
+            Operation::Refund { job_type } => {
+                let Some(&digest) = self.versions.get(&named(job_type)) else { return Ok(Fact::Nothing) };
+                self.note(&store.refund_attempts(named(job_type), digest).await?);
+                return Ok(Fact::Refunded);
+            }
+            Operation::Release { job_type } => self.note(&store.release_version(named(job_type)).await?),
+            Operation::SetSchedules(minutes) => {
+                let specs = SCHEDULES.into_iter().zip(minutes).filter_map(|(name, every)| Some(schedule(name, every?)));
+                self.note(&store.set_schedules(specs.collect()).await?);
+            }
+            Operation::PauseSchedule { name, is_paused: true } => {
+                self.note(&store.pause_schedule(SCHEDULES[name]).await?)
+            }
+            Operation::PauseSchedule { name, .. } => self.note(&store.resume_schedule(SCHEDULES[name]).await?),
+            Operation::Tick { name, is_exclusive } => return self.tick(SCHEDULES[name], is_exclusive).await,
+            Operation::AdvanceHook => {
+                let events = self.noted(store.pending_hook_events("hook").await?);
+                let after = HookState { watermark: events.newest, last_at: Some(now), is_late: false };
+                let advance = HookAdvance { hook: "hook".into(), before: events.state, after, job: None };
+                self.note(&(store.advance_hook(advance.clone()).await?, store.advance_hook(advance).await?));
+            }
+            Operation::Clock(minutes) => self.clock.set(Timestamp::from_millis(now.as_millis() + minutes * 60_000)),
+            Operation::Inspect => self.inspect().await?,
+        }
+        Ok(Fact::Nothing)
+    }
+
+    async fn inspect(&mut self) -> Checked {
+        let found = reads::everything(&*self.store, &self.oracle).await?;
+        found.iter().for_each(|value| self.note(value));
+        Ok(())
+    }
+
+    /// Prefers a job whose status fits. A high pick takes any job.
+    fn pick(&self, pick: Pick, fits: fn(Status) -> bool) -> Option<Id> {
+        let jobs = self.oracle.jobs().iter().filter(|job| pick.0 > 8 || fits(job.status));
+        pick.of(&jobs.map(|job| job.id.clone()).collect::<Vec<_>>())
+    }
+
+    fn payload(&mut self) -> Payload {
+        self.serial += 1;
+        Payload::parse(format!("[{}]", self.serial), 99).unwrap()
+    }
+
+    fn new_job(&mut self, job_type: JobType) -> NewJob {
+        let payload = self.payload();
+        NewJob { id: Id::stored(&format!("job{}", self.serial)), ..NewJob::new(job_type, payload) }
+    }
+
+    /// Parents are existing jobs or earlier ones of `specs`, or any of them if `any_order` is set.
+    fn new_jobs(&mut self, specs: &[Spec], any_order: bool) -> Vec<NewJob> {
+        let blank: Vec<NewJob> = specs.iter().map(|spec| self.new_job(named(spec.job_type))).collect();
+        let with_options = |(index, spec): (usize, &Spec)| {
+            let new = blank.iter().take(if any_order { blank.len() } else { index }).map(|job| job.id.clone());
+            let parents: Vec<Id> = self.oracle.jobs().iter().map(|job| job.id.clone()).chain(new).collect();
+            let after: BTreeMap<Id, bool> =
+                spec.after.iter().filter_map(|(pick, any_end)| Some((pick.of(&parents)?, *any_end))).collect();
+            let replace = |max_wait: Option<u32>| OnHeldKey::Replace { max_wait: max_wait.map(|wait| wait * MINUTE) };
+            NewJob {
+                priority: spec.priority,
+                due: spec.due.due(self.clock.now()),
+                max_attempts: spec.max_attempts,
+                key: spec.key.map(|key| Key::parse(&format!("key{key}")).unwrap()),
+                on_held_key: spec.replace.map_or(OnHeldKey::Keep, replace),
+                unique_for: spec.unique_for.then_some(5 * MINUTE),
+                group: spec.group.map(group_of),
+                tags: Tags::stored(if spec.priority == 0 { "{}" } else { r#"{"urgent":"yes"}"# }),
+                start_within: spec.start_within.then_some(START_WITHIN),
+                after: after.into_iter().map(|(parent, any_end)| Dependency { parent, any_end }).collect(),
+                ..blank[index].clone()
+            }
+        };
+        specs.iter().enumerate().map(with_options).collect()
+    }
+
+    async fn insert(&mut self, specs: &[Spec]) -> Fact {
+        let jobs = self.new_jobs(specs, true);
+        let of_job = |job: &NewJob| job.after.iter().map(|after| (job.id.clone(), after.clone())).collect::<Vec<_>>();
+        let dependencies: Vec<(Id, Dependency)> = jobs.iter().flat_map(of_job).collect();
+        self.application.insert(jobs.clone(), &dependencies, self.clock.now()).await;
+        Fact::Inserted(jobs)
+    }
+
+    /// Backends differ in how far ahead they look, so only the oracle checks which types are exhausted.
+    fn claimed(&mut self, claims: Claims) -> Fact {
+        claims.jobs.iter().for_each(|job| self.note(job));
+        self.leases.extend(claims.jobs.iter().cloned());
+        Fact::Claimed(claims)
+    }
+
+    async fn work(&mut self, pick: Pick, is_valid: bool, work: &Work) -> Checked<Fact> {
+        let leases: Vec<&Claimed> = self.leases.iter().filter(|job| !is_valid || self.oracle.holds(job)).collect();
+        let Some(job) = pick.of(&leases).cloned() else { return Ok(Fact::Nothing) };
+        let (store, lease, end) = (self.store.clone(), job.lease.clone(), self.receipt(&job));
+        let mut follow_ups = Vec::new();
+        let is_written = match *work {
+            Work::Complete { follow_ups: ref specs, drops_steps } => {
+                follow_ups = self.new_jobs(specs, false);
+                let written = store.complete(Receipt { drops_steps, ..end }, "done".into(), follow_ups.clone()).await;
+                let Some(written) = self.noted(unless_cycle(written)?) else { return Ok(Fact::Nothing) };
+                written == AttemptWrite::Done
+            }
+            Work::Fail { outcome, next, holds_group } => {
+                let end = Receipt { group_hold: holds_group.then_some(2 * MINUTE), ..end };
+                store.fail(end, AttemptFailure { outcome, error: "no luck".into(), next }).await? == AttemptWrite::Done
+            }
+            Work::Snooze => store.snooze(end, MINUTE).await? == AttemptWrite::Done,
+            Work::Requeue => store.requeue(end).await? == AttemptWrite::Done,
+            // A worker does these two only before the handler starts.
+            Work::Unclaim | Work::ExpireClaimed if self.oracle.has_begun(&job) => return Ok(Fact::Nothing),
+            Work::Unclaim => store.unclaim(vec![lease]).await.map(|()| self.oracle.holds(&job))?,
+            Work::ExpireClaimed if job.has_started => return Ok(Fact::Nothing),
+            Work::ExpireClaimed => store.expire_claimed(lease).await? == AttemptWrite::Done,
+            Work::Heartbeat => {
+                let progress = Some((50, "half".to_owned()));
+                store.save_progress(vec![Progress { lease: lease.clone(), lines: vec![line("hi")], progress }]).await?;
+                self.note(&store.lease_states(vec![lease.clone()]).await?);
+                self.noted(store.renew(vec![lease], LEASE).await?).is_empty()
+            }
+            Work::Step { name, finishes } => self.run_step(&job, name, finishes).await?,
+            Work::ForgetStep { name } => store.forget_steps(lease, vec![step_name(name)]).await? == StepWrite::Done,
+        };
+        Ok(Fact::Worked { job: Box::new(job), work: work.clone(), is_written, follow_ups })
+    }
+
+    fn receipt(&self, job: &Claimed) -> Receipt {
+        let digest = self.versions.get(&job.job_type).copied();
+        let rules = TrialRules { attempts: 3, trip: 1, ..TrialRules::default() };
+        let (job_type, scheduled_at, dead_on) = (job.job_type.clone(), job.scheduled_at, BTreeSet::new());
+        let trial = digest.map(|digest| Box::new(TrialAttempt { job_type, digest, scheduled_at, rules, dead_on }));
+        Receipt { digest, trial, ..receipt(job) }
+    }
+
+    async fn run_step(&mut self, job: &Claimed, name: u8, finishes: bool) -> Checked<bool> {
+        let (store, lease, name) = (self.store.clone(), job.lease.clone(), step_name(name));
+        let stored = self.noted(store.load_steps(lease.clone()).await?).unwrap_or_default();
+        let position = stored.last().map_or(0, |last| last.position + 1);
+        let begin =
+            StepBegin { lease: lease.clone(), attempt: job.attempt, digest: None, name: name.clone(), position };
+        let mut written = store.begin_step(begin).await?;
+        if finishes {
+            let value = self.payload().into_text().into_bytes();
+            written = store.finish_step(StepFinish { lease, name, value, hold: LEASE }).await?;
+        }
+        Ok(written == StepWrite::Done)
+    }
+
+    async fn retry(&mut self, job: Pick, drop_steps: Option<u8>, new_payload: bool) -> Checked<Fact> {
+        let can_retry = |status| matches!(status, Status::Failed | Status::Dead | Status::Cancelled);
+        let Some(id) = self.pick(job, can_retry) else { return Ok(Fact::Nothing) };
+        let steps = match drop_steps {
+            None => DropSteps::None,
+            Some(3) => DropSteps::All,
+            Some(name) => DropSteps::From(step_name(name)),
+        };
+        let retried = match new_payload.then(|| self.payload()) {
+            Some(payload) => self.store.retry_with(&id, policies(), steps, payload).await?,
+            None => self.store.retry(&id, policies(), steps).await?,
+        };
+        let ids = matches!(self.noted(retried), Retried::From(_)).then_some(id).into_iter().collect();
+        Ok(Fact::Retried { ids, drops_steps: drop_steps.is_some() })
+    }
+
+    async fn bulk(&mut self, action: Bulk, status: Status, index: Option<usize>, limit: usize) -> Checked<Fact> {
+        let (store, from, job_type) = (self.store.clone(), vec![status], index.map(|index| TYPES[index].to_owned()));
+        let filter = Filter { states: from.clone(), job_type, limit, ..Filter::default() };
+        let selected = self.noted(store.select(filter).await?);
+        Ok(match action {
+            Bulk::Cancel => {
+                let result = self.noted(store.cancel_many(selected.jobs, from).await?);
+                Fact::Cancelled(if result.moved > 0 { selected.first } else { Vec::new() })
+            }
+            Bulk::Retry => {
+                self.note(&store.retry_many(selected.jobs, from, policies(), DropSteps::None).await?);
+                Fact::Retried { ids: selected.first, drops_steps: false }
+            }
+            Bulk::Delete => {
+                self.note(&store.delete_many(selected.jobs, from).await?);
+                Fact::Deleted(selected.first)
+            }
+        })
+    }
+
+    /// How much one call deletes depends on the backend and on time, so this repeats it until nothing is left.
+    async fn prune(&mut self, minutes: [Option<u32>; 3]) -> Checked<Fact> {
+        let [completed, cancelled, dead] = minutes.map(|minutes| minutes.map(|minutes| minutes * MINUTE));
+        let retention = Retention { completed, cancelled, dead };
+        self.note(&self.store.prunable(retention).await?);
+        let mut deleted_in_pass = 0;
+        loop {
+            let pruned = self.store.prune(retention, 3).await?;
+            deleted_in_pass += pruned.deleted;
+            if !pruned.more && std::mem::take(&mut deleted_in_pass) == 0 {
+                return Ok(Fact::Pruned(retention));
+            }
+        }
+    }
+
+    async fn tick(&mut self, name: &str, is_exclusive: bool) -> Checked<Fact> {
+        let schedules = self.store.schedules().await?;
+        let Some(schedule) = schedules.all.into_iter().find(|schedule| schedule.spec.name == name) else {
+            return Ok(Fact::Nothing);
+        };
+        let (next_at, last_at) = (Some(schedule.next_at.unwrap_or(schedules.now).after(MINUTE)), schedule.next_at);
+        let mut enqueued = Vec::new();
+        for _daemon in 0..2 {
+            let job = NewJob { exclusive_schedule: is_exclusive.then(|| name.to_owned()), ..self.new_job(named(0)) };
+            let tick = Tick { schedule: schedule.clone(), next_at, last_at, jobs: vec![job.clone()] };
+            if let Ticked::Done(mut results) = self.noted(self.store.tick(tick).await?) {
+                enqueued.push((job, results.remove(0)));
+            }
+        }
+        if enqueued.len() != usize::from(schedule.paused_at.is_none()) {
+            return Err(Stop(format!("I17: one occurrence of {schedule:?} made {enqueued:?}")));
+        }
+        Ok(Fact::Enqueued(enqueued))
+    }
+}
+
+/// The only valid reason to refuse a generated job is that it would end up waiting for itself.
+fn unless_cycle<T>(result: Result<T, StoreError>) -> Checked<Option<T>> {
+    match result {
+        Err(StoreError::Refused(reason)) if reason.contains("cycle") => Ok(None),
+        result => Ok(Some(result?)),
+    }
+}
+
+fn named(index: usize) -> JobType {
+    job_type(TYPES[index])
+}
+
+fn group_of(number: u8) -> Group {
+    Group::parse(&format!("group{number}")).unwrap()
+}
+
+fn step_name(number: u8) -> String {
+    format!("step{number}")
+}
+
+fn schedule(name: &str, minutes: u32) -> ScheduleSpec {
+    let [name, job_type, payload, zone, missed, overlap] =
+        [name, "work", "{}", "UTC", "last", "skip"].map(str::to_owned);
+    let every_ms = Some(i64::from(minutes) * 60_000);
+    ScheduleSpec { name, job_type, payload, cron: None, every_ms, zone, missed, overlap, jitter_ms: 0 }
+}
