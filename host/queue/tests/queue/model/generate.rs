@@ -54,7 +54,7 @@ impl Swarm {
 }
 
 fn pick() -> impl Strategy<Value = Pick> {
-    prop_oneof![2 => 0..2_usize, 1 => 0..12_usize].prop_map(Pick)
+    prop_oneof![2 => (0..2_usize).prop_map(Pick::Recent), 1 => (0..12_usize).prop_map(Pick::Recent), 1 => Just(Pick::Oldest)]
 }
 
 fn when() -> impl Strategy<Value = When> {
@@ -65,7 +65,8 @@ fn spec(swarm: &mut Swarm, types: usize) -> BoxedStrategy<Spec> {
     let order = (0..types, swarm.option(-1..=1_i16), swarm.option(when()), swarm.option(1..3_u32));
     let keys = swarm.0.u8(1..=3);
     let key = (swarm.option(0..keys), swarm.option(of(1..3_u32)), swarm.option(Just(())));
-    let parents = vec((pick(), prop::bool::weighted(swarm.0.f64() / 2.0)), 1..3);
+    let parent = if swarm.0.u8(0..3) == 0 { Just(Pick::Oldest).boxed() } else { pick().boxed() };
+    let parents = vec((parent, prop::bool::weighted(swarm.0.f64() / 2.0)), 1..3);
     let rest = (swarm.option(0..3_u8), swarm.option(Just(())), swarm.option(parents));
     (order, key, rest)
         .prop_map(|((job_type, priority, due, max_attempts), (key, replace, unique_for), (group, deadline, after))| {

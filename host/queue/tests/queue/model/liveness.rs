@@ -10,7 +10,7 @@ pub(super) async fn drain(run: &mut Run) -> Checked {
         run.step(&Operation::Resume { job_type }).await?;
     }
     let complete = Work::Complete { follow_ups: Vec::new(), drops_steps: false };
-    let complete = Operation::Work { lease: Pick(0), is_valid: true, work: complete };
+    let complete = Operation::Work { lease: Pick::Oldest, is_valid: true, work: complete };
     let claim = Operation::Claim { worker: 0, slots: 99, per_type: [99; 2], ahead: 0 };
     let mut idle_claims = 0;
     loop {

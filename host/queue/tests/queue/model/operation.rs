@@ -15,13 +15,21 @@ pub(super) const LEASE: Duration = Duration::from_secs(150);
 /// The start deadline of every job and type that has one.
 pub(super) const START_WITHIN: Duration = Duration::from_secs(330);
 
-/// Selects one of several candidates, counting from the newest.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Pick(pub(super) usize);
+/// Selects one of several candidates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pick {
+    /// Counts from the newest.
+    Recent(usize),
+    /// Makes many operations concern the same job.
+    Oldest,
+}
 
 impl Pick {
     pub(super) fn of<T: Clone>(self, candidates: &[T]) -> Option<T> {
-        candidates.iter().rev().cycle().nth(self.0).cloned()
+        match self {
+            Self::Recent(index) => candidates.iter().rev().cycle().nth(index).cloned(),
+            Self::Oldest => candidates.first().cloned(),
+        }
     }
 }
 

@@ -197,7 +197,7 @@ impl Run {
 
     /// Prefers a job whose status fits. A high pick takes any job.
     fn pick(&self, pick: Pick, fits: fn(Status) -> bool) -> Option<Id> {
-        let jobs = self.oracle.jobs().iter().filter(|job| pick.0 > 8 || fits(job.status));
+        let jobs = self.oracle.jobs().iter().filter(|job| matches!(pick, Pick::Recent(9..)) || fits(job.status));
         pick.of(&jobs.map(|job| job.id.clone()).collect::<Vec<_>>())
     }
 
