@@ -11,11 +11,12 @@ use proptest::collection::vec;
 use proptest::option::{of, weighted};
 use proptest::prelude::*;
 use proptest::sample::select;
-use proptest::strategy::Union;
+use proptest::strategy::{Union, ValueTree};
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::operation::{Bulk, Limit, MINUTE, Operation, Pick, Spec, When, Work};
 
-pub(super) fn history(seed: u64) -> impl Strategy<Value = Vec<Operation>> {
+pub(super) fn history(seed: u64) -> Vec<Operation> {
     let mut swarm = Swarm(fastrand::Rng::with_seed(seed));
     let types = swarm.0.usize(1..=2);
     let spec = spec(&mut swarm, types);
@@ -27,7 +28,8 @@ pub(super) fn history(seed: u64) -> impl Strategy<Value = Vec<Operation>> {
     for feature in [pauses(types), limits(types), trials(types), schedules()] {
         operations.extend(swarm.some([feature]));
     }
-    vec(Union::new_weighted(operations), 40..100)
+    let mut runner = TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
+    vec(Union::new_weighted(operations), 40..100).new_tree(&mut runner).unwrap().current()
 }
 
 type Weighted<T> = (u32, BoxedStrategy<T>);

@@ -14,11 +14,9 @@ mod reads;
 mod run;
 mod stop;
 
-use std::cell::RefCell;
 use std::ops::Range;
 
 use jobq_harness::Backend;
-use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunner, contextualize_config};
 
 use self::operation::Operation;
 use self::run::Run;
@@ -44,33 +42,25 @@ fn seeds() -> Range<u64> {
 }
 
 fn check(seed: u64) {
-    // Without a server, skip here: the runner would report the unwinding as a failure.
-    jobq_harness::postgres::url();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let config = Config {
-        cases: 1,
-        max_shrink_iters: 5_000,
-        failure_persistence: None,
-        rng_seed: RngSeed::Fixed(seed),
-        ..Config::default()
+    let mut history = generate::history(seed);
+    let Err((backend, mut violation)) = runtime.block_on(compare(&history, &[Backend::Sqlite, Backend::Postgres]))
+    else {
+        return;
     };
-    // Once a backend has failed, shrinking runs only that one.
-    let backends = RefCell::new(vec![Backend::Sqlite, Backend::Postgres]);
-    let test = |history: Vec<Operation>| {
-        let compared = runtime.block_on(compare(&history, &backends.borrow()));
-        compared.map_err(|(backend, violation)| {
-            backends.borrow_mut().retain(|other| *other == backend);
-            TestCaseError::fail(violation)
-        })
-    };
-    match TestRunner::new(contextualize_config(config)).run(&generate::history(seed), test) {
-        Ok(()) => {}
-        Err(TestError::Fail(violation, history)) => {
-            let lines: Vec<String> = history.iter().map(|operation| format!("    {operation:?}")).collect();
-            panic!("JOBQ_MODEL_SEEDS={seed} fails: {violation}\n\nShrunk history:\n{}", lines.join("\n"));
+    eprintln!("JOBQ_MODEL_SEEDS={seed} fails: {}", violation.lines().next().unwrap());
+    // Removes ever shorter runs of operations, as long as the history still fails.
+    let backends = if backend == Backend::Memory { Vec::new() } else { vec![backend] };
+    for length in [32, 8, 2, 1, 1] {
+        for end in (length..=history.len()).rev().step_by(length) {
+            let shorter = [&history[..end - length], &history[end..]].concat();
+            if let Err((_, found)) = runtime.block_on(compare(&shorter, &backends)) {
+                (history, violation) = (shorter, found);
+            }
         }
-        Err(error) => panic!("JOBQ_MODEL_SEEDS={seed}: {error}"),
     }
+    let lines: Vec<String> = history.iter().map(|operation| format!("    {operation:?}")).collect();
+    panic!("{violation}\n\nShrunk history:\n{}", lines.join("\n"));
 }
 
 /// Returns the first backend that violates an invariant or differs from the in-memory model.
