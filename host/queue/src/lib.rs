@@ -5,13 +5,19 @@
 //!
 //! This crate only stores jobs; `jobq-worker` runs them. PostgreSQL support requires the `postgres` feature.
 
+mod engine;
 mod liveness;
 pub mod model;
 mod open;
+mod ops;
 pub mod policy;
 #[cfg(feature = "postgres")]
 pub mod postgres;
+mod sql;
 pub mod sqlite;
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+pub mod statements;
 mod store;
 
 pub use self::model::attempt::{AttemptFailure, AttemptRecord, AttemptWrite, Progress, Receipt};

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use jobq_queue::model::author::author;
-use jobq_queue::model::job::Leased;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,

@@ -5,8 +5,7 @@ use std::collections::HashMap;
 
 use super::worker_file::{Attempt, Notes};
 use super::workers::Workers;
-use crate::Status;
-use crate::model::job::Leased;
+use crate::{Job, Status};
 
 /// The start notes of workers. Each file is read once.
 ///
@@ -38,9 +37,8 @@ impl<'w> StartNotes<'w> {
     }
 
     /// Shows a job as pending where it is leased and not started.
-    pub(crate) fn show<J: Leased>(&self, mut job: J) -> J {
-        let (row, token) = job.attempt();
-        if job.status() == Status::Running && self.exclude(job.worker(), (row.seq(), token)) {
+    pub(crate) fn show(&self, mut job: Job) -> Job {
+        if job.status == Status::Running && self.exclude(job.worker.as_deref(), (job.reference.seq(), job.lease)) {
             job.show_as_pending();
         }
         job

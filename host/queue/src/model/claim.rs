@@ -76,6 +76,13 @@ pub struct Exhausted {
     pub is_held: bool,
 }
 
+impl Exhausted {
+    /// For a type that has another job at `until`, or only after a write if that is `None`.
+    pub fn until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_held: bool) -> Self {
+        Self { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_held }
+    }
+}
+
 /// A leased job.
 #[derive(Clone, Debug)]
 pub struct Claimed {

@@ -66,6 +66,11 @@ impl Job {
     pub fn waits_for_parents(&self) -> bool {
         self.scheduled_at == Timestamp::LATEST_DUE
     }
+
+    /// Shows a job as pending that a worker has claimed but not started.
+    pub fn show_as_pending(&mut self) {
+        (self.status, self.started_at, self.progress) = (Status::Pending, None, None);
+    }
 }
 
 /// A job without its payload and result, and with only the beginning of its error.
@@ -158,43 +163,3 @@ impl From<&Job> for JobSummary {
         }
     }
 }
-
-/// What decides the state in which a leased job is shown.
-pub trait Leased {
-    /// Its state as it is stored.
-    fn status(&self) -> Status;
-
-    /// The latest worker.
-    fn worker(&self) -> Option<&str>;
-
-    /// The row and the latest fencing token.
-    fn attempt(&self) -> (JobRef, i64);
-
-    /// Shows it as pending: a worker has claimed it, but its guest has not started.
-    fn show_as_pending(&mut self);
-}
-
-macro_rules! leased {
-    ($job:ty) => {
-        impl Leased for $job {
-            fn status(&self) -> Status {
-                self.status
-            }
-
-            fn worker(&self) -> Option<&str> {
-                self.worker.as_deref()
-            }
-
-            fn attempt(&self) -> (JobRef, i64) {
-                (self.reference, self.lease)
-            }
-
-            fn show_as_pending(&mut self) {
-                (self.status, self.started_at, self.progress) = (Status::Pending, None, None);
-            }
-        }
-    };
-}
-
-leased!(Job);
-leased!(JobSummary);

@@ -18,7 +18,7 @@ pub struct Retention {
 
 impl Retention {
     /// The finished states in the order of pruning, each with its retention.
-    pub(crate) const fn by_status(&self) -> [(Status, Option<Duration>); 3] {
+    const fn by_status(&self) -> [(Status, Option<Duration>); 3] {
         [(Status::Completed, self.completed), (Status::Cancelled, self.cancelled), (Status::Dead, self.dead)]
     }
 }
@@ -28,7 +28,7 @@ impl Retention {
 pub(crate) struct PruneCursor {
     retention: Retention,
     /// An index into [`Retention::by_status`].
-    pub(crate) state: usize,
+    state: usize,
     /// The last row read; `None` before the first row of the state.
     pub(crate) last: Option<(Timestamp, JobRef)>,
 }
@@ -37,6 +37,11 @@ impl PruneCursor {
     /// Restarts the scan if the retention has changed, because rows that it has passed may be old enough now.
     pub(crate) fn resume(self, retention: Retention) -> Self {
         if self.retention == retention { self } else { Self { retention, ..Self::default() } }
+    }
+
+    /// The status that is being scanned and its retention, or `None` at the end.
+    pub(crate) fn status(&self) -> Option<(Status, Option<Duration>)> {
+        self.retention.by_status().get(self.state).copied()
     }
 
     pub(crate) const fn next_state(self) -> Self {

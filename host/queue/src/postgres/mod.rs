@@ -1,23 +1,16 @@
 //! The PostgreSQL backend, for daemons on several hosts.
 //!
 //! Start with [`PostgresStore`]. It batches writes into shared transactions and runs reads on separate connections, all
-//! on a dedicated thread so that busy guests can't delay them. As in the [`sqlite`](crate::sqlite) backend, each
-//! [`Store`](crate::Store) operation is a function that takes a session, defined next to its SQL.
-//!
-//! Other daemons write concurrently, so an operation that depends on a row must either lock it (`FOR UPDATE`) or check
-//! its condition in the `UPDATE` itself.
+//! on a dedicated thread so that busy guests can't delay them.
 
 mod client;
 mod db;
 mod dispatch;
-mod fleet;
 mod import;
-mod lifecycle;
 mod migrations;
 mod open_error;
 mod options;
-mod query;
-mod retention;
+mod prune;
 mod runtime;
 mod stats;
 mod store;

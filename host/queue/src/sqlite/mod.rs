@@ -1,19 +1,14 @@
 //! The SQLite backend, for daemons on a single host.
 //!
 //! Start with [`SqliteStore`]. It batches writes into shared transactions on one thread and runs reads on separate
-//! connections. Each [`Store`](crate::Store) operation is a function that takes a session, defined next to its SQL.
+//! connections.
 
 mod db;
 mod dispatch;
 pub(crate) mod files;
-mod fleet;
-mod lifecycle;
 mod migrations;
 mod open_error;
 mod options;
-#[cfg(test)]
-mod plans;
-mod query;
 mod readers;
 mod retention;
 mod stats;
@@ -25,13 +20,14 @@ mod writer;
 pub use rusqlite;
 
 use self::db::session::Session;
+use self::db::tx::block_on;
 pub use self::files::backup::{BackupError, backup};
-use self::lifecycle::enqueue;
 pub use self::migrations::schema;
 pub use self::open_error::OpenError;
 pub use self::options::QueueOptions;
 pub use self::store::SqliteStore;
 pub use crate::model::value::table_name::{TableName, TableNameError};
+use crate::ops::lifecycle::enqueue;
 pub use crate::store::options::{Durability, OpenMode};
 use crate::{Enqueued, NewJob, StoreError};
 
@@ -46,7 +42,7 @@ pub fn enqueue_in(
     table: &TableName,
     jobs: &[NewJob],
 ) -> Result<Vec<Enqueued>, StoreError> {
-    Ok(enqueue::enqueue(&Session::new(transaction, table), jobs)?)
+    Ok(block_on(enqueue::enqueue(&Session::new(transaction, table), jobs))?)
 }
 
 /// The version of the bundled SQLite.

@@ -16,6 +16,7 @@ use super::db::session::Session;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
 use crate::StoreError;
+use crate::sql::sql;
 
 /// Reads that run at the same time. Others wait.
 const THREADS: usize = 2;
@@ -102,8 +103,8 @@ impl ReaderThread {
 }
 
 fn snapshot<T>(session: &Session<'_>, read: impl FnOnce(&Session<'_>) -> Result<T>) -> Result<T> {
-    session.execute("BEGIN", [])?;
+    session.execute(sql!("BEGIN"), [])?;
     let result = read(session);
-    session.execute("ROLLBACK", [])?;
+    session.execute(sql!("ROLLBACK"), [])?;
     result
 }

@@ -8,10 +8,15 @@ extern crate jobq_harness;
 mod model;
 mod postgres;
 mod sqlite;
+#[cfg(debug_assertions)]
+mod statements;
 mod store;
 
 use jobq_harness::Backend::{Memory, Postgres, Sqlite};
 
 fn main() -> std::process::ExitCode {
-    jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory])])
+    let exit_code = jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory])]);
+    #[cfg(debug_assertions)]
+    statements::assert_all_were_executed();
+    exit_code
 }

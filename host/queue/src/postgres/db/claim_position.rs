@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use tokio_postgres::Row;
 
 use super::error::Result;
-use super::row;
 use crate::Timestamp;
 use crate::policy::round_robin::Head;
 
@@ -33,16 +32,8 @@ impl ClaimPosition {
     pub(crate) fn read(found: &Row) -> Result<Self> {
         Ok(Self {
             inverse_priority: -found.try_get::<_, i64>(1)?,
-            scheduled_at: row::instant(found, 2)?,
+            scheduled_at: found.try_get(2)?,
             seq: found.try_get(3)?,
-        })
-    }
-
-    pub(crate) fn of_leased(found: &Row) -> Result<Self> {
-        Ok(Self {
-            inverse_priority: -found.try_get::<_, i64>(13)?,
-            scheduled_at: row::instant(found, 9)?,
-            seq: found.try_get(0)?,
         })
     }
 }

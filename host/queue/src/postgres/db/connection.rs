@@ -15,6 +15,7 @@ use super::copy_text::ColumnKind;
 use super::error::{Error, Result};
 use super::session_key::SessionKey;
 use crate::postgres::options::PostgresOptions;
+use crate::sql::dialect::{Dialect, Translated};
 use crate::{Durability, ManualClock, TableName};
 
 /// The values of parameters, in order.
@@ -71,11 +72,18 @@ impl Names {
     }
 }
 
+pub(super) struct Prepared {
+    statement: Statement,
+    /// See [`Translated`].
+    pub(super) params: usize,
+    pub(super) uses_now: bool,
+}
+
 pub(crate) struct Connection {
     client: Client,
     names: Names,
     /// By address of the SQL constant, which is cheaper to hash than its text. Empty with a pooler.
-    statements: RefCell<HashMap<(usize, usize), Statement>>,
+    statements: RefCell<HashMap<(usize, usize), Rc<Prepared>>>,
     /// With a pooler that gives each transaction another session: what each of them begins with.
     prelude: Option<String>,
     clock: Option<ManualClock>,
@@ -156,12 +164,20 @@ impl Connection {
 
     /// Runs a statement that is prepared on first use.
     pub(crate) async fn query(&self, sql: &'static str, params: Params<'_>) -> Result<Vec<Row>> {
-        Ok(self.client.query(&self.prepare(sql).await?, params).await?)
+        self.query_prepared(&*self.prepare(sql).await?, params).await
     }
 
     /// The same for a statement without rows. Returns how many it changed.
     pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
-        let changed = self.client.execute(&self.prepare(sql).await?, params).await?;
+        self.execute_prepared(&*self.prepare(sql).await?, params).await
+    }
+
+    pub(super) async fn query_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<Vec<Row>> {
+        Ok(self.client.query(&prepared.statement, params).await?)
+    }
+
+    pub(super) async fn execute_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<usize> {
+        let changed = self.client.execute(&prepared.statement, params).await?;
         Ok(usize::try_from(changed).unwrap_or(usize::MAX))
     }
 
@@ -183,12 +199,16 @@ impl Connection {
         Ok(self.client.query_one(&count, &[]).await?.try_get(0)?)
     }
 
-    async fn prepare(&self, sql: &'static str) -> Result<Statement> {
+    pub(super) async fn prepare(&self, sql: &'static str) -> Result<Rc<Prepared>> {
         let key = (sql.as_ptr().addr(), sql.len());
         if let Some(statement) = self.statements.borrow().get(&key) {
             return Ok(statement.clone());
         }
-        let statement = self.client.prepare(&self.names.put_into(sql)).await?;
+        #[cfg(debug_assertions)]
+        crate::statements::record_execution(Dialect::Postgres, sql);
+        let Translated { text, params, uses_now } = Dialect::Postgres.translate(sql);
+        let statement =
+            Rc::new(Prepared { statement: self.client.prepare(&self.names.put_into(&text)).await?, params, uses_now });
         if self.prelude.is_none() {
             self.statements.borrow_mut().insert(key, statement.clone());
         }

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use tokio_postgres::types::Type;
 
-use super::row::escape;
+use super::value::escape;
 use crate::sqlite::files::export::Value;
 
 /// What the values of a column look like in PostgreSQL, where it differs from SQLite.

@@ -11,14 +11,14 @@ use tokio_postgres::Row;
 use super::claim_position::{ClaimPosition, SearchStart};
 use super::connection::{Connection, Params};
 use super::error::Result;
-use super::row;
 use crate::model::stats::activity::Tally;
+use crate::sql::Sql;
 use crate::{JobRef, JobType, Timestamp};
 
 /// By the clock of the server, which all daemons share.
 const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
 
-/// Start here to write an operation: its SQL is a constant for a queue named `jobs`, and a session runs it.
+/// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session {
     connection: Rc<Connection>,
     now: Timestamp,
@@ -67,8 +67,8 @@ impl Session {
     }
 
     /// Who has sent the command that runs.
-    pub(crate) fn author(&self) -> &str {
-        &self.author
+    pub(crate) fn author(&self) -> Arc<str> {
+        self.author.clone()
     }
 
     /// Counts attempts that end in this transaction. Must not be held across an `await`.
@@ -112,28 +112,28 @@ impl Session {
     }
 
     /// Runs a statement and returns how many rows it changed.
-    pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
-        self.connection.execute(sql, params).await
+    pub(crate) async fn execute(&self, sql: Sql, params: Params<'_>) -> Result<usize> {
+        self.connection.execute(sql.0, params).await
     }
 
     /// The first row, if there is one.
     pub(crate) async fn first<T>(
         &self,
-        sql: &'static str,
+        sql: Sql,
         params: Params<'_>,
         read: impl FnOnce(&Row) -> Result<T>,
     ) -> Result<Option<T>> {
-        self.connection.query(sql, params).await?.first().map(read).transpose()
+        self.connection.query(sql.0, params).await?.first().map(read).transpose()
     }
 
     /// Every row.
     pub(crate) async fn all<T>(
         &self,
-        sql: &'static str,
+        sql: Sql,
         params: Params<'_>,
         read: impl FnMut(&Row) -> Result<T>,
     ) -> Result<Vec<T>> {
-        self.connection.query(sql, params).await?.iter().map(read).collect()
+        self.connection.query(sql.0, params).await?.iter().map(read).collect()
     }
 }
 
@@ -142,5 +142,5 @@ async fn read_clock(connection: &Connection) -> Result<Timestamp> {
         return Ok(clock.now());
     }
     let rows = connection.query(NOW, &[]).await?;
-    Ok(rows.first().map(|found| row::instant(found, 0)).transpose()?.unwrap_or_else(Timestamp::now))
+    Ok(rows.first().map(|found| found.try_get(0)).transpose()?.unwrap_or_else(Timestamp::now))
 }

@@ -3,13 +3,7 @@
 //! A lost session doesn't prove that the daemon is dead: the network may have failed, and its leases still count. So this is only
 //! what `jobq status` and the like show.
 
-/// The class of the locks, which keeps their keys apart from those of other advisory locks.
-macro_rules! lock_class {
-    () => {
-        "1785684598"
-    };
-}
-pub(crate) use lock_class;
+use crate::ops::locks::session_lock_class;
 
 /// The key of a lock that a session holds, and that is written to the daemon's row. Chosen at random for each store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +21,6 @@ impl SessionKey {
 
     /// Takes the lock until the session ends.
     pub(crate) fn lock(self) -> String {
-        format!("SELECT pg_advisory_lock_shared({}, {})", lock_class!(), self.0)
+        format!("SELECT pg_advisory_lock_shared({}, {})", session_lock_class!(), self.0)
     }
 }

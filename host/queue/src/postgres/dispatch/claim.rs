@@ -9,20 +9,22 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use tokio_postgres::Row;
-
 use super::front;
 use super::front::TypeScan;
-use super::gates::{Access, Gates, Limited, Present};
 use super::groups::GroupRoundRobin;
+use super::present::Present;
+use crate::ops::dispatch::claimed::{self, claimed_columns};
+use crate::ops::dispatch::gates::{Admission, Limited};
+use crate::ops::dispatch::groups::GroupsOfType;
+use crate::ops::lifecycle::dependencies;
+use crate::ops::locks;
 use crate::policy::limits::Gate;
-use crate::postgres::db::claim_position::ClaimPosition;
-use crate::postgres::db::connection::Params;
+use crate::policy::round_robin::Head;
+use crate::postgres::db::claim_position::{self, ClaimPosition};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
-use crate::postgres::db::{claim_position, row};
-use crate::postgres::lifecycle::dependencies;
-use crate::{Claim, Claimed, Claims, Crashes, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
+use crate::sql::{self, Params, Row, Sql, Tx, sql};
+use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp, Want};
 
 /// Leases the jobs that the subquery `taken` has locked.
 macro_rules! lease {
@@ -35,16 +37,15 @@ UPDATE "jobs" AS job
 SET status = 'running', lease = job.lease + 1, lease_until = $1, worker = $2, started_at = $3,
     progress_percent = NULL, progress_message = NULL
 FROM taken WHERE job.seq = taken.seq
-RETURNING job.seq, job.lease, job.id, job.type, job.payload::text, job.attempts, job.max_attempts, job.timeout_ms, job.created_at,
-  job.scheduled_at, job.has_steps, taken.started_at IS NOT NULL, job.start_by, job.priority,
-  job.traceparent, job.crashes"#
+RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
+            claimed_columns!()
         )
     };
 }
 
 /// The first jobs of some types and priorities, without those that another daemon is just leasing. Each search begins at the first
 /// one that was found, because the dead index entries before it can be many.
-const LEASE: &str = lease!(
+const LEASE: Sql = sql!(lease!(
     r#"
   SELECT first.seq, first.started_at
   FROM unnest($4::text[], $5::bigint[], $6::timestamptz[], $7::bigint[], $8::bigint[])
@@ -54,18 +55,13 @@ const LEASE: &str = lease!(
     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lane.type COLLATE "C" AND priority = lane.priority
       AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807
     ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
-);
+));
 
-const LEASE_ONE: &str = lease!(
+const LEASE_ONE: Sql = sql!(lease!(
     r#"
   SELECT seq, started_at FROM "jobs"
   WHERE seq = $4 AND status IN ('pending', 'failed') AND lease < 9223372036854775807 FOR NO KEY UPDATE"#
-);
-
-/// For rows that another process gave the highest token: no later lease could be told from it.
-const CANCEL_EXHAUSTED: &str = r#"
-UPDATE "jobs" SET status = 'cancelled', completed_at = $2, error = 'its fencing token cannot grow any further'
-WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807"#;
+));
 
 pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
     let wanted: Vec<&str> = claim.wants.iter().map(|want| want.job_type.as_str()).collect();
@@ -75,7 +71,9 @@ pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
         dependencies::resolve(db).await?;
         present = Present::read(db, &wanted).await?;
     }
-    present.lock(db).await?;
+    if present.states || !present.grouped.is_empty() {
+        db.execute(locks::LIMITS, &[]).await?;
+    }
     let mut types = Wanted::open(db, claim, &present).await?;
     let jobs = types.lease(db, claim).await?;
     let mut claims = types.reply(db, jobs, &present).await?;
@@ -103,32 +101,12 @@ enum Taken {
 impl Wanted {
     /// Looks at the pauses and the limits of each type, and at its first jobs.
     async fn open(db: &Session, claim: &Claim, present: &Present) -> Result<Self> {
-        let mut wanted = Self { open: Vec::new(), closed: Vec::new(), limited: Vec::new() };
-        let mut open = Vec::with_capacity(claim.wants.len());
-        let gates = Gates::read(db, present.states).await?;
-        for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
-            let limited = match gates.of(&want.job_type).await? {
-                Access::Free => {
-                    open.push((want.clone(), None));
-                    continue;
-                }
-                Access::Paused(until) => {
-                    wanted.closed.push(closed_until(db, &want.job_type, until, false));
-                    continue;
-                }
-                Access::Limited(limited) => limited,
-            };
-            // A type with limits takes only jobs that start at once: one that waits for a slot would use up a limit in vain.
-            wanted.limited.push(want.job_type.clone());
-            let want = Want { slots: want.slots.min(limited.capacity(db.now())), ahead: 0, ..want.clone() };
-            if want.is_open(claim.slots) {
-                open.push((want, Some(limited)));
-            } else if let Gate::Closed(until) = limited.gate(db.now()) {
-                wanted.closed.push(limited_until(db, &want.job_type, until, present).await?);
-            }
+        let Admission { open, paused: mut closed, at_limit, limited } =
+            Admission::read(db, claim, present.states).await?;
+        for (job_type, until) in at_limit {
+            closed.push(limited_until(db, &job_type, until, present).await?);
         }
-        wanted.open = TypeClaim::open(db, open, claim.slots, present).await?;
-        Ok(wanted)
+        Ok(Self { open: TypeClaim::open(db, open, claim.slots, present).await?, closed, limited })
     }
 
     /// Leases the first jobs of all types, in the order of claims.
@@ -171,12 +149,15 @@ impl Wanted {
         let (until, worker, now) = (db.now().after(claim.lease), claim.worker.as_str(), db.now());
         let (priorities, times, seqs) = claim_position::columns(&first);
         let params: Params<'_> = &[&until, &worker, &now, &names, &priorities, &times, &seqs, &counts];
-        let read = |found: &Row| Ok((ClaimPosition::of_leased(found)?, claimed(found, claim)?));
-        let mut leased = db.all(LEASE, params, read).await?;
+        let read = |row: &dyn Row| {
+            let (job, priority) = (read_leased(row, claim)?, row.get("priority")?);
+            Ok((ClaimPosition::of(Head { priority, scheduled_at: job.scheduled_at, job: job.lease.job }), job))
+        };
+        let mut leased = <dyn Tx>::all(db, LEASE, params, read).await?;
         leased.sort_unstable_by_key(|(position, _)| *position);
         if leased.len() < picked.len() {
-            let seqs: Vec<i64> = picked.iter().map(|(_, position)| position.seq).collect();
-            db.execute(CANCEL_EXHAUSTED, &[&seqs, &now]).await?;
+            let jobs: Vec<JobRef> = picked.iter().map(|(_, position)| JobRef::from_seq(position.seq)).collect();
+            claimed::cancel_unleasable(db, &jobs).await?;
         }
         let mut started: HashMap<&JobType, usize> = HashMap::new();
         leased.iter().for_each(|(_, job)| *started.entry(&job.job_type).or_default() += 1);
@@ -208,17 +189,13 @@ impl Wanted {
     }
 }
 
-fn closed_until(db: &Session, job_type: &JobType, until: Option<Timestamp>, is_held: bool) -> Exhausted {
-    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(db.now())), is_held }
-}
-
 /// For a type at its limits. If it waits for its rate, checks whether a job is due.
 async fn limited_until(db: &Session, name: &JobType, until: Option<Timestamp>, present: &Present) -> Result<Exhausted> {
     let is_held = until.is_some() && {
         let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
         TypeClaim::open(db, vec![(want, None)], 1, present).await?.iter().any(|found| found.first().is_some())
     };
-    Ok(closed_until(db, name, until, is_held))
+    Ok(Exhausted::until(name, until, db.now(), is_held))
 }
 
 /// The type whose first job comes next, among those that may take one with this many free slots.
@@ -250,7 +227,7 @@ impl TypeClaim {
             return Ok(Vec::new());
         }
         // One more tells whether a type is exhausted.
-        let limit = |want: &Want| row::number(want.limit(free).saturating_add(1));
+        let limit = |want: &Want| i64::try_from(want.limit(free).saturating_add(1)).unwrap_or(i64::MAX);
         let mut scans = front::read(db, wants.iter().map(|(want, _)| (&want.job_type, limit(want))).collect()).await?;
         let mut types = Vec::with_capacity(wants.len());
         for (want, limited) in wants {
@@ -258,7 +235,8 @@ impl TypeClaim {
             let scan = scans.remove(&want.job_type).unwrap_or_default().sorted(limit);
             let round_robin = if present.grouped.iter().any(|grouped| grouped == name) {
                 let quota = limited.map_or_else(Quota::default, |limited: Limited| limited.limits.per_group);
-                Some(GroupRoundRobin::begin(db, &want.job_type, quota, present.holds, limit).await?)
+                let groups = GroupsOfType { job_type: want.job_type.clone(), quota, has_holds: present.holds };
+                Some(GroupRoundRobin::begin(db, groups, limit).await?)
             } else {
                 None
             };
@@ -276,9 +254,10 @@ impl TypeClaim {
     async fn lease_grouped(&mut self, db: &Session, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
         let Some(round_robin) = &mut self.round_robin else { return Ok(None) };
         let Some((head, usage)) = round_robin.take() else { return Ok(None) };
-        let (until, now, seq) = (db.now().after(claim.lease), db.now(), head.job.seq());
-        let read = |found: &Row| claimed(found, claim);
-        let job = db.first(LEASE_ONE, &[&until, &claim.worker.as_str(), &now, &seq], read).await?;
+        let (until, now) = (db.now().after(claim.lease), db.now());
+        let job =
+            <dyn Tx>::first(db, LEASE_ONE, &[&until, &claim.worker, &now, &head.job], |row| read_leased(row, claim))
+                .await?;
         if job.is_some() {
             self.want.take_one(free);
             if let Some(limited) = &mut self.limited {
@@ -286,7 +265,7 @@ impl TypeClaim {
             }
             round_robin.start(db, head.job, usage).await?;
         } else {
-            db.execute(CANCEL_EXHAUSTED, &[&[seq].as_slice(), &now]).await?;
+            claimed::cancel_unleasable(db, &[head.job]).await?;
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
             round_robin.advance(db, self.want.limit(*free)).await?;
@@ -306,33 +285,13 @@ impl TypeClaim {
         let has_none_now =
             self.scan.is_exhausted && self.scan.ready.is_empty() && next.is_none_or(|next| next > db.now());
         let is_held = self.round_robin.as_ref().is_some_and(GroupRoundRobin::is_held);
-        Ok(has_none_now.then(|| closed_until(db, job_type, next, is_held)))
+        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_held)))
     }
 }
 
-fn claimed(found: &Row, claim: &Claim) -> Result<Claimed> {
-    let name: &str = found.try_get(3)?;
-    let wanted = claim.wants.iter().find(|want| want.job_type.as_str() == name);
-    let job_type = wanted.map(|want| want.job_type.clone());
-    Ok(Claimed {
-        lease: Lease {
-            job: JobRef::from_seq(found.try_get(0)?),
-            token: found.try_get(1)?,
-            worker: claim.worker.clone(),
-        },
-        id: row::id(found, 2)?,
-        job_type: job_type
-            .ok_or_else(|| crate::postgres::db::error::Error::Refused(format!("`{name}` was not wanted")))?,
-        payload: Ok(found.try_get(4)?),
-        attempt: row::u32(found, 5)?.saturating_add(1),
-        max_attempts: row::optional_u32(found, 6)?,
-        timeout: row::optional_duration(found, 7)?,
-        created_at: row::instant(found, 8)?,
-        scheduled_at: row::instant(found, 9)?,
-        has_steps: found.try_get(10)?,
-        has_started: found.try_get(11)?,
-        start_by: row::optional_instant(found, 12)?,
-        trace_parent: row::trace_parent(found, 14)?,
-        crashes: Crashes(row::u32(found, 15)?),
-    })
+fn read_leased(row: &dyn Row, claim: &Claim) -> sql::Result<Claimed> {
+    let name: String = row.get("type")?;
+    let want = claim.wants.iter().find(|want| want.job_type.as_str() == name);
+    let want = want.ok_or_else(|| sql::Error::Refused(format!("`{name}` was not wanted")))?;
+    claimed::read(row, &want.job_type, &claim.worker)
 }

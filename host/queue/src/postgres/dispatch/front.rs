@@ -7,13 +7,15 @@ use crate::postgres::db::claim_position;
 use crate::postgres::db::claim_position::ClaimPosition;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
+use crate::sql::{Sql, sql};
 use crate::{JobType, Timestamp};
 
 /// The first due jobs of each type and priority, and the next one that is not due. Without locks: other claims see them too.
 ///
 /// `first` is the first job of a type at or after a position, or of a higher priority. Its parts are read in order until one has
 /// a job. The others are searched from there, so that dead index entries are read once.
-const FRONT: &str = r#"
+const FRONT: Sql = sql!(
+    r#"
 WITH RECURSIVE lanes AS (
   SELECT wanted.type COLLATE "C" AS type, wanted.most, first.priority, first.scheduled_at, first.seq
   FROM unnest($1::text[], $2::bigint[], $4::bigint[], $5::timestamptz[], $6::bigint[])
@@ -46,7 +48,8 @@ SELECT lanes.type, lanes.priority, job.scheduled_at, job.seq FROM lanes CROSS JO
   (SELECT scheduled_at, seq FROM "jobs"
    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lanes.type AND priority = lanes.priority
      AND scheduled_at > $3
-   ORDER BY scheduled_at, seq LIMIT 1)) AS job"#;
+   ORDER BY scheduled_at, seq LIMIT 1)) AS job"#
+);
 
 /// Reads up to so many due jobs of each type and priority.
 pub(crate) async fn read(db: &Session, wanted: Vec<(&JobType, i64)>) -> Result<HashMap<JobType, TypeScan>> {

@@ -5,50 +5,12 @@
 
 use std::collections::HashMap;
 
-use tokio_postgres::Row;
-
-use super::gates::{prune_idle, usage_of_group};
+use crate::ops::dispatch::groups::GroupsOfType;
 use crate::policy::limits::{Gate, Usage};
 use crate::policy::round_robin::{Groups, Head, RoundRobin};
-use crate::postgres::db::connection::Params;
 use crate::postgres::db::error::Result;
-use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
-use crate::{JobRef, JobType, Quota};
-
-/// Waiting jobs that have a group.
-macro_rules! grouped {
-    ($select:literal, $which:literal) => {
-        concat!(
-            $select,
-            r#" FROM "jobs" AS job WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND type = $1"#,
-            $which
-        )
-    };
-}
-
-const NEXT_PRIORITY: &str = grouped!("SELECT priority", " AND priority < $2 ORDER BY priority DESC LIMIT 1");
-
-/// Its usage is read only as far as it is limited.
-const NEXT_GROUP: &str = grouped!(
-    r#"SELECT priority, scheduled_at, seq,
-  CASE WHEN $4 THEN (
-    SELECT count(*) FROM "jobs" WHERE status = 'running' AND lease >= 0 AND type = $1 AND group_key = job.group_key) ELSE 0 END,
-  CASE WHEN $5 THEN (SELECT arrival FROM "jobs__rates" WHERE type = $1 AND group_key = job.group_key) END,
-  CASE WHEN $6 THEN (SELECT held_until FROM "jobs__holds" WHERE type = $1 AND group_key = job.group_key) END"#,
-    r#" AND priority = $2 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $3), '')
-ORDER BY group_key, scheduled_at, seq LIMIT 1"#
-);
-
-const FIRST_OF_GROUP: &str = grouped!(
-    "SELECT priority, scheduled_at, seq",
-    r#" AND priority = $2 AND group_key = (SELECT group_key FROM "jobs" WHERE seq = $3)
-ORDER BY scheduled_at, seq LIMIT $4"#
-);
-
-const SET_ARRIVAL: &str = r#"
-INSERT INTO "jobs__rates" (type, group_key, arrival) SELECT $1, group_key, $3 FROM "jobs" WHERE seq = $2
-ON CONFLICT (type, group_key) DO UPDATE SET arrival = excluded.arrival"#;
+use crate::{JobRef, Quota};
 
 /// The turns of the groups of one type.
 pub(crate) struct GroupRoundRobin {
@@ -57,24 +19,13 @@ pub(crate) struct GroupRoundRobin {
 }
 
 impl GroupRoundRobin {
-    /// `quota`: the limits of each group. `has_holds`: whether any group is held. `limit`: how many jobs will be taken.
-    pub(crate) async fn begin(
-        db: &Session,
-        job_type: &JobType,
-        quota: Quota,
-        has_holds: bool,
-        limit: usize,
-    ) -> Result<Self> {
-        let mut groups = KnownGroups {
-            job_type: job_type.clone(),
-            quota,
-            has_holds,
-            priorities: HashMap::new(),
-            next: HashMap::new(),
-            first: HashMap::new(),
-        };
+    /// `limit`: how many jobs will be taken.
+    pub(crate) async fn begin(db: &Session, of_type: GroupsOfType, limit: usize) -> Result<Self> {
+        let last = db.round_robin_position(&of_type.job_type);
+        let mut groups =
+            KnownGroups { of_type, priorities: HashMap::new(), next: HashMap::new(), first: HashMap::new() };
         loop {
-            match RoundRobin::begin(&groups, db.round_robin_position(job_type), limit, db.now()) {
+            match RoundRobin::begin(&groups, last, limit, db.now()) {
                 Ok(round_robin) => return Ok(Self { round_robin, groups }),
                 Err(missing) => groups.look_up(db, missing).await?,
             }
@@ -107,15 +58,8 @@ impl GroupRoundRobin {
     }
 
     /// Counts a job that was leased in the rate of its group, which used this much before.
-    pub(crate) async fn start(&self, db: &Session, job: JobRef, mut usage: Usage) -> Result<()> {
-        let KnownGroups { job_type, quota, .. } = &self.groups;
-        if quota.rate.is_none() {
-            return Ok(());
-        }
-        let was_idle = usage.arrival.is_none();
-        quota.start(&mut usage, db.now());
-        db.execute(SET_ARRIVAL, &[&job_type.as_str(), &job.seq(), &usage.arrival]).await?;
-        prune_idle(db, was_idle).await
+    pub(crate) async fn start(&self, db: &Session, job: JobRef, usage: Usage) -> Result<()> {
+        Ok(self.groups.of_type.start(db, job, usage).await?)
     }
 
     /// Whether another job may start now.
@@ -136,9 +80,7 @@ impl GroupRoundRobin {
 
 /// What is known about the groups of a type.
 struct KnownGroups {
-    job_type: JobType,
-    quota: Quota,
-    has_holds: bool,
+    of_type: GroupsOfType,
     priorities: HashMap<i64, Option<i64>>,
     next: HashMap<(i64, Option<JobRef>), Option<GroupHead>>,
     first: HashMap<(i64, JobRef), Vec<Head>>,
@@ -163,23 +105,14 @@ impl KnownGroups {
     }
 
     async fn look_up(&mut self, db: &Session, missing: Missing) -> Result<()> {
-        let name = self.job_type.as_str();
+        let Self { of_type, priorities, next, first } = self;
         match missing {
-            Missing::Priority { below } => {
-                let found = db.first(NEXT_PRIORITY, &[&name, &below], |found| Ok(found.try_get(0)?)).await?;
-                self.priorities.insert(below, found);
-            }
+            Missing::Priority { below } => _ = priorities.insert(below, of_type.next_priority(db, below).await?),
             Missing::Next { priority, after } => {
-                let Quota { max_running, rate } = self.quota;
-                let read = |found: &Row| Ok((head(found)?, usage_of_group(found, 3)?));
-                let behind = after.map(JobRef::seq);
-                let params: Params<'_> =
-                    &[&name, &priority, &behind, &max_running.is_some(), &rate.is_some(), &self.has_holds];
-                self.next.insert((priority, after), db.first(NEXT_GROUP, params, read).await?);
+                next.insert((priority, after), of_type.next_group(db, priority, after).await?);
             }
             Missing::First { priority, job, limit } => {
-                let found = db.all(FIRST_OF_GROUP, &[&name, &priority, &job.seq(), &row::number(limit)], head).await?;
-                self.first.insert((priority, job), found);
+                first.insert((priority, job), of_type.first_of_group(db, priority, job, limit).await?);
             }
         }
         Ok(())
@@ -190,7 +123,7 @@ impl Groups for KnownGroups {
     type Error = Missing;
 
     fn quota(&self) -> Quota {
-        self.quota
+        self.of_type.quota
     }
 
     fn next_priority(&self, below: i64) -> Result<Option<i64>, Missing> {
@@ -204,8 +137,4 @@ impl Groups for KnownGroups {
     fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Missing> {
         self.first.get(&(priority, job)).cloned().ok_or(Missing::First { priority, job, limit })
     }
-}
-
-fn head(found: &Row) -> Result<Head> {
-    Ok(Head { priority: found.try_get(0)?, scheduled_at: row::instant(found, 1)?, job: row::reference(found, 2)? })
 }

@@ -1,7 +1,7 @@
-//! The claim scan, and the pauses and limits that it observes.
+//! The claim scan, and completing many jobs at once.
 
 pub(crate) mod claim;
-pub(crate) mod front;
-pub(crate) mod gates;
-pub(crate) mod groups;
-pub(crate) mod types;
+pub(crate) mod complete;
+mod front;
+mod groups;
+mod present;

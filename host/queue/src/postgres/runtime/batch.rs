@@ -1,34 +1,16 @@
 //! What the writer runs in one transaction: commands of several callers, with their order, their errors and their replies.
 
 use std::any::Any;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
 use crate::StoreError;
+use crate::engine::backend::BatchOrder;
 use crate::model::author::author;
 use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::session::Session;
-
-/// The order of the commands in a transaction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum BatchOrder {
-    /// Adds jobs. A parked claim runs in the same transaction.
-    Enqueue,
-    /// Before the commands about one job.
-    First,
-    /// Completes a job. All of them run as one command.
-    Complete,
-    /// Concerns only the row of this job and what belongs to it. Such commands run at the same time, so that their statements
-    /// share the way to the server.
-    Row(i64),
-    /// After everything that may add to the result.
-    Last,
-}
-
-/// A future of the store's thread.
-pub(crate) type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
+use crate::sql::LocalFuture;
 
 type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
 

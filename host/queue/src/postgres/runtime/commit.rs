@@ -13,13 +13,16 @@ use crate::postgres::db::connection::Connection;
 use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::Session;
+use crate::sql::{Sql, sql};
 
 /// A transaction that has written nothing has no number, and needs no mark.
-const LEAVE: &str = r#"
+const LEAVE: Sql = sql!(
+    r#"
 INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL
-RETURNING pg_current_xact_id()::text"#;
+RETURNING pg_current_xact_id()::text"#
+);
 
-const PRUNE: &str = r#"DELETE FROM "jobs__commits" WHERE mark < $1"#;
+const PRUNE: Sql = sql!(r#"DELETE FROM "jobs__commits" WHERE mark < $1"#);
 
 /// How long marks are kept: longer than any daemon looks for one.
 const KEPT: Duration = Duration::from_secs(3600);

@@ -6,7 +6,6 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Duration, Instant, timeout_at};
 
-use super::batch::LocalFuture;
 use super::retries::Retries;
 use super::watch::Changes;
 use crate::StoreError;
@@ -14,6 +13,7 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::stats::upkeep;
+use crate::sql::LocalFuture;
 
 /// How often a task that is idle looks after the counts of the queue.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);

@@ -12,10 +12,11 @@ use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use super::batch::{Batch, BatchOrder, Command, JoinedCommand, Step};
+use super::batch::{Batch, Command, JoinedCommand, Step};
 use super::commit;
 use super::retries::Retries;
 use super::watch::Changes;
+use crate::engine::backend::BatchOrder;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::{Session, Shared};

@@ -11,39 +11,51 @@ use tokio_postgres::Row;
 
 use crate::model::stats::activity::LEVELS;
 use crate::model::stats::activity_bytes;
+use crate::model::value::timestamp::millis;
 use crate::postgres::db::connection::Params;
 use crate::postgres::db::error::Result;
-use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
+use crate::postgres::db::value::count_in;
+use crate::sql::{Sql, sql};
 use crate::{Activities, Activity, ActivityPeriod, Timestamp};
 
-const ADD: &str = r#"
+const ADD: Sql = sql!(
+    r#"
 INSERT INTO "jobs__activity" (length, start, type, counts)
-SELECT * FROM unnest($1::bigint[], $2::timestamptz[], $3::text[], $4::bytea[])"#;
+SELECT * FROM unnest($1::bigint[], $2::timestamptz[], $3::text[], $4::bytea[])"#
+);
 
-const SINCE: &str = r#"
+const SINCE: Sql = sql!(
+    r#"
 SELECT length, start, type, enqueued, counts
 FROM unnest($1::bigint[], $2::timestamptz[]) AS level (length, since) JOIN "jobs__activity" USING (length)
-WHERE start >= since"#;
+WHERE start >= since"#
+);
 
-const OLD: &str = r#"
-DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#;
+const OLD: Sql = sql!(
+    r#"
+DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#
+);
 
 /// Each type with counts of its own has a row for the time before all other periods.
-const KNOWN_TYPES: &str = r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#;
+const KNOWN_TYPES: Sql = sql!(r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#);
 
 /// Types that were idle for a week.
-const PRUNE_TYPES: &str = r#"
+const PRUNE_TYPES: Sql = sql!(
+    r#"
 DELETE FROM "jobs__activity"
-WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
+WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#
+);
 
 /// Rows of the same period and type, and those of types that are not known yet.
-const SCATTERED: &str = r#"
+const SCATTERED: Sql = sql!(
+    r#"
 DELETE FROM "jobs__activity" AS part
 USING (SELECT length, start, type FROM "jobs__activity" GROUP BY length, start, type
        HAVING count(*) > 1 OR type <> ALL($1)) AS whole
 WHERE part.length = whole.length AND part.start = whole.start AND part.type = whole.type
-RETURNING part.length, part.start, part.type, part.enqueued, part.counts"#;
+RETURNING part.length, part.start, part.type, part.enqueued, part.counts"#
+);
 
 /// Adds the attempts that this transaction has ended.
 pub(crate) async fn write(db: &Session) -> Result<()> {
@@ -60,7 +72,7 @@ pub(crate) fn record_oldest_due(db: &Session, ages: &[(String, Duration)]) {
 pub(crate) async fn read(db: &Session, last: Duration) -> Result<Activities> {
     let since = db.now().before(last);
     let levels = || LEVELS.map(|(length, _)| length).into_iter().chain([Duration::ZERO]);
-    let lengths: Vec<i64> = levels().map(row::millis).collect();
+    let lengths: Vec<i64> = levels().map(millis).collect();
     let since: Vec<Timestamp> = levels().map(|length| since.floor(length)).collect();
     let rows = db.all(SINCE, &[&lengths, &since], read_row).await?;
     Ok(Activities { now: db.now(), periods: rows.into_iter().map(|(_, period)| period).collect() })
@@ -71,7 +83,7 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
     for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
         let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
         let start = |start: Timestamp| if longer.is_zero() { Activities::BEGINNING } else { start.floor(longer) };
-        let old = db.all(OLD, &[&row::millis(length), &db.now().before(kept)], read_row).await?;
+        let old = db.all(OLD, &[&millis(length), &db.now().before(kept)], read_row).await?;
         let periods = old.into_iter().map(|(_, old)| (longer, ActivityPeriod { start: start(old.start), ..old }));
         add(db, &sums(periods)).await?;
     }
@@ -115,7 +127,7 @@ async fn add(db: &Session, periods: &[(Duration, ActivityPeriod)]) -> Result<()>
     if periods.is_empty() {
         return Ok(());
     }
-    let lengths: Vec<i64> = periods.iter().map(|(length, _)| row::millis(*length)).collect();
+    let lengths: Vec<i64> = periods.iter().map(|(length, _)| millis(*length)).collect();
     let starts: Vec<Timestamp> = periods.iter().map(|(_, period)| period.start).collect();
     let types: Vec<&str> = periods.iter().map(|(_, period)| period.job_type.as_str()).collect();
     let counts: Vec<Vec<u8>> = periods.iter().map(|(_, period)| activity_bytes::encode(&period.activity)).collect();
@@ -125,7 +137,7 @@ async fn add(db: &Session, periods: &[(Duration, ActivityPeriod)]) -> Result<()>
 
 fn read_row(found: &Row) -> Result<(Duration, ActivityPeriod)> {
     let mut activity = activity_bytes::decode(found.try_get(4)?);
-    activity.enqueued = activity.enqueued.saturating_add(row::u64(found, 3)?);
-    let period = ActivityPeriod { start: row::instant(found, 1)?, job_type: found.try_get(2)?, activity };
-    Ok((Duration::from_millis(row::u64(found, 0)?), period))
+    activity.enqueued = activity.enqueued.saturating_add(count_in(found, 3)?);
+    let period = ActivityPeriod { start: found.try_get(1)?, job_type: found.try_get(2)?, activity };
+    Ok((Duration::from_millis(count_in(found, 0)?), period))
 }

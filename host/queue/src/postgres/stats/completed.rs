@@ -8,8 +8,9 @@
 use std::time::Duration;
 
 use crate::postgres::db::error::Result;
-use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
+use crate::postgres::db::value::count_in;
+use crate::sql::{Sql, sql};
 
 /// Completed jobs after the watermark, in the order of the index.
 macro_rules! after_watermark {
@@ -25,14 +26,14 @@ macro_rules! after_watermark {
     };
 }
 
-const COMPLETED: &str = concat!(
+const COMPLETED: Sql = sql!(
     r#"SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + ("#,
     after_watermark!("count(*)", ""),
     ")"
 );
 
 /// Advances the watermark to the last job that completed before `$1`, and adds the rows up.
-const ADVANCE_WATERMARK: &str = concat!(
+const ADVANCE_WATERMARK: Sql = sql!(
     "WITH next AS MATERIALIZED (",
     after_watermark!("completed_at, seq", "AND completed_at < $1"),
     r#"),
@@ -45,7 +46,8 @@ FROM old WHERE old.completed_at IS NOT NULL"#
 );
 
 /// Counts all jobs up to the watermark, if that was not done since `$1`.
-const RECOUNT: &str = r#"
+const RECOUNT: Sql = sql!(
+    r#"
 WITH due AS (
   DELETE FROM "jobs__counted" WHERE EXISTS (SELECT 1 FROM "jobs__counted" WHERE recounted_at < $1)
   RETURNING completed_at, seq)
@@ -53,7 +55,8 @@ INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at)
 SELECT (SELECT count(*) FROM "jobs" AS job WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
           AND (job.completed_at, job.seq) <= (due.completed_at, due.seq)),
   due.completed_at, due.seq, $2
-FROM due WHERE due.completed_at IS NOT NULL"#;
+FROM due WHERE due.completed_at IS NOT NULL"#
+);
 
 /// The watermark stays this far behind the clock, so that the jobs of transactions that are under way come after it.
 const MARGIN: Duration = Duration::from_secs(10);
@@ -63,7 +66,7 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The number of completed jobs.
 pub(crate) async fn completed(db: &Session) -> Result<u64> {
-    Ok(db.first(COMPLETED, &[], |found| row::u64(found, 0)).await?.unwrap_or_default())
+    Ok(db.first(COMPLETED, &[], |found| count_in(found, 0)).await?.unwrap_or_default())
 }
 
 /// Advances the watermark. Only one daemon may do so at a time.

@@ -5,13 +5,15 @@ use std::time::Duration;
 use tokio_postgres::Row;
 
 use crate::postgres::db::error::Result;
-use crate::postgres::db::row;
 use crate::postgres::db::session::Session;
+use crate::postgres::db::value::count_in;
+use crate::sql::{Sql, sql};
 use crate::{Storage, Timestamp, WriteTimes};
 
 /// The oldest transaction, and the oldest replication slot or prepared transaction, that others' deleted rows are kept for. A role
 /// sees only its own sessions, unless it may read `pg_stat_activity`.
-const HOLDER: &str = r#"
+const HOLDER: Sql = sql!(
+    r#"
 SELECT * FROM (
   (SELECT format('session %s of %s (%s)', pid, coalesce(usename, '?'), coalesce(nullif(application_name, ''), 'no name')),
      date_trunc('milliseconds', xact_start)
@@ -22,15 +24,18 @@ SELECT * FROM (
   UNION ALL
   (SELECT format('prepared transaction `%s`', gid), date_trunc('milliseconds', prepared)
    FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared LIMIT 1)
-) AS holder (who, since) ORDER BY since LIMIT 1"#;
+) AS holder (who, since) ORDER BY since LIMIT 1"#
+);
 
 /// Rows that were deleted or changed and not cleaned up yet, and live ones.
-const ROWS: &str = r#"SELECT n_dead_tup, n_live_tup FROM pg_stat_user_tables WHERE relid = '"jobs"'::regclass"#;
+const ROWS: Sql = sql!(r#"SELECT n_dead_tup, n_live_tup FROM pg_stat_user_tables WHERE relid = '"jobs"'::regclass"#);
 
-const SIZE: &str = r#"
+const SIZE: Sql = sql!(
+    r#"
 SELECT coalesce(sum(pg_total_relation_size(oid)), 0)::bigint FROM pg_class
 WHERE relnamespace = '"{schema}"'::regnamespace AND relkind = 'r'
-  AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__'))"#;
+  AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__'))"#
+);
 
 /// A transaction that is open for longer makes the queue slow.
 const LONG: Duration = Duration::from_secs(300);
@@ -44,8 +49,8 @@ const LARGE_OFFSET: Duration = Duration::from_secs(10);
 /// A warning for the operator, if there is one.
 pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
     let offset = offset(Timestamp::now(), db.now());
-    let holder = db.first(HOLDER, &[], |found| Ok((found.try_get(0)?, row::instant(found, 1)?))).await?;
-    let dead = db.first(ROWS, &[], |found: &Row| Ok((row::u64(found, 0)?, row::u64(found, 1)?))).await?;
+    let holder = db.first(HOLDER, &[], |found| Ok((found.try_get(0)?, found.try_get(1)?))).await?;
+    let dead = db.first(ROWS, &[], |found: &Row| Ok((count_in(found, 0)?, count_in(found, 1)?))).await?;
     let holder = holder.map(|(who, since)| Holder { who, age: db.now().since(since) });
     Ok(warning(&Facts { holder, rows: dead.unwrap_or_default(), offset }))
 }
@@ -93,7 +98,7 @@ fn offset(here: Timestamp, there: Timestamp) -> Duration {
 }
 
 pub(crate) async fn storage(db: &Session, writes: &WriteTimes) -> Result<Storage> {
-    let database = db.first(SIZE, &[], |found| row::u64(found, 0)).await?.unwrap_or_default();
+    let database = db.first(SIZE, &[], |found| count_in(found, 0)).await?.unwrap_or_default();
     Ok(Storage { database, writes: writes.clone(), ..Storage::default() })
 }
 

@@ -2,6 +2,5 @@
 
 pub(crate) mod activity;
 pub(crate) mod completed;
-pub(crate) mod counts;
 pub(crate) mod health;
 pub(crate) mod upkeep;

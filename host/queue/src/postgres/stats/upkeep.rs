@@ -4,9 +4,10 @@ use super::{activity, completed};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::postgres::runtime::commit;
+use crate::sql::{Sql, sql};
 
 /// Until the end of the transaction. One daemon at a time is enough.
-const TRY_LOCK: &str = "SELECT pg_try_advisory_xact_lock(1785684595, hashtext('{schema}.{jobs}'))";
+const TRY_LOCK: Sql = sql!("SELECT pg_try_advisory_xact_lock(1785684595, hashtext('{schema}.{jobs}'))");
 
 pub(crate) async fn run(db: &Session) -> Result<()> {
     let is_first = db.first(TRY_LOCK, &[], |found| Ok(found.try_get::<_, bool>(0)?)).await?;

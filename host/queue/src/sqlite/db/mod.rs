@@ -3,5 +3,7 @@
 pub(crate) mod error;
 pub(crate) mod lock_wait;
 pub(crate) mod open;
-pub(crate) mod row;
 pub(crate) mod session;
+mod statement;
+pub(crate) mod tag_indexes;
+pub(crate) mod tx;

@@ -2,18 +2,21 @@
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Params, Result, Row};
 
+use super::statement::Statement;
 use crate::model::author::author;
 use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
+use crate::sql::{self, OnRow, Sql, sql};
 use crate::{JobRef, JobType, ManualClock, Timestamp};
 
-/// Start here to write an operation: its SQL is a constant for a queue named `jobs`, and a session runs it.
+/// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session<'c> {
     connection: &'c Connection,
     table: &'c TableName,
@@ -21,6 +24,8 @@ pub(crate) struct Session<'c> {
     now: Cell<Timestamp>,
     /// By address of the SQL constant, which is cheaper to hash than its text.
     statements: RefCell<HashMap<(usize, usize), Prepared<'c>>>,
+    /// The same for the statements that both databases share.
+    shared: RefCell<HashMap<(usize, usize), Option<Statement<'c>>>>,
     /// Who has sent the command that runs.
     author: RefCell<Arc<str>>,
     /// By type, a job of the group that had its turn last. Only a hint: it is lost with the connection.
@@ -49,6 +54,7 @@ impl<'c> Session<'c> {
             clock,
             now: Cell::new(now),
             statements: RefCell::default(),
+            shared: RefCell::default(),
             author: RefCell::new(author()),
             round_robin_positions: RefCell::default(),
             tally: RefCell::default(),
@@ -117,7 +123,7 @@ impl<'c> Session<'c> {
     }
 
     /// Runs a statement and returns how many rows it changed.
-    pub(crate) fn execute(&self, sql: &'static str, params: impl Params) -> Result<usize> {
+    pub(crate) fn execute(&self, sql: Sql, params: impl Params) -> Result<usize> {
         self.prepare(sql)?.borrow_mut().execute(params)
     }
 
@@ -126,7 +132,7 @@ impl<'c> Session<'c> {
         if self.connection.is_autocommit() {
             return;
         }
-        if let Err(error) = self.execute("ROLLBACK", []) {
+        if let Err(error) = self.execute(sql!("ROLLBACK"), []) {
             tracing::error!(%error, "cannot roll back the transaction");
         }
     }
@@ -134,7 +140,7 @@ impl<'c> Session<'c> {
     /// The first row, if there is one.
     pub(crate) fn first<T>(
         &self,
-        sql: &'static str,
+        sql: Sql,
         params: impl Params,
         read: impl FnOnce(&Row<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
@@ -144,25 +150,36 @@ impl<'c> Session<'c> {
     /// Every row.
     pub(crate) fn all<T>(
         &self,
-        sql: &'static str,
+        sql: Sql,
         params: impl Params,
         read: impl FnMut(&Row<'_>) -> Result<T>,
     ) -> Result<Vec<T>> {
         self.prepare(sql)?.borrow_mut().query_map(params, read)?.collect()
     }
 
-    /// The text of every statement that ran.
-    #[cfg(test)]
-    pub(crate) fn texts(&self) -> Vec<String> {
-        self.statements.borrow().values().filter_map(|statement| statement.borrow().expanded_sql()).collect()
+    /// See [`Tx::run`](sql::Tx::run).
+    pub(super) fn run_shared(
+        &self,
+        sql: Sql,
+        params: sql::Params<'_>,
+        on_row: Option<OnRow<'_>>,
+    ) -> sql::Result<usize> {
+        let mut shared = self.shared.borrow_mut();
+        let statement = match shared.entry(sql.key()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(Statement::prepare(self.connection, self.table, sql)?),
+        };
+        statement.as_mut().map_or(Ok(0), |statement| statement.run(params, self.now(), on_row))
     }
 
-    fn prepare(&self, sql: &'static str) -> Result<Prepared<'c>> {
-        let key = (sql.as_ptr().addr(), sql.len());
+    fn prepare(&self, sql: Sql) -> Result<Prepared<'c>> {
+        let key = sql.key();
         if let Some(statement) = self.statements.borrow().get(&key) {
             return Ok(Rc::clone(statement));
         }
-        let statement = Rc::new(RefCell::new(self.connection.prepare_cached(&self.table.put_into(sql))?));
+        let statement = Rc::new(RefCell::new(self.connection.prepare_cached(&self.table.put_into(sql.0))?));
+        #[cfg(debug_assertions)]
+        crate::statements::record_execution(sql::dialect::Dialect::Sqlite, sql.0);
         self.statements.borrow_mut().insert(key, Rc::clone(&statement));
         Ok(statement)
     }

@@ -8,46 +8,60 @@
 //! If a scan meets many, the claim defers them.
 //!
 //! Jobs with a group have their own index and are served by [`RoundRobin`]. Pauses and limits are checked in the
-//! claim's transaction ([`Gates`]), so they are exact across daemons.
+//! claim's transaction ([`Admission`]), so they are exact across daemons.
 
 use std::collections::VecDeque;
 
 use rusqlite::{Result, Row, params};
 
-use super::gates::{Access, Gates, GroupsOfType, Limited, Present};
+use super::groups::Lookup;
+use super::present::Present;
+use crate::ops::dispatch::claimed::{self, claimed_columns};
+use crate::ops::dispatch::gates::{Admission, Limited};
+use crate::ops::dispatch::groups::GroupsOfType;
+use crate::ops::lifecycle::dependencies;
 use crate::policy::limits::{Gate, Usage};
 use crate::policy::round_robin::{Head, RoundRobin};
-use crate::sqlite::db::row;
+use crate::sql::Tx;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
-use crate::sqlite::lifecycle::dependencies;
-use crate::{Claim, Claimed, Claims, Crashes, Exhausted, JobRef, JobType, Lease, Quota, Timestamp, Want};
+use crate::sqlite::db::tx::block_on;
+use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp, Want};
 
 /// The first job with the next lower priority.
-const NEXT_PRIORITY: &str = r#"
+const NEXT_PRIORITY: Sql = sql!(
+    r#"
 SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
 WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2
-ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#;
+ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
+);
 
 /// The first jobs of a priority.
-const OF_PRIORITY: &str = r#"
+const OF_PRIORITY: Sql = sql!(
+    r#"
 SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
 WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2
-ORDER BY scheduled_at, seq LIMIT ?3"#;
+ORDER BY scheduled_at, seq LIMIT ?3"#
+);
 
 /// Deferred jobs that are due.
-const DEFERRED_DUE: &str = r#"
+const DEFERRED_DUE: Sql = sql!(
+    r#"
 SELECT seq FROM "jobs" INDEXED BY "jobs__deferred"
 WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1 AND scheduled_at <= ?2
-ORDER BY scheduled_at, seq LIMIT ?3"#;
+ORDER BY scheduled_at, seq LIMIT ?3"#
+);
 
 /// When the first deferred job is due.
-const NEXT_DEFERRED: &str = r#"
+const NEXT_DEFERRED: Sql = sql!(
+    r#"
 SELECT scheduled_at FROM "jobs" INDEXED BY "jobs__deferred"
 WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1
-ORDER BY scheduled_at LIMIT 1"#;
+ORDER BY scheduled_at LIMIT 1"#
+);
 
 /// The row keeps its size, so SQLite overwrites it in place.
-const SET_DEFERRED: &str = r#"UPDATE "jobs" SET deferred = ?2 WHERE seq = ?1 AND status IN ('pending', 'failed')"#;
+const SET_DEFERRED: Sql = sql!(r#"UPDATE "jobs" SET deferred = ?2 WHERE seq = ?1 AND status IN ('pending', 'failed')"#);
 
 /// The most jobs that one claim promotes or defers, earliest first: some milliseconds. If more are due at once, the order of
 /// claims holds among those promoted.
@@ -56,28 +70,25 @@ const MAX_MOVED: usize = 1000;
 /// A claim defers jobs that are not due if the scan of a type meets more than this.
 const TOLERATED: usize = 16;
 
-const READ: &str = r#"
-SELECT lease, id, payload, attempts, max_attempts, timeout_ms, created_at, scheduled_at, has_steps, started_at, start_by,
-  traceparent, crashes FROM "jobs"
-WHERE seq = ?1 AND lease < 9223372036854775807"#;
+const READ: Sql = sql!(
+    "SELECT lease + 1 AS token, started_at IS NOT NULL AS has_started, ",
+    claimed_columns!(),
+    r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
+);
 
 /// Without RETURNING, which buffers in a temporary table and costs more than a read before.
-const LEASE: &str = r#"
+const LEASE: Sql = sql!(
+    r#"
 UPDATE "jobs"
 SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5,
     progress_percent = NULL, progress_message = NULL
-WHERE seq = ?1 AND status IN ('pending', 'failed')"#;
-
-/// For a row that another process gave the highest token: no later lease could be told from it.
-const CANCEL_EXHAUSTED: &str = r#"
-UPDATE "jobs"
-SET status = 'cancelled', completed_at = ?2, error = 'its fencing token cannot grow any further'
-WHERE seq = ?1 AND status IN ('pending', 'failed') AND lease = 9223372036854775807"#;
+WHERE seq = ?1 AND status IN ('pending', 'failed')"#
+);
 
 pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     let mut present = Present::read(db)?;
     if present.changed_parents {
-        dependencies::resolve(db)?;
+        block_on(dependencies::resolve(db))?;
         present = Present::read(db)?;
     }
     let mut wanted = Wanted::of(db, claim, present)?;
@@ -147,35 +158,13 @@ impl Opening {
 impl Wanted<Opening> {
     /// Looks at the pauses and the limits of each type.
     fn of(db: &Session<'_>, claim: &Claim, present: Present) -> Result<Self> {
-        let mut wanted = Self { open: Vec::with_capacity(claim.wants.len()), closed: Vec::new(), limited: Vec::new() };
-        let gates = Gates::read(db, present.states)?;
-        for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
-            match gates.of(&want.job_type)? {
-                Access::Free => wanted.open.push(Opening::new(db, want.clone(), None)?),
-                Access::Paused(until) => wanted.closed.push(closed_until(db, &want.job_type, until, false)),
-                Access::Limited(limited) => wanted.add_limited(db, want, limited, claim.slots, present)?,
-            }
+        let Admission { open, paused: mut closed, at_limit, limited } =
+            block_on(Admission::read(db, claim, present.states))?;
+        for (job_type, until) in at_limit {
+            closed.push(limited_until(db, &job_type, until, present)?);
         }
-        Ok(wanted)
-    }
-
-    /// A type with limits takes only jobs that start at once: one that waits for a slot would use up a limit in vain.
-    fn add_limited(
-        &mut self,
-        db: &Session<'_>,
-        want: &Want,
-        limited: Limited,
-        free: usize,
-        present: Present,
-    ) -> Result<()> {
-        self.limited.push(want.job_type.clone());
-        let want = Want { slots: want.slots.min(limited.capacity(db.now())), ahead: 0, ..want.clone() };
-        if want.is_open(free) {
-            self.open.push(Opening::new(db, want, Some(limited))?);
-        } else if let Gate::Closed(until) = limited.gate(db.now()) {
-            self.closed.push(limited_until(db, &want.job_type, until, present)?);
-        }
-        Ok(())
+        let open = open.into_iter().map(|(want, limited)| Opening::new(db, want, limited)).collect::<Result<_>>()?;
+        Ok(Self { open, closed, limited })
     }
 }
 
@@ -193,10 +182,6 @@ impl Wanted<TypeClaim> {
     }
 }
 
-fn closed_until(db: &Session<'_>, job_type: &JobType, until: Option<Timestamp>, is_held: bool) -> Exhausted {
-    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(db.now())), is_held }
-}
-
 /// For a type at its limits. If it waits for its rate, checks whether a job is due.
 fn limited_until(db: &Session<'_>, name: &JobType, until: Option<Timestamp>, present: Present) -> Result<Exhausted> {
     let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
@@ -205,11 +190,11 @@ fn limited_until(db: &Session<'_>, name: &JobType, until: Option<Timestamp>, pre
         let is_deferred_due = opening.next_deferred.is_some_and(|instant| instant <= db.now());
         is_deferred_due || TypeClaim::open(db, &opening, 1, present)?.first().is_some()
     };
-    Ok(closed_until(db, name, until, is_held))
+    Ok(Exhausted::until(name, until, db.now(), is_held))
 }
 
 fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestamp>> {
-    db.first(NEXT_DEFERRED, [job_type.as_str()], |row| row::instant(row, 0))
+    db.first(NEXT_DEFERRED, [job_type.as_str()], |row| row.get(0).map(Timestamp::from_millis))
 }
 
 /// Makes deferred jobs of the wanted types that are due now ready to be claimed. Returns whether there were any.
@@ -251,8 +236,7 @@ struct TypeClaim {
     scan: TypeScan,
     /// Its jobs with a group; `None` if no type has any.
     round_robin: Option<RoundRobin>,
-    /// Whether any group is held.
-    has_holds: bool,
+    groups: GroupsOfType,
 }
 
 impl TypeClaim {
@@ -260,18 +244,13 @@ impl TypeClaim {
     fn open(db: &Session<'_>, opening: &Opening, free: usize, present: Present) -> Result<Self> {
         let Opening { want, limited, next_deferred } = opening;
         let scan = TypeScan::open(db, want, free, *next_deferred)?;
-        let mut found =
-            Self { want: want.clone(), limited: *limited, scan, round_robin: None, has_holds: present.holds };
-        if present.groups {
-            let last = db.round_robin_position(&found.want.job_type);
-            found.round_robin = Some(RoundRobin::begin(&found.groups(db), last, want.limit(free), db.now())?);
-        }
-        Ok(found)
-    }
-
-    fn groups<'a, 'c>(&'a self, db: &'a Session<'c>) -> GroupsOfType<'a, 'c> {
-        let quota = self.limited.map_or_else(Quota::default, |limited| limited.limits.per_group);
-        GroupsOfType { db, job_type: &self.want.job_type, quota, has_holds: self.has_holds }
+        let quota = limited.map_or_else(Quota::default, |limited| limited.limits.per_group);
+        let groups = GroupsOfType { job_type: want.job_type.clone(), quota, has_holds: present.holds };
+        let begin = || {
+            RoundRobin::begin(&Lookup(db, &groups), db.round_robin_position(&want.job_type), want.limit(free), db.now())
+        };
+        let round_robin = present.groups.then(begin).transpose()?;
+        Ok(Self { want: want.clone(), limited: *limited, scan, round_robin, groups })
     }
 
     fn first(&self) -> Option<ClaimPosition> {
@@ -303,7 +282,7 @@ impl TypeClaim {
         let job = lease(db, claim, &self.want, seq)?;
         match job {
             Some(_) => self.count(db, group, free)?,
-            None => _ = db.execute(CANCEL_EXHAUSTED, params![seq, db.now().as_millis()])?,
+            None => block_on(claimed::cancel_unleasable(db, &[JobRef::from_seq(seq)]))?,
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
             self.read_next(db, *free, group.is_some())?;
@@ -317,21 +296,19 @@ impl TypeClaim {
         if let Some(limited) = &mut self.limited {
             limited.start(db.now());
         }
-        group.map_or(Ok(()), |(head, usage)| self.groups(db).start(head.job, usage))
+        group.map_or(Ok(()), |(head, usage)| block_on(self.groups.start(db, head.job, usage)))
     }
 
     fn read_next(&mut self, db: &Session<'_>, free: usize, is_grouped: bool) -> Result<()> {
         if !is_grouped {
             return self.scan.read_next(db, &self.want, free);
         }
-        let Some(mut round_robin) = self.round_robin.take() else { return Ok(()) };
-        round_robin.advance(&self.groups(db), self.want.limit(free))?;
-        self.round_robin = Some(round_robin);
-        Ok(())
+        let Some(round_robin) = &mut self.round_robin else { return Ok(()) };
+        round_robin.advance(&Lookup(db, &self.groups), self.want.limit(free))
     }
 
     fn store_usage(&self, db: &Session<'_>) -> Result<()> {
-        self.limited.map_or(Ok(()), |limited| limited.store(db, &self.want.job_type))
+        self.limited.map_or(Ok(()), |limited| block_on(limited.store(db, &self.want.job_type)))
     }
 
     /// When the type has another job to claim; `None` if it may have one now: one that was not looked at, or more deferred jobs
@@ -346,7 +323,7 @@ impl TypeClaim {
         let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
         let has_none_now = self.scan.is_exhausted && next.is_none_or(|instant| instant > db.now());
         let is_held = self.round_robin.as_ref().is_some_and(RoundRobin::is_held);
-        Ok(has_none_now.then(|| closed_until(db, job_type, next, is_held)))
+        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_held)))
     }
 }
 
@@ -445,28 +422,7 @@ impl TypeScan {
 }
 
 fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Option<Claimed>> {
-    let job = db.first(READ, [seq], |row| {
-        Ok(Claimed {
-            lease: Lease {
-                job: JobRef::from_seq(seq),
-                token: row.get::<_, i64>(0)?.saturating_add(1),
-                worker: claim.worker.clone(),
-            },
-            id: row::id(row, 1)?,
-            job_type: want.job_type.clone(),
-            payload: std::str::from_utf8(row.get_ref(2)?.as_bytes()?).map(str::to_owned),
-            attempt: row::u32(row, 3)?.saturating_add(1),
-            max_attempts: row::optional_u32(row, 4)?,
-            timeout: row::optional_duration(row, 5)?,
-            created_at: Timestamp::from_millis(row.get(6)?),
-            scheduled_at: Timestamp::from_millis(row.get(7)?),
-            has_steps: row.get(8)?,
-            has_started: row::optional_instant(row, 9)?.is_some(),
-            start_by: row::optional_instant(row, 10)?,
-            trace_parent: row::trace_parent(row, 11)?,
-            crashes: Crashes(row::u32(row, 12)?),
-        })
-    })?;
+    let job = block_on(<dyn Tx>::first(db, READ, &[&seq], |row| claimed::read(row, &want.job_type, &claim.worker)))?;
     let Some(job) = job else { return Ok(None) };
     let now = db.now();
     let until = now.after(claim.lease).as_millis();

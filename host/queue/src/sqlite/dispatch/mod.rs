@@ -1,5 +1,5 @@
-//! The claim scan, and the pauses and limits that it observes.
+//! The claim scan.
 
 pub(crate) mod claim;
-pub(crate) mod gates;
-pub(crate) mod types;
+mod groups;
+mod present;

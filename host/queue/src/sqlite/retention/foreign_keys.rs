@@ -5,15 +5,18 @@
 use rusqlite::{OptionalExtension, Result};
 
 use crate::JobRef;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-const ARE_ENFORCED: &str = "PRAGMA foreign_keys";
+const ARE_ENFORCED: Sql = sql!("PRAGMA foreign_keys");
 
 /// One row for each column of a key; the rows of a key are adjacent.
-const FOREIGN_KEYS: &str = r#"
+const FOREIGN_KEYS: Sql = sql!(
+    r#"
 SELECT child.name, fk.id, fk."from", coalesce(fk."to", 'seq')
 FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS fk
-WHERE child.type = 'table' AND fk."table" = ?1 COLLATE NOCASE AND fk.on_delete IN ('NO ACTION', 'RESTRICT')"#;
+WHERE child.type = 'table' AND fk."table" = ?1 COLLATE NOCASE AND fk.on_delete IN ('NO ACTION', 'RESTRICT')"#
+);
 
 /// All such tables.
 pub(crate) struct Referrers(Vec<Referrer>);

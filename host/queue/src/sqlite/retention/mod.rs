@@ -1,6 +1,5 @@
 //! Deletes jobs and everything that belongs to them.
 
-pub(crate) mod delete;
 pub(crate) mod foreign_keys;
 pub(crate) mod orphans;
 pub(crate) mod prune;

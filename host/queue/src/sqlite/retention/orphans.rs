@@ -6,6 +6,7 @@
 use rusqlite::{Result, params};
 
 use crate::JobRef;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
 /// The jobs that a table mentions after `?1`, one seek for each.
@@ -22,20 +23,20 @@ SELECT seq, EXISTS (SELECT 1 FROM "jobs" WHERE "jobs".seq = known.seq) FROM know
     };
 }
 
-const IN_ATTEMPTS: &str = jobs_in!("jobs__attempts");
+const IN_ATTEMPTS: Sql = sql!(jobs_in!("jobs__attempts"));
 
-const IN_LOGS: &str = jobs_in!("jobs__logs");
+const IN_LOGS: Sql = sql!(jobs_in!("jobs__logs"));
 
-const IN_STEPS: &str = jobs_in!("jobs__steps");
+const IN_STEPS: Sql = sql!(jobs_in!("jobs__steps"));
 
-const DELETE_ATTEMPTS: &str =
-    r#"DELETE FROM "jobs__attempts" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#;
+const DELETE_ATTEMPTS: Sql =
+    sql!(r#"DELETE FROM "jobs__attempts" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
 
-const DELETE_LOGS: &str =
-    r#"DELETE FROM "jobs__logs" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#;
+const DELETE_LOGS: Sql =
+    sql!(r#"DELETE FROM "jobs__logs" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
 
-const DELETE_STEPS: &str =
-    r#"DELETE FROM "jobs__steps" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#;
+const DELETE_STEPS: Sql =
+    sql!(r#"DELETE FROM "jobs__steps" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
 
 /// Jobs in one step, which takes some milliseconds.
 const STEP: usize = 2_000;
@@ -74,7 +75,7 @@ pub(crate) fn delete(db: &Session<'_>, orphans: &[JobRef]) -> Result<()> {
     Ok(())
 }
 
-fn step(db: &Session<'_>, sql: &'static str, after: i64, orphans: &mut Vec<JobRef>) -> Result<i64> {
+fn step(db: &Session<'_>, sql: Sql, after: i64, orphans: &mut Vec<JobRef>) -> Result<i64> {
     let known: Vec<(i64, bool)> =
         db.all(sql, params![after, i64::try_from(STEP).unwrap_or(i64::MAX)], |row| Ok((row.get(0)?, row.get(1)?)))?;
     orphans.extend(known.iter().filter(|(_, exists)| !exists).map(|(seq, _)| JobRef::from_seq(*seq)));

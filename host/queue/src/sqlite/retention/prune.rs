@@ -6,26 +6,20 @@
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
-use rusqlite::{Result, params};
+use rusqlite::Result;
 
 use super::foreign_keys::Referrers;
 use super::orphans::OrphanCursor;
 use crate::model::retention::PruneCursor;
-use crate::policy::dependency::CHILDREN_WAIT;
+use crate::ops::retention::deletion::Deletion;
+use crate::ops::retention::old;
+use crate::sql::{Sql, sql};
+use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
-use crate::sqlite::db::{error, row};
-use crate::sqlite::lifecycle::dependencies;
-use crate::sqlite::query::bulk_select;
-use crate::{JobRef, Pruned, Retention, Selected, Status, Timestamp};
+use crate::sqlite::db::tx::block_on;
+use crate::{JobRef, Pruned};
 
-/// The oldest jobs of one finished state, after a cursor.
-const OLD: &str = r#"
-SELECT completed_at, seq FROM "jobs" INDEXED BY "jobs__done"
-WHERE (status = 'completed' OR status = 'dead' OR status = 'cancelled') AND status = ?1 AND completed_at <= ?2
-  AND (completed_at, seq) > (?3, ?4)
-ORDER BY completed_at, seq LIMIT ?5"#;
-
-const DELETE: &str = r#"DELETE FROM "jobs" WHERE seq = ?1"#;
+const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ?1"#);
 
 /// A call stops after this time.
 const SLICE: Duration = Duration::from_millis(5);
@@ -39,97 +33,54 @@ const STRIDE: usize = 100;
 /// What to delete.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prune {
-    pub(crate) retention: Retention,
     pub(crate) limit: usize,
     /// Where the previous call stopped.
     pub(crate) from: PruneCursor,
 }
 
-impl Prune {
-    /// The next jobs that are old enough. Moves the cursor to the next state at the end of one; none after the last.
-    fn next(&self, db: &Session<'_>, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
-        while let Some((status, kept)) = self.retention.by_status().get(cursor.state).copied() {
-            let rows = kept.map(|kept| old(db, status, kept, cursor.last, limit)).transpose()?.unwrap_or_default();
-            if !rows.is_empty() {
-                return Ok(rows);
-            }
-            *cursor = cursor.next_state();
-        }
-        Ok(Vec::new())
-    }
-}
-
 /// Deletes, and returns where the next call continues: at the start, if nothing is left.
 pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCursor)> {
-    let started = Instant::now();
-    let referrers = Referrers::find(db)?;
-    let (mut pruned, mut cursor) = (Pruned::default(), prune.from);
-    loop {
-        let rows = prune.next(db, &mut cursor, STRIDE)?;
+    let (started, referrers) = (Instant::now(), Referrers::find(db)?);
+    let (mut deletion, mut cursor) = (Deletion::default(), prune.from);
+    let more = 'scan: loop {
+        let rows = block_on(old::next(db, &mut cursor, STRIDE))?;
         if rows.is_empty() {
-            return Ok((pruned, PruneCursor::default()));
+            break false;
         }
         for row in rows {
-            if pruned.deleted >= prune.limit || (cursor != prune.from && started.elapsed() >= SLICE) {
-                pruned.more = true;
-                return Ok((pruned, cursor));
+            if deletion.deleted.len() >= prune.limit || (cursor != prune.from && started.elapsed() >= SLICE) {
+                break 'scan true;
             }
             cursor.last = Some(row);
-            match delete(db, &referrers, row.1)? {
-                None => pruned.deleted += 1,
-                Some(obstacle) => _ = pruned.obstacles.insert(obstacle),
-            }
+            let unneeded = block_on(deletion.unneeded(db, &[row.1]))?;
+            delete(db, &referrers, &unneeded, &mut deletion)?;
         }
-    }
+    };
+    let pruned = Pruned { deleted: deletion.deleted.len(), more, obstacles: deletion.obstacles };
+    Ok((pruned, if more { cursor } else { PruneCursor::default() }))
 }
 
 /// The result if nothing is old enough.
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
-    let nothing = prune.next(db, &mut cursor, 1)?.is_empty();
+    let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();
     Ok(nothing.then(|| (Pruned::default(), PruneCursor::default())))
 }
 
-/// All jobs that are old enough now, by the same query.
-pub(crate) fn prunable(db: &Session<'_>, retention: &Retention) -> Result<Selected> {
-    let mut jobs = Vec::new();
-    for (status, kept) in retention.by_status() {
-        let Some(kept) = kept else { continue };
-        jobs.extend(old(db, status, kept, None, usize::MAX)?.into_iter().map(|(_, job)| job));
+/// Deletes jobs, except those that the application's tables or triggers protect.
+pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], deletion: &mut Deletion) -> Result<()> {
+    for &job in jobs {
+        if let Some(table) = referrers.refer_to(db, job)? {
+            deletion.referenced_by(table);
+            continue;
+        }
+        match db.execute(DELETE, [job.seq()]) {
+            Ok(_) => deletion.deleted.push(job),
+            Err(error) if error::is_about_the_rows(&error) => _ = deletion.obstacles.insert(error.to_string()),
+            Err(error) => return Err(error),
+        }
     }
-    bulk_select::with_first_ids(db, jobs)
-}
-
-/// Deletes one job. Returns what prevents it, if anything does.
-pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, job: JobRef) -> Result<Option<String>> {
-    if let Some(table) = referrers.refer_to(db, job)? {
-        return Ok(Some(format!(
-            "table `{table}` refers to them by a foreign key without ON DELETE SET NULL or CASCADE"
-        )));
-    }
-    if dependencies::has_waiting_children(db, job)? {
-        return Ok(Some(CHILDREN_WAIT.to_owned()));
-    }
-    match db.execute(DELETE, [job.seq()]) {
-        Ok(_) => Ok(None),
-        Err(error) if error::is_about_the_rows(&error) => Ok(Some(error.to_string())),
-        Err(error) => Err(error),
-    }
-}
-
-fn old(
-    db: &Session<'_>,
-    status: Status,
-    kept: Duration,
-    after: Option<(Timestamp, JobRef)>,
-    limit: usize,
-) -> Result<Vec<(Timestamp, JobRef)>> {
-    let horizon = db.now().before(kept).as_millis();
-    let (instant, seq) = after.map_or((i64::MIN, i64::MIN), |(instant, job)| (instant.as_millis(), job.seq()));
-    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-    db.all(OLD, params![status.as_str(), horizon, instant, seq, limit], |row| {
-        Ok((row::instant(row, 0)?, row::reference(row, 1)?))
-    })
+    Ok(())
 }
 
 /// What the cleaner keeps between calls.

@@ -2,13 +2,16 @@
 
 use rusqlite::Result;
 
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-const PAGES: &str = "SELECT auto_vacuum, freelist_count, page_count
-FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count";
+const PAGES: Sql = sql!(
+    "SELECT auto_vacuum, freelist_count, page_count
+FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count"
+);
 
 /// One slice: less than a megabyte, some milliseconds.
-const VACUUM: &str = "PRAGMA incremental_vacuum(200)";
+const VACUUM: Sql = sql!("PRAGMA incremental_vacuum(200)");
 
 /// Free pages that are kept: 4 MB. New jobs use them soon.
 const KEPT: i64 = 1000;

@@ -10,30 +10,37 @@ use rusqlite::{Result, params};
 use super::new_jobs;
 use crate::model::stats::activity::{LEVELS, Tally};
 use crate::model::stats::activity_bytes;
-use crate::sqlite::db::row;
+use crate::model::value::timestamp::millis;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
-use crate::{Activities, Activity, ActivityPeriod};
+use crate::{Activities, Activity, ActivityPeriod, Timestamp};
 
-const COUNTS: &str = r#"SELECT counts FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#;
+const COUNTS: Sql = sql!(r#"SELECT counts FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#);
 
-const STORE: &str = r#"
+const STORE: Sql = sql!(
+    r#"
 INSERT INTO "jobs__activity" (length, start, type, counts) VALUES (?1, ?2, ?3, ?4)
-ON CONFLICT (length, start, type) DO UPDATE SET counts = excluded.counts"#;
+ON CONFLICT (length, start, type) DO UPDATE SET counts = excluded.counts"#
+);
 
-const DELETE: &str = r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#;
+const DELETE: Sql = sql!(r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#);
 
 /// Each type with counts of its own has a row for the time before all other periods.
-const KNOWN_TYPES: &str = r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#;
+const KNOWN_TYPES: Sql = sql!(r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#);
 
 /// Types that were idle for a week.
-const PRUNE_TYPES: &str = r#"
+const PRUNE_TYPES: Sql = sql!(
+    r#"
 DELETE FROM "jobs__activity"
-WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#;
+WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#
+);
 
-const OLD: &str = r#"
-SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start < ?2 ORDER BY start LIMIT ?3"#;
+const OLD: Sql = sql!(
+    r#"
+SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start < ?2 ORDER BY start LIMIT ?3"#
+);
 
-const SINCE: &str = r#"SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start >= ?2"#;
+const SINCE: Sql = sql!(r#"SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start >= ?2"#);
 
 /// The most periods of each length that one call folds: some milliseconds.
 const MAX_FOLDED: i64 = 500;
@@ -58,9 +65,9 @@ pub(crate) fn read(db: &Session<'_>, last: Duration) -> Result<Activities> {
     periods.retain(|period| period.start >= since.floor(Activities::PERIOD));
     for length in LEVELS.map(|(length, _)| length).into_iter().chain([Duration::ZERO]) {
         let first = since.floor(length).as_millis();
-        periods.extend(db.all(SINCE, [row::millis(length), first], |row| {
+        periods.extend(db.all(SINCE, [millis(length), first], |row| {
             let activity = activity_bytes::decode(row.get_ref(2)?.as_blob()?);
-            Ok(ActivityPeriod { start: row::instant(row, 0)?, job_type: row::text(row, 1)?, activity })
+            Ok(ActivityPeriod { start: row.get(0).map(Timestamp::from_millis)?, job_type: row.get(1)?, activity })
         })?);
     }
     Ok(Activities { now: db.now(), periods })
@@ -74,7 +81,7 @@ pub(crate) fn add(db: &Session<'_>, tally: Tally) -> Result<()> {
 
 fn add_to_row(db: &Session<'_>, length: Duration, period: ActivityPeriod) -> Result<()> {
     let ActivityPeriod { start, job_type, mut activity } = period;
-    let key = (row::millis(length), start.as_millis());
+    let key = (millis(length), start.as_millis());
     let counts = |job_type: &str| {
         db.first(COUNTS, params![key.0, key.1, job_type], |row| Ok(activity_bytes::decode(row.get_ref(0)?.as_blob()?)))
     };
@@ -108,7 +115,7 @@ fn has_counts(db: &Session<'_>, job_type: &str) -> Result<bool> {
 }
 
 fn known_types(db: &Session<'_>) -> Result<u64> {
-    Ok(db.first(KNOWN_TYPES, [], |row| row::u64(row, 0))?.unwrap_or_default())
+    Ok(db.first(KNOWN_TYPES, [], |row| row.get(0))?.map_or(0, i64::unsigned_abs))
 }
 
 /// Adds some of the old periods to the longer ones that follow them.
@@ -116,13 +123,13 @@ pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
     for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
         let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
         let horizon = db.now().before(kept).as_millis();
-        let old = db.all(OLD, [row::millis(length), horizon, MAX_FOLDED], |row| {
+        let old = db.all(OLD, [millis(length), horizon, MAX_FOLDED], |row| {
             let activity = activity_bytes::decode(row.get_ref(2)?.as_blob()?);
-            Ok(ActivityPeriod { start: row::instant(row, 0)?, job_type: row::text(row, 1)?, activity })
+            Ok(ActivityPeriod { start: row.get(0).map(Timestamp::from_millis)?, job_type: row.get(1)?, activity })
         })?;
         let has_folded = !old.is_empty();
         for period in old {
-            db.execute(DELETE, params![row::millis(length), period.start.as_millis(), period.job_type])?;
+            db.execute(DELETE, params![millis(length), period.start.as_millis(), period.job_type])?;
             let start = if longer.is_zero() { Activities::BEGINNING } else { period.start.floor(longer) };
             add_to_row(db, longer, ActivityPeriod { start, ..period })?;
         }
@@ -161,7 +168,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, table) = (fresh(&directory), TableName::default());
         let db = Session::new(&connection, &table);
-        db.execute("BEGIN", []).unwrap();
+        db.execute(sql!("BEGIN"), []).unwrap();
         let minutes = 10 * 24 * 60;
         for minute in 0..minutes {
             db.tally().count(db.now().before(Duration::from_secs(60 * minute)), "work", |sum| sum.enqueued += 1);
@@ -185,7 +192,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, table) = (fresh(&directory), TableName::default());
         let db = Session::new(&connection, &table);
-        db.execute("BEGIN", []).unwrap();
+        db.execute(sql!("BEGIN"), []).unwrap();
         let count = |job_type: &str, at| {
             db.tally().count(at, job_type, |sum| sum.enqueued += 1);
             write(&db).unwrap();

@@ -10,9 +10,10 @@ use std::time::Duration;
 use rusqlite::{Result, Row};
 
 use super::new_jobs;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-const COUNTED: &str = r#"SELECT completed, completed_at, completed_seq, corrections FROM "jobs__counted""#;
+const COUNTED: Sql = sql!(r#"SELECT completed, completed_at, completed_seq, corrections FROM "jobs__counted""#);
 
 /// A query of the completed jobs, in the order of the index.
 macro_rules! completed {
@@ -27,23 +28,27 @@ macro_rules! completed {
     };
 }
 
-const NEXT: &str = completed!(
+const NEXT: Sql = sql!(completed!(
     r#"completed_at, seq, seq <= (SELECT seq FROM "jobs__counted")"#,
     "AND (completed_at, seq) > (?1, ?2) AND completed_at <= ?3 ORDER BY completed_at, seq LIMIT ?4"
+));
+
+const AFTER: Sql = sql!(completed!("count(*)", "AND (completed_at, seq) > (?1, ?2)"));
+
+const ALL: Sql = sql!(completed!("count(*)", ""));
+
+const UP_TO: Sql =
+    sql!(completed!("count(*)", r#"AND (completed_at, seq) <= (?1, ?2) AND seq <= (SELECT seq FROM "jobs__counted")"#));
+
+const ADVANCE_WATERMARK: Sql = sql!(
+    r#"
+UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, completed_seq = ?3"#
 );
 
-const AFTER: &str = completed!("count(*)", "AND (completed_at, seq) > (?1, ?2)");
-
-const ALL: &str = completed!("count(*)", "");
-
-const UP_TO: &str =
-    completed!("count(*)", r#"AND (completed_at, seq) <= (?1, ?2) AND seq <= (SELECT seq FROM "jobs__counted")"#);
-
-const ADVANCE_WATERMARK: &str = r#"
-UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, completed_seq = ?3"#;
-
-const CORRECT: &str = r#"
-UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#;
+const CORRECT: Sql = sql!(
+    r#"
+UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#
+);
 
 /// The watermark stays this far behind the clock, so that no job completes before it if the clock is set back a little.
 const MARGIN: Duration = Duration::from_secs(10);
@@ -122,6 +127,6 @@ fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<
     db.all(NEXT, [completed_at, seq, until, limit], read)
 }
 
-fn number(db: &Session<'_>, sql: &'static str, watermark: impl rusqlite::Params) -> Result<i64> {
+fn number(db: &Session<'_>, sql: Sql, watermark: impl rusqlite::Params) -> Result<i64> {
     Ok(db.first(sql, watermark, |row| row.get(0))?.unwrap_or_default())
 }

@@ -2,6 +2,5 @@
 
 pub(crate) mod activity;
 pub(crate) mod completed;
-pub(crate) mod counts;
 pub(crate) mod new_jobs;
 pub(crate) mod upkeep;

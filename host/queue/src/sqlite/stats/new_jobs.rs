@@ -3,17 +3,20 @@
 use rusqlite::Result;
 
 use crate::model::stats::activity::Tally;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 use crate::{Activities, Timestamp};
 
 /// Jobs that were not counted yet, in order of insertion, and whether the watermark of completed jobs includes
 /// them: another program may insert a job that has long been completed.
-const NEW: &str = r#"
+const NEW: Sql = sql!(
+    r#"
 SELECT seq, type, created_at,
   status = 'completed' AND (completed_at, seq) <= (SELECT completed_at, completed_seq FROM "jobs__counted")
-FROM "jobs" WHERE seq > (SELECT seq FROM "jobs__counted") ORDER BY seq LIMIT ?1"#;
+FROM "jobs" WHERE seq > (SELECT seq FROM "jobs__counted") ORDER BY seq LIMIT ?1"#
+);
 
-const SET_COUNTED: &str = r#"UPDATE "jobs__counted" SET seq = ?1, completed = completed + ?2"#;
+const SET_COUNTED: Sql = sql!(r#"UPDATE "jobs__counted" SET seq = ?1, completed = completed + ?2"#);
 
 /// New jobs.
 pub(crate) struct NewJobs {

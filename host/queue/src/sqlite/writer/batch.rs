@@ -7,26 +7,15 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::StoreError;
+use crate::engine::backend::BatchOrder;
 use crate::model::author::author;
+use crate::sql::sql;
 use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::stats::activity;
 
 /// More replies than this are sent from the runtime: waking a task from another thread costs several times as much.
 const MAX_DIRECT_REPLIES: usize = 4;
-
-/// The order of the commands in a transaction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum BatchOrder {
-    /// Adds jobs. A parked claim runs in the same transaction.
-    Enqueue,
-    /// Before the commands about one job.
-    First,
-    /// By the row of the job, so that neighbouring pages are written together.
-    Row(i64),
-    /// After everything that may add to the result.
-    Last,
-}
 
 /// An operation that runs in a transaction.
 pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
@@ -171,17 +160,17 @@ pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<()
 /// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
 pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
     for step in batch {
-        session.execute("SAVEPOINT one", [])?;
+        session.execute(sql!("SAVEPOINT one"), [])?;
         match step.write(session).and_then(|()| activity::write(session)) {
             Ok(()) => {}
             Err(error) if error::is_about_the_rows(&error) => {
-                session.execute("ROLLBACK TO one", [])?;
+                session.execute(sql!("ROLLBACK TO one"), [])?;
                 session.take_tally();
                 step.refuse(error);
             }
             Err(error) => return Err(error),
         }
-        session.execute("RELEASE one", [])?;
+        session.execute(sql!("RELEASE one"), [])?;
     }
     Ok(())
 }

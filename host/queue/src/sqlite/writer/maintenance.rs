@@ -9,6 +9,7 @@ use rusqlite::{Connection, Result};
 
 use super::checkpoint::{CheckpointTask, Checkpointer};
 use crate::StoreError;
+use crate::sql::{Sql, sql};
 use crate::sqlite::db::open;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::files::db_files::DbFiles;
@@ -54,14 +55,14 @@ impl<'c> Maintenance<'c> {
     }
 
     fn checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
-        match session.first(MEASURE, [], WalSize::read)?.map(WalSize::advice) {
+        match session.first(Sql(MEASURE), [], WalSize::read)?.map(WalSize::advice) {
             None | Some(CheckpointAdvice::Wait) => Ok(()),
             Some(CheckpointAdvice::Delegate) => {
                 self.checkpointer.submit(CheckpointTask::Checkpoint);
                 Ok(())
             }
             Some(CheckpointAdvice::Checkpoint) => {
-                session.first(CHECKPOINT, [], WalSize::read)?;
+                session.first(Sql(CHECKPOINT), [], WalSize::read)?;
                 self.check_file(session, now)
             }
         }
@@ -86,7 +87,7 @@ impl<'c> Maintenance<'c> {
         let read = |connection: &Connection| {
             connection.query_row(HEADER, [], |row| Ok([row.get::<_, i64>(0)?, row.get(1)?, row.get(2)?]))
         };
-        if session.execute("BEGIN IMMEDIATE", []).is_err() {
+        if session.execute(sql!("BEGIN IMMEDIATE"), []).is_err() {
             // Another process writes. The integrity check has to do.
             return Ok(());
         }

@@ -21,9 +21,7 @@ use rusqlite::{Connection, Result};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use self::batch::{
-    Batch, BatchError, BatchOrder, Command, Precheck, Replies, Step, Write, all_or_none, each_on_a_savepoint,
-};
+use self::batch::{Batch, BatchError, Command, Precheck, Replies, Step, Write, all_or_none, each_on_a_savepoint};
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
@@ -33,16 +31,18 @@ use super::dispatch::claim;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
+use crate::engine::backend::BatchOrder;
+use crate::sql::{Sql, sql};
 use crate::{Claim, Claims, ParkedClaim, StoreError, WriteTimes};
 
 /// The most commands in one transaction.
 const MAX_BATCH: usize = 1024;
 
 /// Changes whenever another connection commits.
-const DATA_VERSION: &str = "PRAGMA data_version";
+const DATA_VERSION: Sql = sql!("PRAGMA data_version");
 
 /// The rows that this connection has changed.
-const TOTAL_CHANGES: &str = "SELECT total_changes()";
+const TOTAL_CHANGES: Sql = sql!("SELECT total_changes()");
 
 /// The handle to the thread.
 pub(super) struct WriterThread {
@@ -269,8 +269,10 @@ impl<'c> WriterLoop<'c> {
         if batch.is_empty() || !batch.iter().all(|step| step.has_precheck()) {
             return batch;
         }
-        let begun =
-            self.files.check().and_then(|()| self.session.execute("BEGIN", []).map_err(|error| self.failed(error)));
+        let begun = self
+            .files
+            .check()
+            .and_then(|()| self.session.execute(sql!("BEGIN"), []).map_err(|error| self.failed(error)));
         if let Err(error) = begun {
             Replies { batch, committed: Err(error) }.send(self.shared.runtime.get());
             return Batch::new();
@@ -339,7 +341,7 @@ impl<'c> WriterLoop<'c> {
         run(&self.session, batch)?;
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
-        self.session.execute("COMMIT", [])?;
+        self.session.execute(sql!("COMMIT"), [])?;
         self.files.check()?;
         Ok(())
     }
@@ -356,7 +358,7 @@ impl<'c> WriterLoop<'c> {
     /// Takes the write lock; waits for other processes up to `busy_timeout`.
     fn begin(&self) -> Result<(), BatchError> {
         self.files.check()?;
-        self.lock_wait.retry(|| self.session.execute("BEGIN IMMEDIATE", [])).map_err(|error| match error {
+        self.lock_wait.retry(|| self.session.execute(sql!("BEGIN IMMEDIATE"), [])).map_err(|error| match error {
             LockWaitError::Busy => BatchError::Database(StoreError::Busy),
             LockWaitError::Sqlite(error) => BatchError::from(error),
         })?;
@@ -372,8 +374,9 @@ impl<'c> WriterLoop<'c> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ops::lifecycle::enqueue;
     use crate::sqlite::db::open;
-    use crate::sqlite::lifecycle::enqueue;
+    use crate::sqlite::db::tx::block_on;
     use crate::{JobType, NewJob, OpenMode, Payload};
 
     fn big_job() -> NewJob {
@@ -388,7 +391,7 @@ mod tests {
     }
 
     async fn add(writer: &WriterThread, jobs: Vec<NewJob>) -> Result<(), StoreError> {
-        writer.write(BatchOrder::First, jobs, |db, jobs| enqueue::enqueue(db, jobs).map(drop)).await
+        writer.write(BatchOrder::First, jobs, |db, jobs| block_on(enqueue::enqueue(db, jobs)).map(drop)).await
     }
 
     #[tokio::test]
@@ -407,7 +410,7 @@ mod tests {
         };
         assert!(matches!(refused, StoreError::Full(_)) && refused.is_transient(), "{refused:?}");
         assert!(refused.to_string().contains("queue.db"), "{refused}");
-        let count = |db: &Session<'_>, (): &()| db.first(r#"SELECT count(*) FROM "jobs""#, [], |row| row.get(0));
+        let count = |db: &Session<'_>, (): &()| db.first(sql!(r#"SELECT count(*) FROM "jobs""#), [], |row| row.get(0));
         let rows: Option<i64> = writer.write(BatchOrder::First, (), count).await.unwrap();
         assert_eq!(rows, Some(stored));
         assert!(matches!(writer.check(), Err(StoreError::Full(_))), "a transaction without a change proves nothing");

@@ -72,7 +72,7 @@ fn assert_few(read: impl Iterator<Item = (String, u64)>, limit: u64) {
 
 /// Whether a statement counts jobs, or looks for some that are not among the newest.
 fn may_read_index(text: &str) -> bool {
-    ["count(*)", "sum(", "NULL::timestamptz"].iter().any(|part| text.contains(part))
+    ["count(*)", "sum(", "NULL AS at"].iter().any(|part| text.contains(part))
 }
 
 pub(super) async fn run_every_operation(store: &PostgresStore) {

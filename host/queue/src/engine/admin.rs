@@ -1,0 +1,85 @@
+//! [`Admin`] for both databases.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::backend::{BatchOrder, Engine};
+use crate::ops::dispatch::types;
+use crate::ops::lifecycle::{cancel, edit, retry};
+use crate::{
+    Admin, BulkResult, Cancelled, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload, Retried,
+    RetryPolicies, Status, StoreError,
+};
+
+#[async_trait]
+impl<E: Engine> Admin for E {
+    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
+        let id = id.clone();
+        self.write(BatchOrder::First, async move |tx| cancel::one(tx, &id).await).await
+    }
+
+    async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
+        let id = id.clone();
+        self.write(BatchOrder::First, async move |tx| retry::one(tx, &id, &policies, &steps).await).await
+    }
+
+    async fn retry_with(
+        &self,
+        id: &Id,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+        payload: Payload,
+    ) -> Result<Retried, StoreError> {
+        let (id, edit) = (id.clone(), Edit { payload: Some(payload), ..Edit::default() });
+        self.write(BatchOrder::First, async move |tx| {
+            let retried = retry::one(tx, &id, &policies, &steps).await?;
+            if matches!(retried, Retried::From(_)) {
+                edit::edit(tx, &id, &edit).await?;
+            }
+            Ok(retried)
+        })
+        .await
+    }
+
+    async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError> {
+        let id = id.clone();
+        self.write(BatchOrder::First, async move |tx| edit::edit(tx, &id, &edit).await).await
+    }
+
+    async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError> {
+        self.write(BatchOrder::First, async move |tx| cancel::many(tx, &jobs, &from).await).await
+    }
+
+    async fn retry_many(
+        &self,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<BulkResult, StoreError> {
+        self.write(BatchOrder::First, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
+    }
+
+    async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
+        self.delete_jobs(jobs, from).await
+    }
+
+    async fn erase_deleted(&self) {
+        self.erase().await;
+    }
+
+    async fn pause(
+        &self,
+        scope: PauseScope,
+        length: Option<Duration>,
+        reason: Option<String>,
+    ) -> Result<Pause, StoreError> {
+        self.write(BatchOrder::First, async move |tx| types::pause(tx, &scope, length, reason.as_deref()).await).await
+    }
+
+    async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| types::resume(tx, &scope).await).await
+    }
+}

@@ -1,0 +1,87 @@
+//! What a database has to provide.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use crate::liveness::workers::Workers;
+use crate::sql::{self, Tx};
+use crate::{
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, Overview, ParkedClaim,
+    Pruned, Receipt, Retention, Status, Storage, StoreError,
+};
+
+/// Where a write goes in a transaction that it shares with others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum BatchOrder {
+    /// It adds jobs. A parked claim runs in the same transaction.
+    Enqueue,
+    /// It may concern any rows.
+    First,
+    /// It completes a job, in one statement with others.
+    #[cfg(feature = "postgres")]
+    Complete,
+    /// It concerns only this job. SQLite sorts such writes by page, and PostgreSQL pipelines them.
+    Row(JobRef),
+    /// After everything that may add to its result.
+    Last,
+}
+
+impl BatchOrder {
+    /// The end of an attempt concerns only its job, unless it counts towards the trial of a version.
+    pub(crate) fn of(receipt: &Receipt) -> Self {
+        if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }
+    }
+}
+
+/// An operation with its arguments. It runs again if its transaction is rolled back and retried.
+pub(crate) trait Operation<T>: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static {}
+
+impl<T, F: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static> Operation<T> for F {}
+
+/// Runs transactions, and the operations whose SQL depends on how the database works.
+#[async_trait]
+pub(crate) trait Engine: Send + Sync + 'static {
+    /// Runs `operation` on a read-only snapshot.
+    async fn read<T: Send + 'static>(&self, operation: impl Operation<T>) -> Result<T, StoreError>;
+
+    /// Runs `operation` in the next write transaction, and returns after the commit.
+    async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError>;
+
+    /// The files that show which workers on this host are alive.
+    fn workers(&self) -> &Arc<Workers>;
+
+    /// The key of a lock that shows other hosts that this process is alive.
+    fn session_key(&self) -> Option<i64>;
+
+    async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+
+    async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError>;
+
+    fn lease_on_insert(&self, claim: ParkedClaim);
+
+    /// Completes a job that has no follow-ups and doesn't count towards a trial.
+    async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError>;
+
+    async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
+
+    async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
+
+    async fn erase(&self);
+
+    async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
+
+    async fn add_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
+
+    async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
+
+    /// With `by_start`, a leased job that is known not to have started counts as pending.
+    async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError>;
+
+    async fn read_activity(&self, last: Duration) -> Result<Activities, StoreError>;
+
+    async fn check_health(&self) -> Result<Option<String>, StoreError>;
+
+    async fn measure_storage(&self) -> Result<Storage, StoreError>;
+}

@@ -1,0 +1,100 @@
+//! [`Executor`] for both databases.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::backend::{BatchOrder, Engine};
+use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps};
+use crate::{
+    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, NewJob, ParkedClaim,
+    Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWrite, StoreError, StoredStep, WorkerName,
+};
+
+#[async_trait]
+impl<E: Engine> Executor for E {
+    async fn claim(&self, claim: Claim) -> Result<Claims, StoreError> {
+        self.lease_jobs(claim).await
+    }
+
+    fn park_claim(&self, claim: ParkedClaim) {
+        self.lease_on_insert(claim);
+    }
+
+    fn started(&self, lease: &Lease) {
+        self.workers().started(lease.worker.as_str(), (lease.job.seq(), lease.token));
+    }
+
+    fn ended(&self, lease: &Lease) {
+        self.workers().ended(lease.worker.as_str(), (lease.job.seq(), lease.token));
+    }
+
+    fn crash_recorder(&self, worker: &WorkerName) -> Option<CrashRecorder> {
+        self.workers().crash_recorder(worker.as_str())
+    }
+
+    async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| heartbeat::renew(tx, &leases, lease).await).await
+    }
+
+    async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
+        self.read(async move |tx| heartbeat::stale(tx, &leases).await).await
+    }
+
+    async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError> {
+        self.read(async move |tx| lease_state::states(tx, &leases).await).await
+    }
+
+    async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| heartbeat::save_progress(tx, &progress).await).await
+    }
+
+    async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {
+        self.read(async move |tx| steps::load(tx, &lease).await).await
+    }
+
+    async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError> {
+        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::begin(tx, &step).await).await
+    }
+
+    async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
+        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::finish(tx, &step).await).await
+    }
+
+    async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
+        self.write(BatchOrder::Row(lease.job), async move |tx| steps::forget(tx, &lease, &names).await).await
+    }
+
+    async fn complete(
+        &self,
+        receipt: Receipt,
+        result: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<AttemptWrite, StoreError> {
+        if receipt.trial.is_none() && follow_ups.is_empty() {
+            return self.complete_plain(receipt, result).await;
+        }
+        self.write(BatchOrder::First, async move |tx| end_attempt::complete(tx, &receipt, &result, &follow_ups).await)
+            .await
+    }
+
+    async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::fail(tx, &receipt, &failure).await).await
+    }
+
+    async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
+    }
+
+    async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::requeue(tx, &receipt, None).await).await
+    }
+
+    async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| end_attempt::unclaim(tx, &leases).await).await
+    }
+
+    async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::Row(lease.job), async move |tx| expire::claimed(tx, &lease).await).await
+    }
+}

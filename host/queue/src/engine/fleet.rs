@@ -1,0 +1,94 @@
+//! [`Fleet`] for both databases.
+
+use async_trait::async_trait;
+use tokio::task::spawn_blocking;
+
+use super::backend::{BatchOrder, Engine};
+use crate::ops::fleet::{daemons, plugin_files, refunds, versions};
+use crate::ops::lifecycle::rescue;
+use crate::{Daemon, Digest, Fleet, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
+
+#[async_trait]
+impl<E: Engine> Fleet for E {
+    async fn register(&self, worker: &WorkerName) -> Result<(), StoreError> {
+        let (workers, name) = (self.workers().clone(), worker.clone());
+        let registered = spawn_blocking(move || workers.register(name.as_str())).await;
+        if let Err(error) = registered.unwrap_or_else(|error| Err(error.into())) {
+            tracing::warn!(
+                "cannot create the worker file of this daemon: if it is killed, its jobs wait for their leases to expire \
+                 ({error})"
+            );
+        }
+        Ok(())
+    }
+
+    async fn announce(&self, daemon: Daemon) -> Result<(), StoreError> {
+        let session_key = self.session_key();
+        self.write(BatchOrder::First, async move |tx| daemons::announce(tx, &daemon, session_key).await).await
+    }
+
+    async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError> {
+        let name = worker.clone();
+        let holds_jobs = self.write(BatchOrder::First, async move |tx| {
+            daemons::retire(tx, name.as_str()).await?;
+            rescue::holds_jobs(tx, name.as_str()).await
+        });
+        // Otherwise its file stays locked until the process ends, and its jobs are rescued then.
+        if !holds_jobs.await? {
+            self.workers().retire(worker.as_str());
+        }
+        Ok(())
+    }
+
+    async fn daemons(&self) -> Result<Vec<Daemon>, StoreError> {
+        let workers = self.workers().clone();
+        let is_alive = move |daemon: &Daemon| !workers.is_dead(&daemon.worker);
+        self.read(async move |tx| Ok(daemons::all(tx).await?.into_iter().filter(&is_alive).collect())).await
+    }
+
+    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
+        let worker = worker.clone();
+        self.write(BatchOrder::First, async move |tx| daemons::set_quiet(tx, &worker, quiet).await).await
+    }
+
+    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+        let worker = worker.clone();
+        self.read(async move |tx| daemons::is_quiet(tx, &worker).await).await
+    }
+
+    async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
+        self.read(versions::all).await
+    }
+
+    async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| versions::activate(tx, &job_type, digest).await).await
+    }
+
+    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
+        let name = job_type.clone();
+        if !self.read(async move |tx| refunds::is_due(tx, &name, digest).await).await? {
+            return Ok(Refund::default());
+        }
+        self.write(BatchOrder::First, async move |tx| refunds::refund(tx, &job_type, digest).await).await
+    }
+
+    async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| versions::release(tx, &job_type).await).await
+    }
+
+    async fn push_plugin(&self, name: JobType, digest: Digest, content: Vec<u8>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| plugin_files::push(tx, &name, digest, &content).await).await
+    }
+
+    async fn remove_plugin(&self, name: JobType) -> Result<bool, StoreError> {
+        self.write(BatchOrder::First, async move |tx| plugin_files::remove(tx, &name).await).await
+    }
+
+    async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError> {
+        self.read(plugin_files::all).await
+    }
+
+    async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError> {
+        self.read(async move |tx| plugin_files::content(tx, &name).await).await
+    }
+}

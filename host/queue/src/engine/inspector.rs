@@ -1,0 +1,95 @@
+//! [`Inspector`] for both databases.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::backend::Engine;
+use crate::liveness::started::StartNotes;
+use crate::ops::dispatch::obstacle;
+use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps};
+use crate::ops::query::{find, list, select};
+use crate::{
+    AttemptRecord, ChangeCursor, Filter, Id, Inspector, Job, JobSummary, LogLine, ManualChange, Obstacle, Page,
+    Relatives, Resolved, Selected, StepRecord, StoreError,
+};
+
+#[async_trait]
+impl<E: Engine> Inspector for E {
+    async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| find::resolve(tx, &id).await).await
+    }
+
+    async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
+        let (id, workers) = (id.clone(), self.workers().clone());
+        self.read(async move |tx| Ok(find::find(tx, &id).await?.map(|job| StartNotes::of(&workers).show(job)))).await
+    }
+
+    async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError> {
+        let workers = self.workers().clone();
+        self.read(async move |tx| list::jobs(tx, &StartNotes::of(&workers), &filter).await).await
+    }
+
+    async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError> {
+        let workers = self.workers().clone();
+        self.read(async move |tx| list::summaries(tx, &StartNotes::of(&workers), &filter).await).await
+    }
+
+    async fn matching(&self, filter: Filter, limit: usize) -> Result<usize, StoreError> {
+        let workers = self.workers().clone();
+        self.read(async move |tx| list::count(tx, &StartNotes::of(&workers), &filter, limit).await).await
+    }
+
+    async fn select(&self, filter: Filter) -> Result<Selected, StoreError> {
+        self.read(async move |tx| select::select(tx, &filter).await).await
+    }
+
+    async fn attempts(&self, id: &Id) -> Result<Vec<AttemptRecord>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| attempts::of_job(tx, &id).await).await
+    }
+
+    async fn history(&self, id: &Id) -> Result<Option<(Job, Vec<AttemptRecord>)>, StoreError> {
+        let (id, workers) = (id.clone(), self.workers().clone());
+        self.read(async move |tx| {
+            let Some(job) = find::find(tx, &id).await? else { return Ok(None) };
+            Ok(Some((StartNotes::of(&workers).show(job), attempts::of_job(tx, &id).await?)))
+        })
+        .await
+    }
+
+    async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| steps::of_job(tx, &id).await).await
+    }
+
+    async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| changes::of_job(tx, &id).await).await
+    }
+
+    async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| dependencies::relatives(tx, &id).await).await
+    }
+
+    async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| logs::of_job(tx, &id, skip).await).await
+    }
+
+    async fn obstacle(&self, id: &Id) -> Result<Option<Obstacle>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| obstacle::of_job(tx, &id).await).await
+    }
+
+    async fn wait_for_change(
+        &self,
+        since: ChangeCursor,
+        poll: Duration,
+        max_poll: Duration,
+    ) -> Result<ChangeCursor, StoreError> {
+        self.watch(since, poll, max_poll).await
+    }
+}

@@ -1,0 +1,88 @@
+//! [`Maintenance`] for both databases. The frequent calls first check on a snapshot whether there is anything to write.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use tokio::task::spawn_blocking;
+
+use super::backend::{BatchOrder, Engine};
+use crate::ops::dispatch::types;
+use crate::ops::fleet::incidents;
+use crate::ops::lifecycle::expire;
+use crate::ops::lifecycle::rescue::{self, Evidence, Expiry};
+use crate::ops::retention::old;
+use crate::{
+    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected,
+    StoreError, TypeLimits,
+};
+
+#[async_trait]
+impl<E: Engine> Maintenance for E {
+    async fn rescue(
+        &self,
+        policies: Arc<RetryPolicies>,
+        max_lease: Option<Duration>,
+        limit: usize,
+    ) -> Result<Vec<Rescued>, StoreError> {
+        let (asked, workers) = (Instant::now(), self.workers().clone());
+        let stopped = Arc::new(spawn_blocking(move || workers.stopped()).await.unwrap_or_default());
+        if max_lease.is_none() && stopped.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (workers, locked) = (self.workers().clone(), stopped.clone());
+        let evidence = self.read(async move |tx| {
+            // A lease that expires while this call waits for the database doesn't count: its worker waits too.
+            let expiry = max_lease.map(|max_lease| Expiry { horizon: tx.now().before(asked.elapsed()), max_lease });
+            Evidence::gather(tx, &workers, &locked, expiry, limit).await
+        });
+        let Some(evidence) = evidence.await? else { return Ok(Vec::new()) };
+        let rescue = self
+            .write(BatchOrder::First, async move |tx| rescue::rescue(tx, &policies, &evidence, limit).await)
+            .await?;
+        stopped.iter().filter(|worker| rescue.finished.contains(worker.name())).for_each(|worker| worker.remove_file());
+        Ok(rescue.rescued)
+    }
+
+    async fn expire(
+        &self,
+        start_within: BTreeMap<JobType, Duration>,
+        limit: usize,
+    ) -> Result<Vec<Expired>, StoreError> {
+        let deadlines = start_within.clone();
+        if self.read(async move |tx| expire::overdue(tx, &deadlines, 1).await).await?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.write(BatchOrder::First, async move |tx| expire::expire(tx, &start_within, limit).await).await
+    }
+
+    async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
+        self.delete_old_jobs(retention, limit).await
+    }
+
+    async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {
+        self.read(async move |tx| old::prunable(tx, retention).await).await
+    }
+
+    async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| types::set_limits(tx, &limits).await).await
+    }
+
+    async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {
+        self.set_tag_indexes(tags).await
+    }
+
+    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
+        self.add_oldest_due(ages).await
+    }
+
+    async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {
+        let hook = hook.to_owned();
+        self.read(async move |tx| incidents::pending_events(tx, &hook).await).await
+    }
+
+    async fn advance_hook(&self, advance: HookAdvance) -> Result<bool, StoreError> {
+        self.write(BatchOrder::Enqueue, async move |tx| incidents::advance_hook(tx, &advance).await).await
+    }
+}

@@ -1,0 +1,51 @@
+//! [`Monitor`] for both databases.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::backend::Engine;
+use crate::liveness::started::StartNotes;
+use crate::ops::dispatch::gates;
+use crate::ops::query::counts;
+use crate::{Activities, Counts, Monitor, Overview, Storage, StoreError, TypeOverview, TypeStates};
+
+#[async_trait]
+impl<E: Engine> Monitor for E {
+    async fn counts(&self) -> Result<Counts, StoreError> {
+        Ok(self.count_jobs(false).await?.counts)
+    }
+
+    async fn overview(&self) -> Result<Overview, StoreError> {
+        self.count_jobs(true).await
+    }
+
+    async fn backlog(&self) -> Result<Vec<TypeOverview>, StoreError> {
+        let workers = self.workers().clone();
+        self.read(async move |tx| counts::backlog(tx, Some(&StartNotes::of(&workers))).await).await
+    }
+
+    async fn types(&self) -> Result<TypeStates, StoreError> {
+        self.read(gates::states).await
+    }
+
+    async fn activity(&self, last: Duration) -> Result<Activities, StoreError> {
+        self.read_activity(last).await
+    }
+
+    async fn has_running(&self) -> Result<bool, StoreError> {
+        self.read(counts::has_running).await
+    }
+
+    async fn due_within(&self, within: Duration) -> Result<u64, StoreError> {
+        self.read(async move |tx| counts::due_within(tx, within).await).await
+    }
+
+    async fn health(&self) -> Result<Option<String>, StoreError> {
+        self.check_health().await
+    }
+
+    async fn storage(&self) -> Result<Storage, StoreError> {
+        self.measure_storage().await
+    }
+}

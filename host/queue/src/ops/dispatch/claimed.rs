@@ -1,0 +1,46 @@
+//! The job that a claim hands to a worker.
+
+use crate::ops::lifecycle::dependencies;
+use crate::ops::query::job_row::trace_parent;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Claimed, JobRef, JobType, Lease, WorkerName};
+
+/// The columns of the table `job` that [`read`] needs. It also needs `token`, the new lease, and `has_started`.
+macro_rules! claimed_columns {
+    () => {
+        "job.seq, job.id, job.payload, job.attempts, job.max_attempts, job.timeout_ms, job.created_at, job.scheduled_at, \
+         job.has_steps, job.start_by, job.traceparent, job.crashes"
+    };
+}
+pub(crate) use claimed_columns;
+
+const CANCEL_UNLEASABLE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = 'its fencing token cannot grow any further'
+    WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807 RETURNING seq"#
+);
+
+pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName) -> Result<Claimed> {
+    Ok(Claimed {
+        lease: Lease { job: row.get("seq")?, token: row.get("token")?, worker: worker.clone() },
+        id: row.get("id")?,
+        job_type: job_type.clone(),
+        payload: row.get("payload")?,
+        attempt: row.get::<u32>("attempts")?.saturating_add(1),
+        max_attempts: row.get("max_attempts")?,
+        timeout: row.get("timeout_ms")?,
+        created_at: row.get("created_at")?,
+        scheduled_at: row.get("scheduled_at")?,
+        has_steps: row.get("has_steps")?,
+        has_started: row.get("has_started")?,
+        start_by: row.get("start_by")?,
+        trace_parent: trace_parent(row)?,
+        crashes: row.get("crashes")?,
+    })
+}
+
+/// Cancels those of `jobs` that another program has given the highest token: no new lease could be told from the last.
+pub(crate) async fn cancel_unleasable(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
+    let cancelled = tx.all(CANCEL_UNLEASABLE, &[&jobs], |row| row.get("seq")).await?;
+    dependencies::parents_changed(tx, &cancelled).await
+}

@@ -1,0 +1,126 @@
+//! Checks pauses and limits in the claim's transaction, so that they are exact across daemons.
+
+use std::collections::HashMap;
+
+use super::{rates, types};
+use crate::ops::indexes::from_index;
+use crate::policy::limits::{Gate, Usage};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Claim, Exhausted, JobType, Quota, Timestamp, TypeLimits, TypeStates, Want};
+
+/// SQLite would have to sort the rows to count them, so it returns each.
+const RUNNING: Sql =
+    sql!("SELECT type, {sqlite: 1} {postgres: count(*)} AS running", from_index!(running), "{postgres: GROUP BY type}");
+
+/// The wanted types of a claim, sorted by whether they may take a job.
+#[derive(Default)]
+pub(crate) struct Admission {
+    /// The types that may, with how many jobs they may take.
+    pub(crate) open: Vec<(Want, Option<Limited>)>,
+    pub(crate) paused: Vec<Exhausted>,
+    /// The types that are at their limits, and until when if that is because of a rate.
+    pub(crate) at_limit: Vec<(JobType, Option<Timestamp>)>,
+    /// All types that have limits and aren't paused.
+    pub(crate) limited: Vec<JobType>,
+}
+
+impl Admission {
+    /// `has_states`: whether any type has a pause or limits. Usually none has, which saves a query.
+    pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, has_states: bool) -> Result<Self> {
+        let states = if has_states { types::states(tx).await? } else { TypeStates::default() };
+        let (mut admission, mut running) = (Self::default(), Running::default());
+        for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
+            let job_type = &want.job_type;
+            let limits = states.by_type.get(job_type.as_str()).map(|state| state.limits).unwrap_or_default();
+            if let Some(pause) = states.pause_of(job_type.as_str()) {
+                admission.paused.push(Exhausted::until(job_type, pause.until, tx.now(), false));
+            } else if limits.is_unlimited() {
+                admission.open.push((want.clone(), None));
+            } else {
+                let limited = Limited::read(tx, job_type, limits, &mut running).await?;
+                admission.add_limited(want, limited, claim.slots, tx.now());
+            }
+        }
+        Ok(admission)
+    }
+
+    /// A type with limits takes only jobs that start at once: one that waited for a slot would use up a limit in vain.
+    fn add_limited(&mut self, want: &Want, limited: Limited, free: usize, now: Timestamp) {
+        self.limited.push(want.job_type.clone());
+        let capacity = limited.limits.total.capacity(limited.usage, now);
+        let want = Want { slots: want.slots.min(capacity), ahead: 0, ..want.clone() };
+        if want.is_open(free) {
+            self.open.push((want, Some(limited)));
+        } else if let Gate::Closed(until) = limited.gate(now) {
+            self.at_limit.push((want.job_type, until));
+        }
+    }
+}
+
+/// The number of running jobs of each type, read when it is first needed.
+#[derive(Default)]
+pub(super) struct Running(Option<HashMap<String, usize>>);
+
+impl Running {
+    async fn of(&mut self, tx: &dyn Tx, job_type: &JobType) -> Result<usize> {
+        if self.0.is_none() {
+            let (counts, read) =
+                (self.0.insert(HashMap::new()), |row: &dyn Row| Ok((row.get("type")?, row.get("running")?)));
+            for (name, count) in tx.all::<(String, usize)>(RUNNING, &[], read).await? {
+                *counts.entry(name).or_default() += count;
+            }
+        }
+        Ok(self.0.as_ref().and_then(|counts| counts.get(job_type.as_str())).copied().unwrap_or(0))
+    }
+}
+
+/// The limits of a type, and how far they are used.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limited {
+    pub(crate) limits: TypeLimits,
+    usage: Usage,
+    /// The arrival time of its rate, as stored.
+    stored: Option<i64>,
+}
+
+impl Limited {
+    pub(super) async fn read(
+        tx: &dyn Tx,
+        job_type: &JobType,
+        limits: TypeLimits,
+        running: &mut Running,
+    ) -> Result<Self> {
+        let running = if limits.total.max_running.is_some() { running.of(tx, job_type).await? } else { 0 };
+        let arrival = if limits.total.rate.is_some() { rates::of_type(tx, job_type).await? } else { None };
+        Ok(Self { limits, usage: Usage { running, arrival, held_until: None }, stored: arrival })
+    }
+
+    pub(crate) fn gate(&self, now: Timestamp) -> Gate {
+        self.limits.total.gate(self.usage, now)
+    }
+
+    /// Counts a job that was leased.
+    pub(crate) fn start(&mut self, now: Timestamp) {
+        self.limits.total.start(&mut self.usage, now);
+    }
+
+    /// Stores how far the type's rate is used, if that has changed.
+    pub(crate) async fn store(&self, tx: &dyn Tx, job_type: &JobType) -> Result<()> {
+        if self.usage.arrival == self.stored {
+            return Ok(());
+        }
+        rates::set(tx, job_type, None, self.usage.arrival, self.stored.is_none()).await
+    }
+}
+
+/// Returns the pauses and limits of all types, with how far the limits are used.
+pub(crate) async fn states(tx: &dyn Tx) -> Result<TypeStates> {
+    let (mut states, mut running) = (types::states(tx).await?, Running::default());
+    for (name, state) in &mut states.by_type {
+        let Ok(job_type) = JobType::parse(name) else { continue };
+        let Limited { usage, .. } = Limited::read(tx, &job_type, state.limits, &mut running).await?;
+        let rate = Quota { max_running: None, ..state.limits.total };
+        (state.running, state.starts_left) = (usage.running, rate.rate.map(|_| rate.capacity(usage, tx.now())));
+    }
+    Ok(states)
+}

@@ -1,0 +1,116 @@
+//! Stores the pauses and limits of job types.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use crate::ops::lifecycle::changes;
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
+use crate::{JobType, Pause, PauseScope, Quota, Rate, TypeLimits, TypeState, TypeStates};
+
+const PAUSE: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__types" (type, paused_at, resume_at, reason) VALUES ($1, $now, $2, $3)
+    ON CONFLICT (type) DO UPDATE SET paused_at = $now, resume_at = $2, reason = $3"#
+);
+
+const LOCKED_PAUSE: Sql =
+    sql!(r#"SELECT paused_at, resume_at, reason FROM "jobs__types" WHERE type = $1 {postgres: FOR UPDATE}"#);
+
+const RESUME: Sql =
+    sql!(r#"UPDATE "jobs__types" SET paused_at = NULL, resume_at = NULL, reason = NULL WHERE type = $1"#);
+
+const SET_LIMITS: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__types" (type, max_running, rate_starts, rate_ms, rate_burst,
+                               key_max_running, key_rate_starts, key_rate_ms, key_rate_burst)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
+    ON CONFLICT (type) DO UPDATE SET max_running = $2, rate_starts = $3, rate_ms = $4, rate_burst = $5,
+        key_max_running = $6, key_rate_starts = $7, key_rate_ms = $8, key_rate_burst = $9"#
+);
+
+/// A row that says nothing would cost every claim a query.
+const PRUNE: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__types"
+    WHERE type = $1 AND paused_at IS NULL AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NULL"#
+);
+
+const ALL: Sql = sql!(
+    r#"
+    SELECT type, paused_at, resume_at, reason, max_running, rate_starts, rate_ms, rate_burst,
+        key_max_running, key_rate_starts, key_rate_ms, key_rate_burst
+    FROM "jobs__types""#
+);
+
+/// Begins a pause, replacing any earlier one.
+pub(crate) async fn pause(
+    tx: &dyn Tx,
+    scope: &PauseScope,
+    length: Option<Duration>,
+    reason: Option<&str>,
+) -> Result<Pause> {
+    let pause = Pause::begin(tx.now(), length, reason);
+    tx.execute(PAUSE, &[&scope.as_str(), &pause.until, &reason.map(AnyText)]).await?;
+    changes::add_to_queue(tx, "paused", &[format!("type {}", scope.as_str())]).await?;
+    Ok(pause)
+}
+
+/// Ends a pause, and returns it.
+pub(crate) async fn resume(tx: &dyn Tx, scope: &PauseScope) -> Result<Option<Pause>> {
+    let name = scope.as_str();
+    let pause = tx.first(LOCKED_PAUSE, &[&name], read_pause).await?.flatten().filter(|pause| pause.holds(tx.now()));
+    tx.execute(RESUME, &[&name]).await?;
+    tx.execute(PRUNE, &[&name]).await?;
+    if pause.is_some() {
+        changes::add_to_queue(tx, "resumed", &[format!("type {name}")]).await?;
+    }
+    Ok(pause)
+}
+
+/// Replaces the limits of these types.
+pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) -> Result<()> {
+    // All daemons lock the rows in the same order.
+    let limits: BTreeMap<&JobType, &TypeLimits> = limits.iter().map(|(job_type, limits)| (job_type, limits)).collect();
+    for (job_type, TypeLimits { total, per_group }) in limits {
+        let parts = |rate: Option<Rate>| (rate.map(|it| it.starts), rate.map(|it| it.period), rate.map(|it| it.burst));
+        let (of_type, of_group) = (parts(total.rate), parts(per_group.rate));
+        let row: Params<'_> = &[
+            job_type,
+            &total.max_running,
+            &of_type.0,
+            &of_type.1,
+            &of_type.2,
+            &per_group.max_running,
+            &of_group.0,
+            &of_group.1,
+            &of_group.2,
+        ];
+        tx.execute(SET_LIMITS, row).await?;
+        tx.execute(PRUNE, &[job_type]).await?;
+    }
+    Ok(())
+}
+
+/// Returns the pauses and limits of all types, without how far the limits are used.
+pub(super) async fn states(tx: &dyn Tx) -> Result<TypeStates> {
+    let read = |row: &dyn Row| {
+        let total = read_quota(row, ["max_running", "rate_starts", "rate_ms", "rate_burst"])?;
+        let per_group = read_quota(row, ["key_max_running", "key_rate_starts", "key_rate_ms", "key_rate_burst"])?;
+        let pause = read_pause(row)?.filter(|pause| pause.holds(tx.now()));
+        Ok((row.get("type")?, TypeState { pause, limits: TypeLimits { total, per_group }, ..TypeState::default() }))
+    };
+    Ok(TypeStates::of(tx.all(ALL, &[], read).await?.into_iter().collect()))
+}
+
+fn read_pause(row: &dyn Row) -> Result<Option<Pause>> {
+    let Some(since) = row.get("paused_at")? else { return Ok(None) };
+    Ok(Some(Pause { since, until: row.get("resume_at")?, reason: row.any_text("reason")? }))
+}
+
+fn read_quota(row: &dyn Row, [max_running, starts, period, burst]: [&str; 4]) -> Result<Quota> {
+    let number = |column| row.get::<Option<u32>>(column).map(|number| number.and_then(NonZeroU32::new));
+    let burst = number(burst)?;
+    let rate = |(starts, period)| Rate { starts, period, burst: burst.unwrap_or(starts) };
+    Ok(Quota { max_running: number(max_running)?, rate: number(starts)?.zip(row.get(period)?).map(rate) })
+}

@@ -1,0 +1,124 @@
+//! The reports of the daemons on a queue, for commands and dashboards to read.
+
+use std::collections::BTreeMap;
+
+use crate::ops::locks::session_lock_class;
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
+use crate::{Daemon, PluginReport, Timestamp, WorkerName};
+
+const ANNOUNCE: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy {postgres: , session_key})
+    VALUES ($1, $2, $3, $now, $4, $5 {postgres: , $6})
+    ON CONFLICT (worker) DO UPDATE
+    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5 {postgres: , session_key = $6}"#
+);
+
+const ADD_PLUGINS: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__plugins" (worker, type, file, state, digest, reason, since, attempts)
+    {sqlite: VALUES ($1, $2, $3, $4, $5, $6, $7, $8)}
+    {postgres: SELECT $1, * FROM unnest($2::text[], $3::text[], $4::text[], $5::text[], $6::text[], $7::timestamptz[], $8::bigint[])}"#
+);
+
+const SILENT: Sql = sql!(r#"SELECT worker FROM "jobs__daemons" WHERE seen_at < $1"#);
+
+const SEEN_AT: Sql = sql!(r#"SELECT seen_at FROM "jobs__daemons" WHERE worker = $1"#);
+
+const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__daemons" WHERE worker = $1"#);
+
+const REMOVE_PLUGINS: Sql = sql!(r#"DELETE FROM "jobs__plugins" WHERE worker = $1"#);
+
+const SET_QUIET: Sql = sql!(
+    r#"
+    UPDATE "jobs__daemons" SET drained_at = CASE WHEN $2 THEN coalesce(drained_at, $now) END WHERE worker = $1"#
+);
+
+const IS_QUIET: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND drained_at IS NOT NULL"#);
+
+/// A daemon that has lost its session is left out: it has died, or nothing is known of it until it is back.
+const DAEMONS: Sql = sql!(
+    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at FROM "jobs__daemons"
+       {postgres: WHERE session_key IS NULL OR session_key IN (
+           SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = "#,
+    session_lock_class!(),
+    " AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))} ORDER BY worker"
+);
+
+const PLUGINS: Sql = sql!(
+    r#"
+    SELECT worker, type, file, state, digest, reason, since, attempts FROM "jobs__plugins" ORDER BY worker, type"#
+);
+
+/// `session_key` is the key of the lock that the daemon's PostgreSQL session holds.
+pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i64>) -> Result<()> {
+    for silent in tx.all(SILENT, &[&tx.now().before(Daemon::FORGOTTEN)], |row| row.get::<String>("worker")).await? {
+        retire(tx, &silent).await?;
+    }
+    let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
+    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &session_key]).await?;
+    tx.execute(REMOVE_PLUGINS, &[worker]).await?;
+    let rows: Params<'_> = &[
+        worker,
+        &column(plugins, |plugin| &plugin.job_type),
+        &column(plugins, |plugin| &plugin.file),
+        &column(plugins, |plugin| &plugin.state),
+        &column(plugins, |plugin| &plugin.digest),
+        &column(plugins, |plugin| plugin.reason.as_deref().map(AnyText)),
+        &column(plugins, |plugin| plugin.since),
+        &column(plugins, |plugin| plugin.attempts),
+    ];
+    tx.execute(ADD_PLUGINS, rows).await.map(drop)
+}
+
+pub(crate) async fn retire(tx: &dyn Tx, worker: &str) -> Result<()> {
+    tx.execute(REMOVE, &[&worker]).await?;
+    tx.execute(REMOVE_PLUGINS, &[&worker]).await.map(drop)
+}
+
+/// Returns whether the daemon has announced itself.
+pub(crate) async fn set_quiet(tx: &dyn Tx, worker: &WorkerName, quiet: bool) -> Result<bool> {
+    Ok(tx.execute(SET_QUIET, &[worker, &quiet]).await? > 0)
+}
+
+pub(crate) async fn is_quiet(tx: &dyn Tx, worker: &WorkerName) -> Result<bool> {
+    tx.exists(IS_QUIET, &[worker]).await
+}
+
+/// Returns when a daemon last announced itself, unless it has retired.
+pub(crate) async fn seen_at(tx: &dyn Tx, worker: &str) -> Result<Option<Timestamp>> {
+    tx.first(SEEN_AT, &[&worker], |row| row.get("seen_at")).await
+}
+
+pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
+    let mut plugins: BTreeMap<String, Vec<PluginReport>> = BTreeMap::new();
+    for (worker, plugin) in tx.all(PLUGINS, &[], |row| Ok((row.get("worker")?, read_plugin(row)?))).await? {
+        plugins.entry(worker).or_default().push(plugin);
+    }
+    let read = |row: &dyn Row| {
+        let worker: String = row.get("worker")?;
+        Ok(Daemon {
+            plugins: plugins.get(&worker).cloned().unwrap_or_default(),
+            worker,
+            pid: row.get("pid")?,
+            started_at: row.get("started_at")?,
+            seen_at: row.get("seen_at")?,
+            slots: row.get("slots")?,
+            busy: row.get("busy")?,
+            quiet_since: row.get("drained_at")?,
+        })
+    };
+    tx.all(DAEMONS, &[], read).await
+}
+
+fn read_plugin(row: &dyn Row) -> Result<PluginReport> {
+    Ok(PluginReport {
+        job_type: row.get("type")?,
+        file: row.get("file")?,
+        state: row.get("state")?,
+        digest: row.get("digest")?,
+        reason: row.any_text("reason")?,
+        since: row.get("since")?,
+        attempts: row.get("attempts")?,
+    })
+}

@@ -1,0 +1,97 @@
+//! Incidents and each hook's watermark. A message is enqueued in the transaction that advances the watermark.
+
+use crate::ops::lifecycle::enqueue;
+use crate::ops::locks;
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
+use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TrialAttempt};
+
+/// Nothing is recorded without hooks, or for the job of a hook.
+const JOB_DIED: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
+    SELECT 'died', $now, type, id, substr(error, 1, $2) FROM "jobs"
+    WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs__hooks")
+      AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL"#
+);
+
+const VERSION_QUARANTINED: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
+    SELECT 'quarantined', $now, $1, $2, substr($3::text, 1, $4) WHERE EXISTS (SELECT 1 FROM "jobs__hooks")"#
+);
+
+const PRUNE: Sql =
+    sql!(r#"DELETE FROM "jobs__incidents" WHERE number <= (SELECT max(number) FROM "jobs__incidents") - $1"#);
+
+const STATE: Sql = sql!(r#"SELECT told, last_at, is_late FROM "jobs__hooks" WHERE name = $1"#);
+
+const NEWEST: Sql = sql!(r#"SELECT coalesce(max(number), 0) AS number FROM "jobs__incidents""#);
+
+const SINCE: Sql =
+    sql!(r#"SELECT number, kind, at, type, subject, error FROM "jobs__incidents" WHERE number > $1 ORDER BY number"#);
+
+const ADD_HOOK: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__hooks" (name, told, last_at, is_late) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
+);
+
+/// Changes nothing if another daemon was faster.
+const ADVANCE: Sql = sql!(
+    r#"
+    UPDATE "jobs__hooks" SET told = $2, last_at = $3, is_late = $4
+    WHERE name = $1 AND told = $5 AND last_at IS NOT DISTINCT FROM $6 AND is_late = $7"#
+);
+
+pub(crate) async fn job_died(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    record(tx, JOB_DIED, &[&job, &Incident::MAX_ERROR]).await
+}
+
+pub(super) async fn version_quarantined(tx: &dyn Tx, attempt: &TrialAttempt, error: &str) -> Result<()> {
+    let digest = attempt.digest.to_string();
+    record(tx, VERSION_QUARANTINED, &[&attempt.job_type, &digest, &AnyText(error), &Incident::MAX_ERROR]).await
+}
+
+async fn record(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<()> {
+    tx.execute(locks::INCIDENTS, &[]).await?;
+    if tx.execute(sql, params).await? > 0 {
+        tx.execute(PRUNE, &[&Incident::KEPT]).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn pending_events(tx: &dyn Tx, hook: &str) -> Result<PendingHookEvents> {
+    let read_state = |row: &dyn Row| {
+        Ok(HookState { watermark: row.get("told")?, last_at: row.get("last_at")?, is_late: row.get("is_late")? })
+    };
+    let state = tx.first(STATE, &[&hook], read_state).await?;
+    let incidents = tx.all(SINCE, &[&state.map(|state| state.watermark)], read).await?;
+    let newest = tx.first(NEWEST, &[], |row| row.get("number")).await?.unwrap_or_default();
+    Ok(PendingHookEvents { now: tx.now(), state, incidents, newest })
+}
+
+fn read(row: &dyn Row) -> Result<Incident> {
+    Ok(Incident {
+        number: row.get("number")?,
+        kind: row.get("kind")?,
+        at: row.get("at")?,
+        job_type: row.get("type")?,
+        subject: row.get("subject")?,
+        error: row.any_text("error")?,
+    })
+}
+
+/// Returns whether the hook was still in the state `before`.
+pub(crate) async fn advance_hook(tx: &dyn Tx, HookAdvance { hook, before, after, job }: &HookAdvance) -> Result<bool> {
+    let HookState { watermark, last_at, is_late } = after;
+    let changed = match before {
+        None => tx.execute(ADD_HOOK, &[hook, watermark, last_at, is_late]).await?,
+        Some(seen) => {
+            tx.execute(ADVANCE, &[hook, watermark, last_at, is_late, &seen.watermark, &seen.last_at, &seen.is_late])
+                .await?
+        }
+    };
+    if changed > 0 {
+        enqueue::enqueue(tx, job.as_slice()).await?;
+    }
+    Ok(changed > 0)
+}

@@ -1,0 +1,99 @@
+//! The attempts that jobs have spent on a version on trial. They are refunded if the version is quarantined.
+
+use crate::ops::lifecycle::{dependencies, holders};
+use crate::policy::trial::{Restore, SpentAttempts};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Digest, JobType, Lease, Refund, Status, TrialAttempt};
+
+const SPEND: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__spent" AS spent (type, digest, seq, lease, attempts, scheduled_at) VALUES ($1, $2, $3, $4, 1, $5)
+    ON CONFLICT (type, digest, seq) DO UPDATE SET lease = $4, attempts = spent.attempts + 1"#
+);
+
+const FORGET: Sql = sql!(r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2"#);
+
+const IS_DUE: Sql = sql!(
+    r#"
+    SELECT 1 FROM "jobs__spent" AS spent
+    WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = spent.seq AND status = 'running') LIMIT 1"#
+);
+
+/// Rows that another transaction has locked are left for a later call.
+const SPENT: Sql = sql!(
+    r#"
+    SELECT spent.seq, spent.lease, spent.attempts, spent.scheduled_at, job.status, job.lease AS token
+    FROM "jobs__spent" AS spent CROSS JOIN "jobs" AS job
+    WHERE spent.type = $1 AND spent.digest = $2 AND job.seq = spent.seq
+    ORDER BY spent.seq {postgres: FOR NO KEY UPDATE OF job, spent SKIP LOCKED}"#
+);
+
+const LOWER_COUNT: Sql = sql!(r#"UPDATE "jobs" SET attempts = greatest(attempts - $2, 0) WHERE seq = $1"#);
+
+const RESTORE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', attempts = greatest(attempts - $2, 0), scheduled_at = $3, completed_at = NULL
+        {sqlite: , deferred = $3 > $now}
+    WHERE seq = $1"#
+);
+
+const REFUNDED: Sql = sql!(r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2 AND seq = ANY ($3)"#);
+
+const FORGET_DELETED: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__spent" AS spent WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = spent.seq)"#
+);
+
+pub(super) async fn spend(tx: &dyn Tx, lease: &Lease, attempt: &TrialAttempt) -> Result<()> {
+    tx.execute(SPEND, &[&attempt.job_type, &attempt.digest, &lease.job, &lease.token, &attempt.scheduled_at])
+        .await
+        .map(drop)
+}
+
+pub(super) async fn forget(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<()> {
+    tx.execute(FORGET, &[job_type, &digest]).await.map(drop)
+}
+
+/// Returns whether [`refund`] has anything to do.
+pub(crate) async fn is_due(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<bool> {
+    tx.exists(IS_DUE, &[job_type, &digest]).await
+}
+
+/// Refunds the attempts that jobs have spent on a version. Running jobs are left for a later call.
+pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<Refund> {
+    let (mut refund, mut refunded) = (Refund::default(), Vec::new());
+    for (spent, status, token) in tx.all(SPENT, &[job_type, &digest], read).await? {
+        let SpentAttempts { job, attempts, scheduled_at, .. } = spent;
+        match spent.restore(status, token) {
+            Restore::Later => continue,
+            Restore::Position if status == Status::Dead && holders::rival(tx, job).await?.is_some() => {
+                refund.key_taken += 1
+            }
+            Restore::Position => {
+                tx.execute(RESTORE, &[&job, &attempts, &scheduled_at]).await?;
+                dependencies::parents_changed(tx, &[job]).await?;
+                refund.attempts += u64::from(attempts);
+                refund.revived += u64::from(status == Status::Dead);
+            }
+            Restore::Count => {
+                tx.execute(LOWER_COUNT, &[&job, &attempts]).await?;
+                refund.attempts += u64::from(attempts);
+            }
+            Restore::Nothing => {}
+        }
+        refunded.push(job);
+    }
+    tx.execute(REFUNDED, &[job_type, &digest, &refunded]).await?;
+    tx.execute(FORGET_DELETED, &[job_type, &digest]).await?;
+    Ok(refund)
+}
+
+/// Returns what a job has spent, and its current status and token.
+fn read(row: &dyn Row) -> Result<(SpentAttempts, Status, i64)> {
+    let (job, token, attempts) = (row.get("seq")?, row.get("lease")?, row.get("attempts")?);
+    Ok((
+        SpentAttempts { job, token, attempts, scheduled_at: row.get("scheduled_at")? },
+        row.get("status")?,
+        row.get("token")?,
+    ))
+}

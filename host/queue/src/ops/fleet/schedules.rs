@@ -1,0 +1,96 @@
+//! Stores schedules. Advancing a schedule and enqueueing its jobs share a transaction.
+
+use crate::ops::lifecycle::enqueue;
+use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
+use crate::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
+
+const ALL: Sql = sql!(
+    r#"
+    SELECT name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, source = 'toml' AS is_from_settings,
+        next_at, last_at, paused_at, error
+    FROM "jobs__schedules" ORDER BY name"#
+);
+
+/// Other daemons can still read, and wait if they want to write.
+const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
+
+/// A trigger sets `next_at` to NULL if the timing has changed.
+const SET: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__schedules" (source, name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms)
+    VALUES ('toml', $1, $2, $3, $4, $5, $6, $7, $8, $9)
+    ON CONFLICT (name) DO UPDATE SET source = 'toml', type = $2, payload = $3, cron = $4, every_ms = $5, zone = $6,
+        missed = $7, overlap = $8, jitter_ms = $9, error = NULL"#
+);
+
+const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__schedules" WHERE name = ANY ($1)"#);
+
+/// Changes nothing if another daemon was faster, so no occurrence is enqueued twice.
+const TICK: Sql = sql!(
+    r#"
+    UPDATE "jobs__schedules" SET next_at = $6, last_at = $7, error = NULL
+    WHERE name = $1 AND (cron, every_ms, zone, next_at) IS NOT DISTINCT FROM ($2, $3, $4, $5) AND paused_at IS NULL"#
+);
+
+const RECORD_ERROR: Sql =
+    sql!(r#"UPDATE "jobs__schedules" SET error = $2 WHERE name = $1 AND error IS DISTINCT FROM $2"#);
+
+const SET_PAUSED: Sql = sql!(
+    r#"
+    UPDATE "jobs__schedules" SET paused_at = CASE WHEN $2 THEN coalesce(paused_at, $now) END WHERE name = $1"#
+);
+
+pub(crate) async fn all(tx: &dyn Tx) -> Result<Schedules> {
+    Ok(Schedules { now: tx.now(), all: tx.all(ALL, &[], read).await? })
+}
+
+fn read(row: &dyn Row) -> Result<Schedule> {
+    Ok(Schedule {
+        spec: ScheduleSpec {
+            name: row.get("name")?,
+            job_type: row.get("type")?,
+            payload: row.get("payload")?,
+            cron: row.get("cron")?,
+            every_ms: row.get("every_ms")?,
+            zone: row.get("zone")?,
+            missed: row.get("missed")?,
+            overlap: row.get("overlap")?,
+            jitter_ms: row.get("jitter_ms")?,
+        },
+        is_from_settings: row.get("is_from_settings")?,
+        next_at: row.get("next_at")?,
+        last_at: row.get("last_at")?,
+        paused_at: row.get("paused_at")?,
+        error: row.any_text("error")?,
+    })
+}
+
+/// Makes the configured schedules match `specs`.
+pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec]) -> Result<ScheduleChanges> {
+    tx.execute(LOCK, &[]).await?;
+    let changes = ScheduleChanges::between(&all(tx).await?.all, specs);
+    for spec in specs.iter().filter(|spec| changes.include(&spec.name)) {
+        let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
+        tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms]).await?;
+    }
+    tx.execute(REMOVE, &[&changes.removed]).await?;
+    Ok(changes)
+}
+
+pub(crate) async fn tick(tx: &dyn Tx, tick: &Tick) -> Result<Ticked> {
+    let Schedule { spec: ScheduleSpec { name, cron, every_ms, zone, .. }, next_at: seen, .. } = &tick.schedule;
+    match tx.execute(TICK, &[name, cron, every_ms, zone, seen, &tick.next_at, &tick.last_at]).await? {
+        0 => Ok(Ticked::Outdated),
+        _ => enqueue::enqueue(tx, &tick.jobs).await.map(Ticked::Done),
+    }
+}
+
+/// Returns whether the error is new.
+pub(crate) async fn record_error(tx: &dyn Tx, name: &str, error: &str) -> Result<bool> {
+    Ok(tx.execute(RECORD_ERROR, &[&name, &AnyText(error)]).await? > 0)
+}
+
+/// Returns whether the schedule exists.
+pub(crate) async fn set_paused(tx: &dyn Tx, name: &str, is_paused: bool) -> Result<bool> {
+    Ok(tx.execute(SET_PAUSED, &[&name, &is_paused]).await? > 0)
+}

@@ -1,0 +1,89 @@
+//! The partial indexes that together cover every job. A query can use one only if it repeats the index's condition.
+
+use crate::Status;
+use crate::sql::Sql;
+
+/// `FROM … WHERE …` for the rows of one index, with the table named `job`.
+///
+/// Waiting jobs are in one of three: `claim` has those without a group, `grouped` those with one, and `parked` those
+/// that a claim needn't look at.
+macro_rules! from_index {
+    (claim) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__claim"}
+            WHERE status IN ('pending', 'failed') AND group_key IS NULL {sqlite: AND deferred = 0} "#
+    };
+    (grouped) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__grouped"}
+            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL {sqlite: AND deferred = 0} "#
+    };
+    (parked) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__deferred"}
+            WHERE status IN ('pending', 'failed') AND {sqlite: deferred = 1} {postgres: false} "#
+    };
+    (running) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__lease"} WHERE status = 'running' {postgres: AND lease >= 0} "#
+    };
+    (done) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__done"}
+            WHERE {sqlite: (status = 'completed' OR status = 'dead' OR status = 'cancelled')}
+                  {postgres: status IN ('completed', 'dead', 'cancelled') AND lease >= 0} "#
+    };
+}
+pub(crate) use from_index;
+
+/// One query for each index of waiting jobs.
+macro_rules! of_waiting {
+    ($select:expr, $rest:expr) => {
+        [
+            $crate::sql::sql!($select, $crate::ops::indexes::from_index!(claim), $rest),
+            $crate::sql::sql!($select, $crate::ops::indexes::from_index!(grouped), $rest),
+            $crate::sql::sql!($select, $crate::ops::indexes::from_index!(parked), $rest),
+        ]
+    };
+}
+pub(crate) use of_waiting;
+
+/// The same query on every index. `$1` is a status, or NULL for both waiting ones. `$2` is a type, or NULL for all.
+pub(crate) struct ByStatus {
+    pub(crate) waiting: [Sql; 3],
+    pub(crate) running: Sql,
+    pub(crate) finished: Sql,
+}
+
+/// Builds a [`ByStatus`]. Finished jobs can have a query of their own.
+macro_rules! by_status {
+    ($select:literal, $rest:literal) => {
+        by_status!($select, $rest, finished: $select, $rest)
+    };
+    ($select:literal, $rest:literal, finished: $select_finished:literal, $rest_finished:literal) => {{
+        use $crate::ops::indexes::{ByStatus, from_index, of_waiting};
+        ByStatus {
+            waiting: of_waiting!(
+                $select,
+                concat!("AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ", $rest)
+            ),
+            running: $crate::sql::sql!($select, from_index!(running), "AND $1 = 'running' AND ($2::text IS NULL OR type = $2) ", $rest),
+            finished: $crate::sql::sql!(
+                $select_finished,
+                from_index!(done),
+                "AND status = $1 AND ($2::text IS NULL OR type = $2) ",
+                $rest_finished
+            ),
+        }
+    }};
+}
+pub(crate) use by_status;
+
+impl ByStatus {
+    /// Returns the queries that find the jobs in `states`, each with its `$1`.
+    pub(crate) fn of(&self, states: &[Status]) -> Vec<(Sql, Option<Status>)> {
+        let has_both = states.contains(&Status::Pending) && states.contains(&Status::Failed);
+        let of_status = |&status: &Status| match status {
+            Status::Failed if has_both => Vec::new(),
+            Status::Pending | Status::Failed => self.waiting.map(|sql| (sql, (!has_both).then_some(status))).into(),
+            Status::Running => vec![(self.running, Some(status))],
+            Status::Completed | Status::Dead | Status::Cancelled => vec![(self.finished, Some(status))],
+        };
+        states.iter().flat_map(of_status).collect()
+    }
+}

@@ -1,0 +1,127 @@
+//! The attempts table: one row for each attempt that has ended, for the last 100 of each job.
+
+use super::logs;
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
+use crate::{AttemptRecord, Id, JobRef, Outcome, Receipt, Timestamp};
+
+/// A row with the same token can only exist if another program has reset the job's token.
+const INSERT: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+    ON CONFLICT (seq, lease) DO UPDATE
+    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest) = ($3, $4, $5, $6, $7, $8, $9, $10)"#
+);
+
+const COMPLETE_CANCELLED: Sql = sql!(
+    r#"
+    UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8
+    WHERE seq = $1 AND lease = $2 AND outcome = 'cancelled' AND digest IS NULL
+      AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'cancelled')"#
+);
+
+const TRIM: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__attempts"
+    WHERE seq = $1 AND lease <= (SELECT lease FROM "jobs__attempts" WHERE seq = $1 ORDER BY lease DESC LIMIT 1 OFFSET $2)"#
+);
+
+const OF_JOB: Sql = sql!(
+    r#"
+    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest
+    FROM "jobs__attempts" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY lease"#
+);
+
+const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $1"#);
+
+/// Records the attempt that a worker has just ended, with its last log lines.
+pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
+    let Receipt { ref lease, attempt, duration, fuel, peak_memory, digest, .. } = *receipt;
+    let (job, token, error, started_at) = (lease.job, lease.token, error.map(AnyText), started_at(tx, receipt));
+    tx.execute(
+        INSERT,
+        &[&job, &token, &attempt, &outcome, &error, &started_at, &duration, &fuel, &peak_memory, &digest],
+    )
+    .await?;
+    finish(tx, receipt, outcome).await
+}
+
+/// Does the rest of [`add_receipt`] for an attempt whose row is already inserted.
+pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> Result<()> {
+    logs::append(tx, &receipt.lease, receipt.attempt, &receipt.lines).await?;
+    tx.tally().end(receipt, outcome, tx.now());
+    trim(tx, receipt.lease.job, receipt.lease.token).await
+}
+
+/// A running attempt that ends without a receipt, because its worker was lost or its job was cancelled.
+pub(crate) struct Interrupted<'a> {
+    pub(crate) job: JobRef,
+    pub(crate) job_type: &'a str,
+    pub(crate) token: i64,
+    /// The job's attempts before this one.
+    pub(crate) attempts: u32,
+    pub(crate) started_at: Option<Timestamp>,
+}
+
+impl Interrupted<'_> {
+    pub(crate) async fn add(&self, tx: &dyn Tx, outcome: Outcome, error: Option<&str>) -> Result<()> {
+        let Self { job, job_type, token, .. } = self;
+        let (attempt, error, started_at) =
+            (self.attempts.saturating_add(1), error.map(AnyText), self.started_at.unwrap_or(tx.now()));
+        let (duration, unknown) = (tx.now().since(started_at), None::<i64>);
+        tx.execute(
+            INSERT,
+            &[job, token, &attempt, &outcome, &error, &started_at, &duration, &unknown, &unknown, &unknown],
+        )
+        .await?;
+        tx.tally().end_without_receipt(job_type, outcome, tx.now());
+        trim(tx, *job, *token).await
+    }
+}
+
+/// Adds the resource usage and last log lines to an attempt that a cancel has ended. A no-op for other stale leases.
+pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
+    let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
+    let started_at = started_at(tx, receipt);
+    let usage: Params<'_> =
+        &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest];
+    if tx.execute(COMPLETE_CANCELLED, usage).await? > 0 {
+        logs::append(tx, lease, *attempt, lines).await?;
+    }
+    Ok(())
+}
+
+/// When the guest of an attempt that ends now was started.
+pub(crate) fn started_at(tx: &dyn Tx, receipt: &Receipt) -> Timestamp {
+    tx.now().before(receipt.duration)
+}
+
+async fn trim(tx: &dyn Tx, job: JobRef, token: i64) -> Result<()> {
+    let may_have_more = usize::try_from(token).is_ok_and(|token| token > AttemptRecord::KEPT);
+    if may_have_more && tx.execute(TRIM, &[&job, &AttemptRecord::KEPT]).await? > 0 {
+        logs::trim(tx, job).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn outcomes(tx: &dyn Tx, job: JobRef) -> Result<Vec<Outcome>> {
+    tx.all(OUTCOMES, &[&job], |row| row.get("outcome")).await
+}
+
+pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<AttemptRecord>> {
+    tx.all(OF_JOB, &[id], read).await
+}
+
+fn read(row: &dyn Row) -> Result<AttemptRecord> {
+    Ok(AttemptRecord {
+        attempt: row.get("attempt")?,
+        outcome: row.get("outcome")?,
+        error: row.any_text("error")?,
+        lease: row.get("lease")?,
+        started_at: row.get("started_at")?,
+        duration: row.get("duration_ms")?,
+        fuel: row.get("fuel")?,
+        peak_memory: row.get("peak_memory_bytes")?,
+        digest: row.get("digest")?,
+    })
+}

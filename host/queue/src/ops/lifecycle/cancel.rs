@@ -1,0 +1,42 @@
+//! Cancel: pending, failed, running → cancelled.
+
+use super::attempts::Interrupted;
+use super::target::Target;
+use super::{changes, dependencies};
+use crate::sql::{Result, Sql, Tx, sql};
+use crate::{BulkResult, Cancelled, Event, Id, JobRef, Outcome, Status};
+
+const CANCEL: Sql =
+    sql!(r#"UPDATE "jobs" SET status = 'cancelled', completed_at = $now, lease_until = NULL WHERE seq = $1"#);
+
+pub(crate) async fn one(tx: &dyn Tx, id: &Id) -> Result<Cancelled> {
+    cancel(tx, Target::by_id(tx, id).await?).await
+}
+
+pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Result<BulkResult> {
+    let mut result = BulkResult::default();
+    for &job in jobs {
+        match cancel(tx, Target::selected(tx, job, from).await?).await? {
+            Cancelled::From(_) => result.moved += 1,
+            Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
+        }
+    }
+    Ok(result)
+}
+
+/// Also ends a running attempt, whose worker then finds its lease stale.
+async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
+    let Some(Target { job, ref job_type, status, token, attempts, started_at, .. }) = target else {
+        return Ok(Cancelled::NotFound);
+    };
+    if status.after(Event::Cancel).is_none() {
+        return Ok(Cancelled::Forbidden(status));
+    }
+    tx.execute(CANCEL, &[&job]).await?;
+    dependencies::parents_changed(tx, &[job]).await?;
+    if status == Status::Running {
+        Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Cancelled, None).await?;
+    }
+    changes::add(tx, job, "cancelled", &format!("was {status}")).await?;
+    Ok(Cancelled::From(status))
+}

@@ -1,0 +1,49 @@
+//! The audit log of manual changes.
+
+use crate::sql::{AnyText, Result, Sql, Tx, column, sql};
+use crate::{Id, JobRef, ManualChange};
+
+const ADD: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__changes" (seq, time, who, action, detail {sqlite: , number})
+    {postgres: SELECT $1, $now, $2, $3, unnest($4::text[])}
+    {sqlite: VALUES ($1, $now, $2, $3, $4, (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes" WHERE seq = $1))}"#
+);
+
+const TRIM: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__changes"
+    WHERE seq = $1 AND number <= (SELECT number FROM "jobs__changes" WHERE seq = $1 ORDER BY number DESC LIMIT 1 OFFSET $2)"#
+);
+
+const OF_JOB: Sql = sql!(
+    r#"
+    SELECT time, who, action, detail FROM "jobs__changes" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY number"#
+);
+
+/// Changes that outlive their job or concern none, such as deletions and pauses, are stored under this row.
+const QUEUE: JobRef = JobRef::from_seq(0);
+
+const KEPT_FOR_QUEUE: usize = 10_000;
+
+pub(crate) async fn add(tx: &dyn Tx, job: JobRef, action: &str, detail: &str) -> Result<()> {
+    add_rows(tx, job, action, vec![AnyText(detail)], ManualChange::KEPT).await
+}
+
+/// Records one change to the queue as a whole for each of `details`.
+pub(crate) async fn add_to_queue(tx: &dyn Tx, action: &str, details: &[String]) -> Result<()> {
+    add_rows(tx, QUEUE, action, column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
+}
+
+async fn add_rows(tx: &dyn Tx, job: JobRef, action: &str, details: Vec<AnyText<'_>>, kept: usize) -> Result<()> {
+    tx.execute(ADD, &[&job, &tx.author(), &action, &details]).await?;
+    tx.execute(TRIM, &[&job, &kept]).await.map(drop)
+}
+
+pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<ManualChange>> {
+    tx.all(OF_JOB, &[id], |row| {
+        let detail = row.any_text("detail")?.unwrap_or_default();
+        Ok(ManualChange { time: row.get("time")?, who: row.get("who")?, action: row.get("action")?, detail })
+    })
+    .await
+}

@@ -1,0 +1,176 @@
+//! The operations that end an attempt: complete, fail, snooze, requeue and unclaim.
+//!
+//! Each is one `UPDATE` that is fenced by the lease. All but unclaim also record the attempt.
+
+use std::time::Duration;
+
+use super::{attempts, dependencies, enqueue, steps};
+use crate::ops::dispatch::groups;
+use crate::ops::fleet::{incidents, versions};
+use crate::policy::crash::Verdict;
+use crate::sql::{AnyText, Params, Result, Sql, Tx, sql};
+use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
+
+const COMPLETE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
+        lease_until = NULL
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+/// `$3` is NULL for a lost attempt, which doesn't clear a suspect.
+const FAIL: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = $4, scheduled_at = coalesce($5, scheduled_at), completed_at = $6, started_at = $7, attempts = $8,
+        error = $9, lease_until = NULL, crashes = CASE WHEN $3::text IS NULL THEN crashes ELSE 0 END
+        {sqlite: , deferred = coalesce($5 > $now, deferred)}
+    WHERE seq = $1 AND lease = $2 AND status = 'running' AND ($3::text IS NULL OR worker = $3)"#
+);
+
+const SNOOZE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', started_at = $4, scheduled_at = $5, lease_until = NULL, crashes = 0
+        {sqlite: , deferred = 1}
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+const REQUEUE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', started_at = $4, lease_until = NULL
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+const SET_CRASHES: Sql = sql!(r#"UPDATE "jobs" SET crashes = $2 WHERE seq = $1"#);
+
+/// Restores `started_at` to the last attempt that did start.
+const UNCLAIM: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', lease_until = NULL, worker = NULL,
+        started_at = (SELECT started_at FROM "jobs__attempts" WHERE seq = $1 ORDER BY lease DESC LIMIT 1)
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+/// running → completed. The job completes before its follow-ups are added, so that one of them may take its key.
+pub(crate) async fn complete(
+    tx: &dyn Tx,
+    receipt: &Receipt,
+    result: &str,
+    follow_ups: &[NewJob],
+) -> Result<AttemptWrite> {
+    let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
+    let changed = tx.execute(COMPLETE, &[job, token, worker, &started_at, &receipt.attempt, &AnyText(result)]).await?;
+    let written = record(tx, changed > 0, receipt, Outcome::Completed, None).await?;
+    if written == AttemptWrite::Done {
+        completed(tx, &[receipt]).await?;
+        enqueue::enqueue(tx, follow_ups).await?;
+    }
+    Ok(written)
+}
+
+/// Cleans up after jobs whose rows and attempts have just been marked as completed.
+pub(crate) async fn completed(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
+    for receipt in receipts.iter().filter(|receipt| receipt.drops_steps) {
+        steps::delete_all(tx, receipt.lease.job).await?;
+    }
+    dependencies::parents_changed(tx, &receipts.iter().map(|receipt| receipt.lease.job).collect::<Vec<_>>()).await
+}
+
+/// running → failed or dead.
+pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailure) -> Result<AttemptWrite> {
+    let failed = FailedAttempt {
+        job: receipt.lease.job,
+        token: receipt.lease.token,
+        worker: Some(receipt.lease.worker.as_str()),
+        attempt: receipt.attempt,
+        started_at: attempts::started_at(tx, receipt),
+        error: &failure.error,
+        next: failure.next,
+    };
+    let is_held = failed.update_job(tx).await?;
+    if let Some(length) = receipt.group_hold.filter(|_| is_held) {
+        groups::hold(tx, receipt.lease.job, length).await?;
+    }
+    record(tx, is_held, receipt, failure.outcome, Some(&failure.error)).await
+}
+
+/// running → pending, due after `delay`. The attempt doesn't count.
+pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> Result<AttemptWrite> {
+    let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
+    let changed = tx.execute(SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
+    record(tx, changed > 0, receipt, Outcome::Snoozed, None).await
+}
+
+/// running → pending at the same position, for a guest that a shutdown or a crash interrupted.
+pub(crate) async fn requeue(tx: &dyn Tx, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
+    let Lease { job, token, worker } = &receipt.lease;
+    let changed = tx.execute(REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
+    record(tx, changed > 0, receipt, Outcome::Requeued, error).await
+}
+
+/// running → pending or dead, for an attempt that a worker's crash interrupted.
+pub(crate) async fn crashed(tx: &dyn Tx, verdict: &Verdict) -> Result<AttemptWrite> {
+    let Verdict { receipt, error, crashes, .. } = verdict;
+    let written = match verdict.failure() {
+        Some(failure) => fail(tx, receipt, &failure).await?,
+        None => requeue(tx, receipt, Some(error)).await?,
+    };
+    if written == AttemptWrite::Done {
+        tx.execute(SET_CRASHES, &[&receipt.lease.job, &crashes.0]).await?;
+    }
+    Ok(written)
+}
+
+/// running → pending, as if the jobs had not been claimed. For guests that never started.
+pub(crate) async fn unclaim(tx: &dyn Tx, leases: &[Lease]) -> Result<()> {
+    for Lease { job, token, worker } in leases {
+        tx.execute(UNCLAIM, &[job, token, worker]).await?;
+    }
+    Ok(())
+}
+
+/// Records the attempt and counts it towards its version's trial, if its lease was still held.
+async fn record(
+    tx: &dyn Tx,
+    is_held: bool,
+    receipt: &Receipt,
+    outcome: Outcome,
+    error: Option<&str>,
+) -> Result<AttemptWrite> {
+    if !is_held {
+        attempts::complete_cancelled(tx, receipt).await?;
+        return Ok(AttemptWrite::LeaseLost);
+    }
+    attempts::add_receipt(tx, receipt, outcome, error).await?;
+    if let Some(attempt) = &receipt.trial {
+        versions::count(tx, &receipt.lease, attempt, outcome, error).await?;
+    }
+    Ok(AttemptWrite::Done)
+}
+
+/// A failed attempt, as it changes the row of its job.
+pub(crate) struct FailedAttempt<'a> {
+    pub(crate) job: JobRef,
+    pub(crate) token: i64,
+    /// The worker that holds the lease, or `None` when another daemon ends a lost attempt.
+    pub(crate) worker: Option<&'a str>,
+    pub(crate) attempt: u32,
+    pub(crate) started_at: Timestamp,
+    pub(crate) error: &'a str,
+    pub(crate) next: Next,
+}
+
+impl FailedAttempt<'_> {
+    /// running → failed or dead. Returns whether the lease was still held. The caller records the attempt.
+    pub(crate) async fn update_job(&self, tx: &dyn Tx) -> Result<bool> {
+        let Self { job, token, worker, attempt, started_at, error, next } = self;
+        let (status, due) = (next.status(), next.due(tx.now()));
+        let completed_at = status.is_terminal().then(|| tx.now());
+        let row: Params<'_> = &[job, token, worker, &status, &due, &completed_at, started_at, attempt, &AnyText(error)];
+        let is_held = tx.execute(FAIL, row).await? > 0;
+        if is_held && status.is_terminal() {
+            incidents::job_died(tx, *job).await?;
+            dependencies::parents_changed(tx, &[*job]).await?;
+        }
+        Ok(is_held)
+    }
+}

@@ -1,0 +1,100 @@
+//! Expiry: pending → cancelled, for jobs that have missed their start deadline.
+//!
+//! A job has a deadline of its own (`start_by`), or its type has one that counts from when the job was due.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::dependencies;
+use crate::ops::indexes::from_index;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{AttemptWrite, Expired, JobRef, JobType, Lease, Priority};
+
+const BY_OWN_DEADLINE: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__start_by"}
+    WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND start_by < $now ORDER BY start_by LIMIT $1"#
+);
+
+macro_rules! by_type {
+    ($index:ident, $rest:literal) => {
+        concat!(
+            "SELECT seq",
+            from_index!($index),
+            "AND type = $1 AND scheduled_at < $2 AND status = 'pending' AND started_at IS NULL AND start_by IS NULL ",
+            $rest,
+            " LIMIT $3"
+        )
+    };
+}
+
+const NEXT_PRIORITY: Sql =
+    sql!("SELECT priority", from_index!(claim), "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1");
+
+const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
+
+/// The index has the groups before the time, so this reads the entries of the whole type.
+const GROUPED: Sql = sql!(by_type!(grouped, ""));
+
+const PARKED: Sql = sql!(by_type!(parked, ""));
+
+/// Checks again, because the job may have changed since it was found. A claim that has locked it keeps it.
+const EXPIRE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = $2
+    WHERE seq IN (SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND status = 'pending' AND started_at IS NULL
+                  {postgres: FOR NO KEY UPDATE SKIP LOCKED})
+    RETURNING seq, id, type"#
+);
+
+const EXPIRE_CLAIMED: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = $4, lease_until = NULL, worker = NULL, started_at = NULL
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+/// Returns up to `limit` jobs that have missed their deadline. `start_within` has the deadlines of types.
+pub(crate) async fn overdue(
+    tx: &dyn Tx,
+    start_within: &BTreeMap<JobType, Duration>,
+    limit: usize,
+) -> Result<Vec<JobRef>> {
+    let read = |row: &dyn Row| row.get::<JobRef>("seq");
+    let mut found = tx.all(BY_OWN_DEADLINE, &[&limit], read).await?;
+    for (job_type, within) in start_within {
+        let (due_before, mut priority) = (tx.now().before(*within), i64::from(Priority::MAX) + 1);
+        while found.len() < limit
+            && let Some(next) = tx.first(NEXT_PRIORITY, &[job_type, &priority], |row| row.get("priority")).await?
+        {
+            priority = next;
+            found.extend(tx.all(OF_PRIORITY, &[job_type, &due_before, &(limit - found.len()), &priority], read).await?);
+        }
+        for sql in [GROUPED, PARKED] {
+            found.extend(tx.all(sql, &[job_type, &due_before, &(limit - found.len())], read).await?);
+        }
+    }
+    Ok(found)
+}
+
+pub(crate) async fn expire(
+    tx: &dyn Tx,
+    start_within: &BTreeMap<JobType, Duration>,
+    limit: usize,
+) -> Result<Vec<Expired>> {
+    let read =
+        |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, Expired { id: row.get("id")?, job_type: row.get("type")? }));
+    let overdue = overdue(tx, start_within, limit).await?;
+    let (jobs, expired): (Vec<JobRef>, _) =
+        tx.all(EXPIRE, &[&overdue, &Expired::ERROR], read).await?.into_iter().unzip();
+    dependencies::parents_changed(tx, &jobs).await?;
+    Ok(expired)
+}
+
+/// running → cancelled, for a guest that has not started.
+pub(crate) async fn claimed(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<AttemptWrite> {
+    if tx.execute(EXPIRE_CLAIMED, &[job, token, worker, &Expired::ERROR]).await? == 0 {
+        return Ok(AttemptWrite::LeaseLost);
+    }
+    dependencies::parents_changed(tx, &[*job]).await?;
+    Ok(AttemptWrite::Done)
+}

@@ -1,0 +1,69 @@
+//! What a heartbeat writes about running attempts: longer leases, log lines and progress.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use super::logs;
+use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::{JobRef, Lease, Progress, StaleLease, Status};
+
+/// Renews a lease even after it has expired, as long as no daemon has rescued the job.
+const RENEW: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET lease_until = $4
+    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
+);
+
+const LATEST: Sql = sql!(r#"SELECT seq, lease, worker, status FROM "jobs" WHERE seq = ANY ($1)"#);
+
+const ATTEMPTS: Sql = sql!(
+    r#"
+    SELECT attempts, status FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 {postgres: FOR NO KEY UPDATE}"#
+);
+
+const PROGRESS: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET progress_percent = $4, progress_message = $5
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
+);
+
+/// Extends leases, and returns those that are no longer valid.
+pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Result<Vec<StaleLease>> {
+    // All daemons lock rows in the same order.
+    let mut sorted: Vec<&Lease> = leases.iter().collect();
+    sorted.sort_unstable_by_key(|lease| lease.job);
+    let (jobs, tokens) = (column(&sorted, |lease| lease.job), column(&sorted, |lease| lease.token));
+    let workers = column(&sorted, |lease| &lease.worker);
+    let renewed = tx.execute(RENEW, &[&jobs, &tokens, &workers, &tx.now().after(hold)]).await?;
+    if renewed == leases.len() { Ok(Vec::new()) } else { stale(tx, leases).await }
+}
+
+/// Returns the leases that are no longer valid.
+pub(crate) async fn stale(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<StaleLease>> {
+    type Fence = (JobRef, i64, Option<String>);
+    let read = |row: &dyn Row| Ok(((row.get("seq")?, row.get("lease")?, row.get("worker")?), row.get("status")?));
+    let latest: HashMap<Fence, Status> =
+        tx.all(LATEST, &[&column(leases, |lease| lease.job)], read).await?.into_iter().collect();
+    let if_stale = |lease: &Lease| {
+        let status = latest.get(&(lease.job, lease.token, Some(lease.worker.to_string()))).copied();
+        let cancelled = status == Some(Status::Cancelled);
+        (status != Some(Status::Running)).then(|| StaleLease { lease: lease.clone(), cancelled })
+    };
+    Ok(leases.iter().filter_map(if_stale).collect())
+}
+
+/// Skips entries whose lease is stale. The log of a cancelled job continues until its guest has ended.
+pub(crate) async fn save_progress(tx: &dyn Tx, entries: &[Progress]) -> Result<()> {
+    for Progress { lease, lines, progress } in entries {
+        let Lease { job, token, worker } = lease;
+        let read = |row: &dyn Row| Ok((row.get::<u32>("attempts")?, row.get("status")?));
+        let found = tx.first(ATTEMPTS, &[job, token, worker], read).await?;
+        let Some((attempts, Status::Running | Status::Cancelled)) = found else { continue };
+        logs::append(tx, lease, attempts.saturating_add(1), lines).await?;
+        if let Some((percent, message)) = progress {
+            tx.execute(PROGRESS, &[job, token, worker, percent, &AnyText(message)]).await?;
+        }
+    }
+    Ok(())
+}

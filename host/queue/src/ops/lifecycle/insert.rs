@@ -1,0 +1,59 @@
+//! Inserts the rows of new jobs.
+
+use crate::NewJob;
+use crate::sql::{Result, Sql, Tx, column, sql};
+
+macro_rules! insert {
+    ($on_conflict:literal) => {
+        concat!(
+            r#"
+            INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,
+                tags, start_by, unique_until, traceparent, exclusive_schedule, created_at {sqlite: , deferred})
+            {sqlite: VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $now, $7 > $now)}
+            {postgres: SELECT *, $now FROM unnest($1::text[], $2::text[], $3::json[], $4::bigint[], $5::bigint[],
+                $6::bigint[], $7::timestamptz[], $8::text[], $9::text[], $10::jsonb[], $11::timestamptz[],
+                $12::timestamptz[], $13::text[], $14::text[])} "#,
+            $on_conflict
+        )
+    };
+}
+
+const INSERT: Sql = sql!(insert!(""));
+
+const INSERT_UNLESS_HELD: Sql = sql!(insert!(
+    "ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"
+));
+
+/// Inserts jobs that have no unique key, in order.
+pub(super) async fn all(tx: &dyn Tx, jobs: &[&NewJob]) -> Result<()> {
+    if jobs.is_empty() { Ok(()) } else { run(tx, INSERT, jobs).await.map(drop) }
+}
+
+/// Returns `false` if an unfinished job holds the key.
+pub(super) async fn unless_held(tx: &dyn Tx, job: &NewJob) -> Result<bool> {
+    Ok(run(tx, INSERT_UNLESS_HELD, &[job]).await? > 0)
+}
+
+async fn run(tx: &dyn Tx, sql: Sql, jobs: &[&NewJob]) -> Result<usize> {
+    let now = tx.now();
+    tx.execute(
+        sql,
+        &[
+            &column(jobs, |job| &job.id),
+            &column(jobs, |job| &job.job_type),
+            &column(jobs, |job| &job.payload),
+            &column(jobs, |job| job.priority),
+            &column(jobs, |job| job.max_attempts),
+            &column(jobs, |job| job.timeout_millis()),
+            &column(jobs, |job| job.due.instant(now)),
+            &column(jobs, |job| &job.key),
+            &column(jobs, |job| &job.group),
+            &column(jobs, |job| job.tags.to_json()),
+            &column(jobs, |job| job.start_by(job.due.instant(now), now)),
+            &column(jobs, |job| job.unique_until(now)),
+            &column(jobs, |job| &job.trace_parent),
+            &column(jobs, |job| &job.exclusive_schedule),
+        ],
+    )
+    .await
+}

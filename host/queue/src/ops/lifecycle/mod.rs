@@ -1,0 +1,20 @@
+//! The SQL that moves a job between states and records its history.
+
+pub(crate) mod attempts;
+pub(crate) mod cancel;
+pub(crate) mod changes;
+pub(crate) mod dependencies;
+pub(crate) mod edit;
+pub(crate) mod end_attempt;
+pub(crate) mod enqueue;
+pub(crate) mod expire;
+pub(crate) mod heartbeat;
+pub(crate) mod holders;
+mod insert;
+pub(crate) mod lease_state;
+pub(crate) mod logs;
+pub(crate) mod replace;
+pub(crate) mod rescue;
+pub(crate) mod retry;
+pub(crate) mod steps;
+mod target;

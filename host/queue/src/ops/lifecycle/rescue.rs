@@ -1,0 +1,232 @@
+//! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest is
+//! known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
+//!
+//! [`Evidence::gather`] reads the table and the worker files without a write lock. [`rescue`] then writes.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+use super::attempts::{self, Interrupted};
+use super::end_attempt::{self, FailedAttempt};
+use crate::liveness::worker_file::Notes;
+use crate::liveness::workers::{StoppedWorker, Workers};
+use crate::ops::fleet::daemons;
+use crate::ops::indexes::from_index;
+use crate::policy::crash::Lost;
+use crate::policy::retry::LossCause;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{AttemptWrite, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+
+/// There are only as many running jobs as the daemons have slots and have claimed ahead, so these read them all.
+macro_rules! running {
+    ($($condition:expr),+) => {
+        concat!(
+            "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+            from_index!(running),
+            $($condition),+
+        )
+    };
+}
+
+/// No daemon grants a lease that ends after `$2`: the clock was ahead then, and has been set back.
+macro_rules! expired {
+    ($lock:literal) => {
+        running!(
+            "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2) ",
+            oldest_first!(),
+            " LIMIT $3 ",
+            $lock
+        )
+    };
+}
+
+macro_rules! oldest_first {
+    () => {
+        "ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq"
+    };
+}
+
+const EXPIRED: Sql = sql!(expired!(""));
+
+/// Rows that another transaction has locked are left for the next rescue.
+const LOCK_EXPIRED: Sql = sql!(expired!("{postgres: FOR NO KEY UPDATE SKIP LOCKED}"));
+
+const LOCK_OF_WORKER: Sql =
+    sql!(running!("AND worker = $1 ", oldest_first!(), " LIMIT $2 {postgres: FOR NO KEY UPDATE SKIP LOCKED}"));
+
+const HOLDS_JOBS: Sql = sql!("SELECT 1", from_index!(running), "AND worker = $1 LIMIT 1");
+
+/// Which leases count as expired.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Expiry {
+    /// Those that ended by this time.
+    pub(crate) horizon: Timestamp,
+    /// Those that end more than this from now.
+    pub(crate) max_lease: Duration,
+}
+
+/// What the worker files prove.
+#[derive(Debug)]
+pub(crate) struct Evidence {
+    expiry: Option<Expiry>,
+    /// The stopped workers that have left something behind, and whether they are known to be dead.
+    stopped: BTreeMap<String, bool>,
+    /// The attempts that each worker has started.
+    notes: HashMap<String, Notes>,
+}
+
+impl Evidence {
+    /// Returns `None` if there is nothing to rescue. The locks of `stopped` must have been taken before the transaction
+    /// began, so that it sees a dead worker's last write.
+    pub(crate) async fn gather(
+        tx: &dyn Tx,
+        workers: &Workers,
+        stopped: &[StoppedWorker],
+        expiry: Option<Expiry>,
+        limit: usize,
+    ) -> Result<Option<Self>> {
+        let mut evidence = Self { expiry, stopped: BTreeMap::new(), notes: HashMap::new() };
+        for worker in stopped {
+            match leftover(tx, worker.name(), worker.is_dead).await? {
+                Leftover::Nothing => worker.remove_file(),
+                Leftover::Unknown => {}
+                Leftover::Announcement | Leftover::Jobs => evidence.add(worker),
+            }
+        }
+        let expired = evidence.expired(tx, EXPIRED, limit).await?;
+        for worker in expired.iter().filter_map(|lost| lost.worker.as_ref()) {
+            if !evidence.notes.contains_key(worker) {
+                evidence.notes.extend(workers.notes_of(worker).map(|notes| (worker.clone(), notes)));
+            }
+        }
+        Ok((!expired.is_empty() || !evidence.stopped.is_empty()).then_some(evidence))
+    }
+
+    /// Skips a dead worker whose notes can't be read now.
+    fn add(&mut self, worker: &StoppedWorker) {
+        if worker.is_dead {
+            match worker.notes() {
+                Ok(notes) => _ = self.notes.insert(worker.name().to_owned(), notes),
+                Err(error) => {
+                    return tracing::warn!("cannot read what the dead worker `{}` had started: {error}", worker.name());
+                }
+            }
+        }
+        self.stopped.insert(worker.name().to_owned(), worker.is_dead);
+    }
+
+    async fn expired(&self, tx: &dyn Tx, sql: Sql, limit: usize) -> Result<Vec<Lost>> {
+        let Some(Expiry { horizon, max_lease }) = self.expiry else { return Ok(Vec::new()) };
+        tx.all(sql, &[&horizon, &tx.now().after(max_lease), &limit], read).await
+    }
+}
+
+/// What a rescue did.
+#[derive(Debug, Default)]
+pub(crate) struct Rescue {
+    pub(crate) rescued: Vec<Rescued>,
+    /// The stopped workers that have nothing left to rescue.
+    pub(crate) finished: BTreeSet<String>,
+}
+
+/// Ends up to `limit` attempts: first those whose lease has expired, then those of dead workers.
+pub(crate) async fn rescue(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, limit: usize) -> Result<Rescue> {
+    let mut rescue = Rescue::default();
+    for lost in evidence.expired(tx, LOCK_EXPIRED, limit).await? {
+        rescue.rescued.extend(end(tx, policies, evidence, lost).await?);
+    }
+    for (worker, &is_dead) in &evidence.stopped {
+        if is_dead {
+            for lost in tx.all(LOCK_OF_WORKER, &[worker, &(limit - rescue.rescued.len())], read).await? {
+                rescue.rescued.extend(end(tx, policies, evidence, lost).await?);
+            }
+        }
+        if matches!(leftover(tx, worker, is_dead).await?, Leftover::Nothing | Leftover::Announcement) {
+            daemons::retire(tx, worker).await?;
+            rescue.finished.insert(worker.clone());
+        }
+    }
+    Ok(rescue)
+}
+
+/// Returns whether a running job is leased to this worker.
+pub(crate) async fn holds_jobs(tx: &dyn Tx, worker: &str) -> Result<bool> {
+    tx.exists(HOLDS_JOBS, &[&worker]).await
+}
+
+/// What a stopped worker has left behind.
+enum Leftover {
+    Nothing,
+    /// Only its row in the daemons table.
+    Announcement,
+    Jobs,
+    /// Its file is from another boot, so it may be alive under another kernel. Its jobs wait for their leases to expire.
+    Unknown,
+}
+
+async fn leftover(tx: &dyn Tx, worker: &str, is_dead: bool) -> Result<Leftover> {
+    let holds_jobs = holds_jobs(tx, worker).await?;
+    let silent_for = daemons::seen_at(tx, worker).await?.map(|seen_at| tx.now().since(seen_at));
+    let may_live = !is_dead && (holds_jobs || silent_for.is_some_and(|silent_for| silent_for < Daemon::SILENT));
+    Ok(match silent_for {
+        _ if may_live => Leftover::Unknown,
+        _ if holds_jobs => Leftover::Jobs,
+        Some(_) => Leftover::Announcement,
+        None => Leftover::Nothing,
+    })
+}
+
+async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: Lost) -> Result<Option<Rescued>> {
+    let worker = lost.worker.as_deref().unwrap_or_default();
+    let notes = evidence.notes.get(worker);
+    if notes.is_some_and(|notes| !notes.has((lost.job.seq(), lost.token))) {
+        end_attempt::unclaim(tx, &[Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) }])
+            .await?;
+        return Ok(Some(lost.rescued(Status::Pending, None)));
+    }
+    if let Some(verdict) = notes.and_then(|notes| notes.crash?.verdict(&lost, policies, tx.now())) {
+        let is_ended = end_attempt::crashed(tx, &verdict).await? == AttemptWrite::Done;
+        return Ok(is_ended.then(|| lost.rescued(verdict.status(), Some(verdict.error))));
+    }
+    let is_dead = evidence.stopped.get(worker) == Some(&true);
+    let cause = if is_dead { LossCause::WorkerDied } else { LossCause::LeaseExpired };
+    Ok(fail(tx, policies, &lost, cause).await?.map(|status| lost.rescued(status, None)))
+}
+
+async fn fail(tx: &dyn Tx, policies: &RetryPolicies, lost: &Lost, cause: LossCause) -> Result<Option<Status>> {
+    let Lost { job, token, ref job_type, attempts, max_attempts, started_at, .. } = *lost;
+    let (policy, attempt, error) =
+        (policies.of(job_type), attempts.saturating_add(1), cause.error(lost.worker.as_deref()));
+    let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
+    let next =
+        policy.after_failure(Outcome::Lost, Tries { attempt, max_attempts, earlier: &earlier }, None, fastrand::f64());
+    let failed = FailedAttempt {
+        job,
+        token,
+        worker: None,
+        attempt,
+        started_at: started_at.unwrap_or(tx.now()),
+        error: &error,
+        next,
+    };
+    if !failed.update_job(tx).await? {
+        return Ok(None);
+    }
+    Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Lost, Some(&error)).await?;
+    Ok(Some(next.status()))
+}
+
+fn read(row: &dyn Row) -> Result<Lost> {
+    Ok(Lost {
+        job: row.get("seq")?,
+        token: row.get("lease")?,
+        id: row.get("id")?,
+        job_type: row.get("type")?,
+        worker: row.get("worker")?,
+        attempts: row.get("attempts")?,
+        max_attempts: row.get("max_attempts")?,
+        started_at: row.get("started_at")?,
+        scheduled_at: row.get("scheduled_at")?,
+        crashes: row.get("crashes")?,
+    })
+}

@@ -1,0 +1,59 @@
+//! Manual retry: failed, dead, cancelled → pending.
+
+use super::target::Target;
+use super::{changes, dependencies, holders, steps};
+use crate::model::manual_change::retry_detail;
+use crate::sql::{Result, Sql, Tx, sql};
+use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
+
+const RETRY: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'pending', scheduled_at = $now, max_attempts = $2, completed_at = NULL, start_by = NULL
+        {sqlite: , deferred = 0}
+    WHERE seq = $1"#
+);
+
+pub(crate) async fn one(tx: &dyn Tx, id: &Id, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
+    retry(tx, Target::by_id(tx, id).await?, policies, steps).await
+}
+
+pub(crate) async fn many(
+    tx: &dyn Tx,
+    jobs: &[JobRef],
+    from: &[Status],
+    policies: &RetryPolicies,
+    steps: &DropSteps,
+) -> Result<BulkResult> {
+    let mut result = BulkResult::default();
+    for &job in jobs {
+        match retry(tx, Target::selected(tx, job, from).await?, policies, steps).await? {
+            Retried::From(_) => result.moved += 1,
+            Retried::KeyTaken(_) => result.key_taken += 1,
+            Retried::NoStep(_) => result.no_step += 1,
+            Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
+        }
+    }
+    Ok(result)
+}
+
+async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
+    let Some(Target { job, job_type, status, attempts, max_attempts, .. }) = target else {
+        return Ok(Retried::NotFound);
+    };
+    if status.after(Event::Retry).is_none() {
+        return Ok(Retried::Forbidden(status));
+    }
+    if status.is_terminal()
+        && let Some(holder) = holders::rival(tx, job).await?
+    {
+        return Ok(Retried::KeyTaken(holder));
+    }
+    if let Some(names) = steps::drop_for_retry(tx, job, steps).await? {
+        return Ok(Retried::NoStep(names));
+    }
+    tx.execute(RETRY, &[&job, &policies.of(&job_type).limit_for_retry(attempts, max_attempts)]).await?;
+    dependencies::wait_again(tx, job).await?;
+    dependencies::parents_changed(tx, &[job]).await?;
+    changes::add(tx, job, "retried", &retry_detail(status, steps)).await?;
+    Ok(Retried::From(status))
+}

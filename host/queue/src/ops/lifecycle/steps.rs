@@ -1,0 +1,148 @@
+//! Steps: results that outlive their attempt. The `has_steps` column saves the lookup for jobs without any.
+
+use super::heartbeat;
+use crate::sql::{AnyText, Blob, Result, Row, Sql, Tx, column, sql};
+use crate::{DropSteps, Id, JobRef, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};
+
+const FENCE: Sql = sql!(r#"SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#);
+
+/// The same for a write, which must commit before the lease can end.
+const LOCKED_FENCE: Sql = sql!(
+    r#"
+    SELECT has_steps FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'
+    {postgres: FOR NO KEY UPDATE}"#
+);
+
+const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
+
+/// Leaves a finished step alone. An attempt that repeats the call, unsure whether it was committed, counts once.
+const BEGIN: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
+    VALUES ($1, $2, $3, 1, $4, $5, $now, $6)
+    ON CONFLICT (seq, name) DO UPDATE
+    SET begun = step.begun + CAST(step.lease <> $5 AS integer), attempt = $4, lease = $5, begun_at = $now, digest = $6
+    WHERE step.value IS NULL"#
+);
+
+/// The first value stays.
+const FINISH: Sql =
+    sql!(r#"UPDATE "jobs__steps" SET value = $3, finished_at = $now WHERE seq = $1 AND name = $2 AND value IS NULL"#);
+
+const EXISTS: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
+
+const FORGET: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
+
+const DELETE: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1"#);
+
+/// A step and those that were first begun after it.
+const DELETE_FROM: Sql = sql!(
+    r#"
+    DELETE FROM "jobs__steps" WHERE seq = $1 AND position >= (SELECT position FROM "jobs__steps" WHERE seq = $1 AND name = $2)"#
+);
+
+const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = $1"#);
+
+const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
+
+const OF_JOB: Sql = sql!(
+    r#"
+    SELECT position, name, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size
+    FROM "jobs__steps" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1)"#
+);
+
+pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
+    let Lease { job, token, worker } = &step.lease;
+    match tx.first(LOCKED_FENCE, &[job, token, worker], |row| row.get("has_steps")).await? {
+        None => return Ok(StepWrite::LeaseLost),
+        Some(true) => {}
+        Some(false) => {
+            // Another program may have overwritten the row of a job that had steps.
+            tx.execute(DELETE, &[job]).await?;
+            tx.execute(MARK, &[job, &true]).await?;
+        }
+    }
+    tx.execute(BEGIN, &[job, &AnyText(&step.name), &step.position, &step.attempt, token, &step.digest]).await?;
+    Ok(StepWrite::Done)
+}
+
+/// Stores the value of a step and extends the lease.
+pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> {
+    if !heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?.is_empty() {
+        return Ok(StepWrite::LeaseLost);
+    }
+    let (job, name) = (step.lease.job, AnyText(&step.name));
+    let is_stored =
+        tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? > 0 || tx.exists(EXISTS, &[&job, &name]).await?;
+    Ok(if is_stored { StepWrite::Done } else { StepWrite::NotBegun })
+}
+
+/// Deletes steps of a running job.
+pub(crate) async fn forget(tx: &dyn Tx, Lease { job, token, worker }: &Lease, names: &[String]) -> Result<StepWrite> {
+    if !tx.exists(LOCKED_FENCE, &[job, token, worker]).await? {
+        return Ok(StepWrite::LeaseLost);
+    }
+    tx.execute(FORGET, &[job, &column(names, |name| AnyText(name))]).await?;
+    Ok(StepWrite::Done)
+}
+
+pub(super) async fn delete_all(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    tx.execute(DELETE, &[&job]).await?;
+    tx.execute(MARK, &[&job, &false]).await.map(drop)
+}
+
+/// Deletes the steps that a manual retry drops. If the job has no step of the given name, returns those that it has.
+pub(super) async fn drop_for_retry(tx: &dyn Tx, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
+    match steps {
+        DropSteps::None => {}
+        DropSteps::All => delete_all(tx, job).await?,
+        DropSteps::From(first) => {
+            if tx.execute(DELETE_FROM, &[&job, &AnyText(first)]).await? == 0 {
+                return Ok(Some(in_order(tx.all(NAMES, &[&job], |row| Ok((row.get("position")?, name(row)?))).await?)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the steps of a running job, or `None` if the lease is stale.
+pub(crate) async fn load(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<Option<Vec<StoredStep>>> {
+    if !tx.exists(FENCE, &[job, token, worker]).await? {
+        return Ok(None);
+    }
+    let read = |row: &dyn Row| {
+        let (position, begun) = (row.get("position")?, row.get("begun")?);
+        Ok((
+            position,
+            StoredStep { name: name(row)?, position, begun, digest: row.get("digest")?, value: row.get("value")? },
+        ))
+    };
+    Ok(Some(in_order(tx.all(LOAD, &[job], read).await?)))
+}
+
+pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
+    let read = |row: &dyn Row| {
+        let record = StepRecord {
+            name: name(row)?,
+            begun: row.get("begun")?,
+            attempt: row.get("attempt")?,
+            lease: row.get("lease")?,
+            begun_at: row.get("begun_at")?,
+            finished_at: row.get("finished_at")?,
+            digest: row.get("digest")?,
+            size: row.get("size")?,
+        };
+        Ok((row.get("position")?, record))
+    };
+    Ok(in_order(tx.all(OF_JOB, &[id], read).await?))
+}
+
+/// Sorts by position here, because the database would copy the values to sort them.
+fn in_order<T>(mut steps: Vec<(u32, T)>) -> Vec<T> {
+    steps.sort_by_key(|(position, _)| *position);
+    steps.into_iter().map(|(_, step)| step).collect()
+}
+
+fn name(row: &dyn Row) -> Result<String> {
+    Ok(row.any_text("name")?.unwrap_or_default())
+}

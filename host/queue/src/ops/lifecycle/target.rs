@@ -1,0 +1,51 @@
+//! The job that a manual change is about, locked until the transaction ends.
+
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Id, JobRef, Status, Timestamp};
+
+macro_rules! find {
+    ($condition:literal) => {
+        concat!(
+            r#"SELECT seq, type, status, lease, attempts, max_attempts, started_at FROM "jobs" WHERE "#,
+            $condition,
+            " {postgres: FOR NO KEY UPDATE}"
+        )
+    };
+}
+
+const BY_ID: Sql = sql!(find!("id = $1"));
+
+const BY_SEQ: Sql = sql!(find!("seq = $1"));
+
+pub(crate) struct Target {
+    pub(crate) job: JobRef,
+    pub(crate) job_type: String,
+    pub(crate) status: Status,
+    pub(crate) token: i64,
+    pub(crate) attempts: u32,
+    pub(crate) max_attempts: Option<u32>,
+    pub(crate) started_at: Option<Timestamp>,
+}
+
+impl Target {
+    pub(crate) async fn by_id(tx: &dyn Tx, id: &Id) -> Result<Option<Self>> {
+        tx.first(BY_ID, &[id], Self::read).await
+    }
+
+    /// Returns `None` if the job has been deleted, or has left `states`, since a bulk operation selected it.
+    pub(crate) async fn selected(tx: &dyn Tx, job: JobRef, states: &[Status]) -> Result<Option<Self>> {
+        Ok(tx.first(BY_SEQ, &[&job], Self::read).await?.filter(|target| states.contains(&target.status)))
+    }
+
+    fn read(row: &dyn Row) -> Result<Self> {
+        Ok(Self {
+            job: row.get("seq")?,
+            job_type: row.get("type")?,
+            status: row.get("status")?,
+            token: row.get("lease")?,
+            attempts: row.get("attempts")?,
+            max_attempts: row.get("max_attempts")?,
+            started_at: row.get("started_at")?,
+        })
+    }
+}

@@ -1,0 +1,25 @@
+//! PostgreSQL's advisory locks. Each is held until the transaction ends. SQLite needs none, because it has one writer.
+
+use crate::sql::{Sql, sql};
+
+/// Serializes updates of children after their parents have changed.
+pub(crate) const DEPENDENCIES: Sql =
+    sql!("{postgres: SELECT pg_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
+
+/// Serializes claims that count against limits or serve groups.
+pub(crate) const LIMITS: Sql =
+    sql!("{postgres: SELECT pg_advisory_xact_lock(1785684596, hashtext('{schema}.{jobs}'))}");
+
+/// Makes incidents commit in the order of their numbers, so that no watermark passes one that is still invisible.
+pub(crate) const INCIDENTS: Sql = sql!(
+    r#"
+    {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#
+);
+
+/// The first half of the key of the lock that a daemon's session holds for as long as it lives.
+macro_rules! session_lock_class {
+    () => {
+        "1785684598"
+    };
+}
+pub(crate) use session_lock_class;

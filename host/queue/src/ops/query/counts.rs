@@ -1,0 +1,80 @@
+//! Counts jobs by type and status, from indexes. The backends count completed jobs, of which there may be millions.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::liveness::started::StartNotes;
+use crate::ops::indexes::{from_index, of_waiting};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Counts, Overview, Status, Timestamp, TypeOverview};
+
+const DUE: [Sql; 3] = of_waiting!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
+
+const HAS_RUNNING: Sql = sql!("SELECT 1", from_index!(running), "LIMIT 1");
+
+const WAITING: [Sql; 3] = of_waiting!(
+    "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending, count(*) FILTER (WHERE status = 'failed') AS failed,
+         min(scheduled_at) FILTER (WHERE scheduled_at <= $now) AS oldest_due",
+    "GROUP BY type"
+);
+
+const LEASED: Sql = sql!("SELECT type, worker, seq, lease, scheduled_at", from_index!(running));
+
+const DEAD: Sql = sql!(
+    r#"SELECT type, count(*) AS count FROM "jobs" {sqlite: INDEXED BY "jobs__dead"} WHERE status = 'dead' GROUP BY type"#
+);
+
+const CANCELLED: Sql = sql!("SELECT count(*) AS count", from_index!(done), "AND status = 'cancelled'");
+
+pub(crate) async fn due_within(tx: &dyn Tx, within: Duration) -> Result<u64> {
+    let mut sum = 0;
+    for sql in DUE {
+        sum += tx.first(sql, &[&tx.now().after(within)], |row| row.get::<u64>("count")).await?.unwrap_or(0);
+    }
+    Ok(sum)
+}
+
+pub(crate) async fn has_running(tx: &dyn Tx) -> Result<bool> {
+    tx.exists(HAS_RUNNING, &[]).await
+}
+
+/// With `notes`, a leased job that is known not to have started counts as pending.
+pub(crate) async fn overview(tx: &dyn Tx, notes: Option<&StartNotes<'_>>, completed: u64) -> Result<Overview> {
+    let types = backlog(tx, notes).await?;
+    let sum = |status| types.iter().filter_map(|found| found.counts.get(&status)).sum();
+    let by_type = [Status::Pending, Status::Running, Status::Failed, Status::Dead].map(|status| (status, sum(status)));
+    let cancelled = tx.first(CANCELLED, &[], |row| row.get("count")).await?.unwrap_or(0);
+    let mut counts: Counts =
+        by_type.into_iter().chain([(Status::Completed, completed), (Status::Cancelled, cancelled)]).collect();
+    counts.retain(|_, count| *count > 0);
+    Ok(Overview { counts, types })
+}
+
+pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Result<Vec<TypeOverview>> {
+    let mut types = BTreeMap::<String, TypeOverview>::new();
+    let mut add = |row: &dyn Row, status: Status, count: u64, due: Option<Timestamp>| {
+        let entry = types.entry(row.get("type")?).or_default();
+        if count > 0 {
+            *entry.counts.entry(status).or_default() += count;
+        }
+        entry.oldest_due = entry.oldest_due.into_iter().chain(due).min();
+        Ok(())
+    };
+    for sql in WAITING {
+        let mut waiting = |row: &dyn Row| {
+            add(row, Status::Pending, row.get("pending")?, row.get("oldest_due")?)?;
+            add(row, Status::Failed, row.get("failed")?, None)
+        };
+        tx.run(sql, &[], Some(&mut waiting)).await?;
+    }
+    tx.run(DEAD, &[], Some(&mut |row| add(row, Status::Dead, row.get("count")?, None))).await?;
+    let mut leased = |row: &dyn Row| {
+        let (worker, attempt) = (row.get::<Option<String>>("worker")?, (row.get("seq")?, row.get("lease")?));
+        match notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
+            true => add(row, Status::Pending, 1, row.get("scheduled_at")?),
+            false => add(row, Status::Running, 1, None),
+        }
+    };
+    tx.run(LEASED, &[], Some(&mut leased)).await?;
+    Ok(types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect())
+}

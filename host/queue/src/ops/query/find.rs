@@ -1,0 +1,26 @@
+//! Finds one job by its id.
+
+use super::job_row::{self, select_job};
+use crate::sql::{Result, Sql, Tx, sql};
+use crate::{Id, Job, Resolved};
+
+const BY_ID: Sql = sql!(select_job!(whole), "WHERE id = $1");
+
+const BY_PREFIX: Sql = sql!(r#"SELECT id FROM "jobs" WHERE id >= $1 AND id < $2 ORDER BY id LIMIT $3"#);
+
+pub(crate) async fn find(tx: &dyn Tx, id: &Id) -> Result<Option<Job>> {
+    tx.first(BY_ID, &[id], job_row::read).await
+}
+
+/// Returns the job whose id is `id`, or begins with it.
+pub(crate) async fn resolve(tx: &dyn Tx, id: &Id) -> Result<Resolved> {
+    let candidates =
+        tx.all(BY_PREFIX, &[id, &format!("{id}{}", char::MAX), &Resolved::LISTED], |row| row.get("id")).await?;
+    if candidates.first() == Some(id) {
+        return Ok(Resolved::Job(id.clone()));
+    }
+    if id.as_str().chars().count() < Resolved::MIN_PREFIX {
+        return Ok(Resolved::NotFound);
+    }
+    Ok(Resolved::of_candidates(candidates))
+}

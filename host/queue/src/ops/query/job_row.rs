@@ -1,0 +1,67 @@
+//! Reads rows of the jobs table.
+
+use crate::sql::{Result, Row};
+use crate::{Job, Tags, TraceParent};
+
+/// Selects the columns that [`read`] needs. A summary leaves out the text that may be large.
+macro_rules! select_job {
+    (whole) => {
+        select_job!("payload, result, error")
+    };
+    (summary) => {
+        // On PostgreSQL, one character may be stored as two.
+        select_job!("'' AS payload, NULL AS result, substr(error, 1, 600) AS error")
+    };
+    ($large:literal) => {
+        concat!(
+            "SELECT seq, id, type, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
+             completed_at, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, \
+             group_key, tags, start_by, unique_until, traceparent, crashes, ",
+            $large,
+            r#" FROM "jobs" "#
+        )
+    };
+}
+pub(super) use select_job;
+
+pub(super) fn read(row: &dyn Row) -> Result<Job> {
+    let percent =
+        row.get::<Option<u32>>("progress_percent")?.map(|percent| u8::try_from(percent.min(100)).unwrap_or(100));
+    Ok(Job {
+        reference: row.get("seq")?,
+        id: row.get("id")?,
+        job_type: row.get("type")?,
+        payload: row.get("payload")?,
+        status: row.get("status")?,
+        priority: row.get("priority")?,
+        attempts: row.get("attempts")?,
+        crashes: row.get("crashes")?,
+        max_attempts: row.get("max_attempts")?,
+        timeout: row.get("timeout_ms")?,
+        scheduled_at: row.get("scheduled_at")?,
+        started_at: row.get("started_at")?,
+        completed_at: row.get("completed_at")?,
+        result: row.any_text("result")?,
+        error: row.any_text("error")?,
+        created_at: row.get("created_at")?,
+        key: row.get("unique_key")?,
+        group: row.get("group_key")?,
+        unique_until: row.get("unique_until")?,
+        tags: tags(row)?,
+        start_by: row.get("start_by")?,
+        trace_parent: trace_parent(row)?,
+        lease: row.get("lease")?,
+        lease_until: row.get("lease_until")?,
+        worker: row.get("worker")?,
+        progress: percent.zip(Some(row.any_text("progress_message")?.unwrap_or_default())),
+    })
+}
+
+pub(crate) fn tags(row: &dyn Row) -> Result<Tags> {
+    Ok(row.get::<Option<Tags>>("tags")?.unwrap_or_default())
+}
+
+/// An invalid value is no trace.
+pub(crate) fn trace_parent(row: &dyn Row) -> Result<Option<TraceParent>> {
+    Ok(row.get::<Option<String>>("traceparent")?.and_then(|text| TraceParent::parse(&text).ok()))
+}

@@ -1,0 +1,9 @@
+//! Finds, lists and counts jobs.
+
+pub(crate) mod counts;
+pub(crate) mod find;
+pub(crate) mod job_row;
+pub(crate) mod list;
+mod positions;
+mod search;
+pub(crate) mod select;

@@ -1,0 +1,128 @@
+//! Finds the next rows of a list, by status and type only.
+//!
+//! In order of insertion, the newest rows fill most pages, so those are scanned first. If they don't, the index of each
+//! status is used. Only a rare type without a status scans the whole table. In order of end, an index has the jobs in
+//! order. In order of schedule, the indexes of waiting jobs are sorted.
+
+use std::time::Duration;
+
+use crate::ops::indexes::{ByStatus, by_status, from_index};
+use crate::sql::{Params, Result, Row, Sql, Tx, sql};
+use crate::{Filter, JobTime, Order, Position, Status, Timestamp};
+
+const END: Sql = sql!(r#"SELECT coalesce(max(seq), 0) + 1 AS seq FROM "jobs""#);
+
+/// The rows that are scanned before an index is used: a few milliseconds.
+const NEWEST: i64 = 10_000;
+
+/// No status is part of another one's name.
+const INSERTED: Sql = sql!(
+    r#"
+    SELECT seq, NULL AS at FROM "jobs" {sqlite: NOT INDEXED}
+    WHERE seq >= $1 AND seq < $2 AND {sqlite: instr} {postgres: strpos} ($3, status) > 0 AND ($4::text IS NULL OR type = $4)
+    ORDER BY seq DESC LIMIT $5"#
+);
+
+/// The sums keep PostgreSQL from walking over the rows of other states in the order of their numbers.
+static INSERTED_BY_STATUS: ByStatus =
+    by_status!("SELECT seq, NULL AS at", "AND seq + 0 >= $3 AND seq + 0 < $4 ORDER BY seq + 0 DESC LIMIT $5");
+
+/// Rows are numbered in the order of their creation, give or take a clock change or a long transaction of this length.
+const DISORDER: Duration = Duration::from_secs(3600);
+
+const CREATED_FROM: Sql = sql!(r#"SELECT seq, created_at FROM "jobs" WHERE seq >= $1 ORDER BY seq LIMIT 1"#);
+
+static SCHEDULED: ByStatus = by_status!(
+    "SELECT seq, scheduled_at AS at",
+    "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5"
+);
+
+const ENDED: Sql = sql!(
+    "SELECT seq, completed_at AS at",
+    from_index!(done),
+    "AND status = $1 AND ($2::text IS NULL OR type = $2) AND (completed_at, seq) < ($3, $4) AND completed_at >= $5
+     ORDER BY completed_at DESC, seq DESC LIMIT $6"
+);
+
+const EARLIEST: Timestamp = Timestamp::from_millis(i64::MIN);
+
+/// Returns the next `filter.limit` rows by their stored status. A few of them may be shown with another one.
+pub(super) async fn next(tx: &dyn Tx, filter: &Filter) -> Result<Vec<Position>> {
+    let states: Vec<Status> = filter.stored_states().collect();
+    let mut found = match filter.order {
+        Order::Created => by_insertion(tx, filter, &states).await?,
+        Order::Ended => by_end(tx, filter, &states).await?,
+        Order::Scheduled => by_schedule(tx, filter, &states).await?,
+    };
+    found.sort_by(|one, other| one.cmp_in(other, filter.order));
+    found.truncate(filter.limit);
+    Ok(found)
+}
+
+async fn by_insertion(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<Position>> {
+    let Filter { job_type, limit, .. } = filter;
+    let (first, end) = rows_created(tx, filter).await?;
+    let end = filter.after.map_or(end, |after| end.min(after.job.seq()));
+    let from = end.saturating_sub(NEWEST).max(first);
+    let words = states.iter().map(|status| status.as_str()).collect::<Vec<_>>().join(" ");
+    let newest = read(tx, INSERTED, &[&from, &end, &words, job_type, limit]).await?;
+    if newest.len() >= *limit || from <= first.max(0) {
+        return Ok(newest);
+    }
+    if filter.states.is_empty() {
+        return read(tx, INSERTED, &[&first, &end, &words, job_type, limit]).await;
+    }
+    let mut found = Vec::new();
+    for (sql, status) in INSERTED_BY_STATUS.of(states) {
+        found.extend(read(tx, sql, &[&status, job_type, &first, &end, limit]).await?);
+    }
+    Ok(found)
+}
+
+/// Returns the half-open range of row numbers that may have been created in the filter's period.
+async fn rows_created(tx: &dyn Tx, filter: &Filter) -> Result<(i64, i64)> {
+    let end = tx.first(END, &[], |row| row.get("seq")).await?.unwrap_or(1);
+    if filter.by != JobTime::Created || filter.since.or(filter.until).is_none() {
+        return Ok((i64::MIN, end));
+    }
+    let first_from = async |time: Timestamp| {
+        let (mut low, mut high) = (0, end);
+        while low < high {
+            let middle = low + (high - low) / 2;
+            let read = |row: &dyn Row| Ok((row.get::<i64>("seq")?, row.get::<Timestamp>("created_at")?));
+            match tx.first(CREATED_FROM, &[&middle], read).await? {
+                Some((seq, created_at)) if created_at < time => low = seq + 1,
+                _ => high = middle,
+            }
+        }
+        Result::<i64>::Ok(low)
+    };
+    let (since, until) = filter.period(tx.now());
+    Ok((first_from(since.before(DISORDER)).await?, first_from(until.after(DISORDER)).await?))
+}
+
+async fn by_end(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<Position>> {
+    let period = matches!(filter.by, JobTime::Ended | JobTime::Latest).then(|| filter.period(tx.now()));
+    let (first, last) = period.unwrap_or((EARLIEST, Timestamp::from_millis(i64::MAX)));
+    let (at, before) = filter.after.map_or((last, i64::MAX), |after| (after.at.unwrap_or(first), after.job.seq()));
+    let mut found = Vec::new();
+    for status in states {
+        found.extend(read(tx, ENDED, &[status, &filter.job_type, &at, &before, &first, &filter.limit]).await?);
+    }
+    Ok(found)
+}
+
+async fn by_schedule(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<Position>> {
+    let (at, after) =
+        filter.after.map_or((EARLIEST, i64::MIN), |after| (after.at.unwrap_or(EARLIEST), after.job.seq()));
+    let mut found = Vec::new();
+    for (sql, status) in SCHEDULED.of(states) {
+        found.extend(read(tx, sql, &[&status, &filter.job_type, &at, &after, &filter.limit]).await?);
+    }
+    Ok(found)
+}
+
+/// Runs a query that returns `seq` and `at`.
+pub(super) async fn read(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<Vec<Position>> {
+    tx.all(sql, params, |row| Ok(Position { at: row.get("at")?, job: row.get("seq")? })).await
+}

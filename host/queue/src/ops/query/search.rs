@@ -1,0 +1,95 @@
+//! Filter conditions other than status and type. They are checked for each job, unless an index narrows the candidates.
+
+use std::collections::HashSet;
+
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
+use crate::{Filter, JobRef, JobTime, Position, Status, Timestamp};
+
+/// The most candidates that are looked up one by one. With more, jobs are read in the requested order.
+const MAX_CANDIDATES: usize = 10_000;
+
+/// Only the case of ASCII letters is ignored, which on PostgreSQL takes the collation.
+const MATCHING: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1)
+      AND ($2::text IS NULL OR unique_key = $2)
+      AND ($3::text IS NULL OR {sqlite: instr(lower(error), $3)} {postgres: strpos(lower(error COLLATE "C"), $3)} > 0)
+      AND ($4::jsonb IS NULL OR {postgres: tags @> $4} {sqlite: NOT EXISTS (
+              SELECT 1 FROM json_each($4) AS tag WHERE json_extract(job.tags, '$."' || tag.key || '"') IS NOT tag.value)})
+      AND ($5::text IS NULL OR EXISTS (
+              SELECT 1 FROM "jobs__attempts"
+              WHERE seq = job.seq AND {sqlite: hex(digest)} {postgres: encode(digest, 'hex')} LIKE $5 || '%'))
+      AND ($6::text IS NULL OR CASE $6 WHEN 'created' THEN created_at WHEN 'started' THEN started_at
+              WHEN 'ended' THEN completed_at ELSE coalesce(completed_at, created_at) END BETWEEN $7 AND $8)
+      AND ($9::text IS NULL OR group_key = $9)
+      AND ($10::text IS NULL OR substr(id, 1, length($10)) = $10)"#
+);
+
+const BY_ID: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id >= $1 AND id < $2 LIMIT $3"#);
+
+const BY_KEY: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
+    WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
+);
+
+const CANDIDATES: Sql = sql!(
+    r#"
+    SELECT seq, status, completed_at, scheduled_at FROM "jobs" WHERE seq = ANY ($1) AND ($2::text IS NULL OR type = $2)"#
+);
+
+/// Keeps those of `positions` whose jobs match the filter.
+pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mut Vec<Position>) -> Result<()> {
+    if !filter.compares_each() {
+        return Ok(());
+    }
+    let (first, last) = filter.period(tx.now());
+    let by = filter.since.or(filter.until).map(|_| match filter.by {
+        JobTime::Created => "created",
+        JobTime::Started => "started",
+        JobTime::Ended => "ended",
+        JobTime::Latest => "latest",
+    });
+    let error = filter.error.as_deref().map(str::to_ascii_lowercase);
+    let [key, error, group, id] =
+        [&filter.key, &error, &filter.group, &filter.id].map(|text| text.as_deref().map(AnyText));
+    let (jobs, digest) =
+        (column(positions, |position| position.job), filter.digest.as_ref().map(|digest| digest.as_str()));
+    let params: Params<'_> = &[&jobs, &key, &error, &filter.tags.to_json(), &digest, &by, &first, &last, &group, &id];
+    let matching: HashSet<JobRef> = tx.all(MATCHING, params, |row| row.get("seq")).await?.into_iter().collect();
+    positions.retain(|position| matching.contains(&position.job));
+    Ok(())
+}
+
+/// A job that may match a filter, with what orders it among others.
+pub(super) struct Candidate {
+    pub(super) job: JobRef,
+    pub(super) status: Status,
+    pub(super) completed_at: Option<Timestamp>,
+    pub(super) scheduled_at: Timestamp,
+}
+
+/// Returns the jobs of the filter's type that an index finds for its id, key or tags, unless there are too many.
+pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
+    let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
+    let read = |row: &dyn Row| {
+        let (completed_at, scheduled_at) = (row.get("completed_at")?, row.get("scheduled_at")?);
+        Ok(Candidate { job: row.get("seq")?, status: row.get("status")?, completed_at, scheduled_at })
+    };
+    tx.all(CANDIDATES, &[&jobs, &filter.job_type], read).await.map(Some)
+}
+
+async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>> {
+    let (read, limit) = (|row: &dyn Row| row.get("seq"), MAX_CANDIDATES + 1);
+    let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
+    if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {
+        return tx.all(BY_KEY, &[&AnyText(key)], read).await.map(Some);
+    }
+    if let Some(id) = &filter.id {
+        let found = tx.all(BY_ID, &[&AnyText(id), &AnyText(&format!("{id}{}", char::MAX)), &limit], read).await?;
+        if found.len() < limit {
+            return Ok(Some(found));
+        }
+    }
+    if filter.tags.is_empty() { Ok(None) } else { tx.tagged(&filter.tags, MAX_CANDIDATES).await }
+}

@@ -1,0 +1,59 @@
+//! Selects the jobs for a bulk operation, from one snapshot.
+
+use super::{positions, search};
+use crate::ops::indexes::{ByStatus, by_status};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{Filter, Id, JobRef, JobTime, Position, Selected, Status};
+
+/// The period is tested last: without one, SQLite needn't read the row.
+static EARLIEST: ByStatus = by_status!(
+    "SELECT seq, scheduled_at AS at",
+    "AND ($3::timestamptz IS NULL OR created_at BETWEEN $3 AND $4) ORDER BY scheduled_at, seq LIMIT $5",
+    finished: "SELECT seq, completed_at AS at",
+    "AND ($3::timestamptz IS NULL OR completed_at BETWEEN $3 AND $4) ORDER BY completed_at, seq LIMIT $5"
+);
+
+const IDS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE seq = ANY ($1)"#);
+
+/// The jobs that are compared with a filter at once.
+const CHUNK_SIZE: usize = 10_000;
+
+/// Returns the jobs that match a filter, by status. Within a status, those that finished or are due first come first.
+pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
+    let candidates = search::candidates(tx, filter).await?;
+    // The queries check this kind of period themselves.
+    let has_period = candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some();
+    let (first, last) = has_period.then(|| filter.period(tx.now())).unzip();
+    let rest = if has_period { Filter { since: None, until: None, ..filter.clone() } } else { filter.clone() };
+    let mut jobs = Vec::new();
+    for status in Status::ALL.into_iter().filter(|status| filter.states.is_empty() || filter.states.contains(status)) {
+        let mut found = Vec::new();
+        if let Some(candidates) = &candidates {
+            let of_status = candidates.iter().filter(|candidate| candidate.status == status);
+            found.extend(of_status.map(|it| Position { at: it.completed_at.or(Some(it.scheduled_at)), job: it.job }));
+        } else if jobs.len() < filter.limit {
+            let limit = if rest.compares_each() { usize::MAX } else { filter.limit - jobs.len() };
+            for (sql, status) in EARLIEST.of(&[status]) {
+                found.extend(positions::read(tx, sql, &[&status, &filter.job_type, &first, &last, &limit]).await?);
+            }
+        }
+        found.sort_by_key(|position| (position.at, position.job));
+        for chunk in found.chunks(CHUNK_SIZE) {
+            if jobs.len() < filter.limit {
+                let mut chunk = chunk.to_vec();
+                search::retain_matching(tx, &rest, &mut chunk).await?;
+                jobs.extend(chunk.iter().map(|position| position.job).take(filter.limit - jobs.len()));
+            }
+        }
+    }
+    with_first_ids(tx, jobs).await
+}
+
+/// Looks up the ids of the first few jobs.
+pub(crate) async fn with_first_ids(tx: &dyn Tx, jobs: Vec<JobRef>) -> Result<Selected> {
+    let first = &jobs[..jobs.len().min(Selected::FIRST)];
+    let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<Id>("id")?));
+    let mut ids = tx.all(IDS, &[&first], read).await?;
+    ids.sort_by_key(|(job, _)| first.iter().position(|listed| listed == job));
+    Ok(Selected { jobs, first: ids.into_iter().map(|(_, id)| id).collect() })
+}

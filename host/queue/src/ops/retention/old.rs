@@ -1,0 +1,56 @@
+//! Finds finished jobs that are past their retention.
+
+use crate::model::retention::PruneCursor;
+use crate::ops::indexes::from_index;
+use crate::ops::query::select;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{JobRef, Retention, Selected, Timestamp};
+
+macro_rules! old {
+    ($lock:literal) => {
+        concat!(
+            "SELECT completed_at, seq",
+            from_index!(done),
+            "AND status = $1 AND completed_at <= $2 AND (completed_at, seq) > ($3, $4) ORDER BY completed_at, seq LIMIT $5 ",
+            $lock
+        )
+    };
+}
+
+const OLD: Sql = sql!(old!(""));
+
+/// Several daemons may prune at once. Each skips the rows that another has locked.
+const LOCK_OLD: Sql = sql!(old!("{postgres: FOR UPDATE SKIP LOCKED}"));
+
+/// Locks and returns the next `limit` old jobs with the same status. At the end of a status, moves the cursor to the next.
+pub(crate) async fn next(tx: &dyn Tx, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
+    scan(tx, LOCK_OLD, cursor, limit).await
+}
+
+/// Returns all jobs that are old enough now.
+pub(crate) async fn prunable(tx: &dyn Tx, retention: Retention) -> Result<Selected> {
+    let (mut cursor, mut jobs) = (PruneCursor::default().resume(retention), Vec::new());
+    loop {
+        let found = scan(tx, OLD, &mut cursor, usize::MAX).await?;
+        if found.is_empty() {
+            return select::with_first_ids(tx, jobs).await;
+        }
+        jobs.extend(found.into_iter().map(|(_, job)| job));
+        cursor = cursor.next_state();
+    }
+}
+
+async fn scan(tx: &dyn Tx, sql: Sql, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
+    while let Some((status, kept)) = cursor.status() {
+        if let Some(kept) = kept {
+            let (time, job) = cursor.last.unwrap_or((Timestamp::from_millis(i64::MIN), JobRef::from_seq(i64::MIN)));
+            let read = |row: &dyn Row| Ok((row.get("completed_at")?, row.get("seq")?));
+            let found = tx.all(sql, &[&status, &tx.now().before(kept), &time, &job, &limit], read).await?;
+            if !found.is_empty() {
+                return Ok(found);
+            }
+        }
+        *cursor = cursor.next_state();
+    }
+    Ok(Vec::new())
+}

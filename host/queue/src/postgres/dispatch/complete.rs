@@ -1,0 +1,63 @@
+//! Completes the jobs of many workers in one statement.
+
+use std::collections::HashSet;
+
+use crate::ops::lifecycle::{attempts, end_attempt};
+use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
+use crate::{AttemptWrite, Outcome, Receipt};
+
+const COMPLETE_MANY: Sql = sql!(
+    r#"
+    WITH ended AS (
+        UPDATE "jobs" AS job SET status = 'completed', completed_at = $now, started_at = new.started_at,
+            attempts = new.attempt, result = new.result, error = NULL, lease_until = NULL
+        FROM unnest($1::bigint[], $2::bigint[], $3::text[], $4::bigint[], $5::text[], $6::timestamptz[], $7::bigint[],
+                    $8::bigint[], $9::bigint[], $10::bytea[])
+            WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, call)
+        WHERE job.seq = new.seq AND job.lease = new.lease AND job.worker = new.worker AND job.status = 'running'
+        RETURNING new.seq, new.lease, new.attempt, new.started_at, new.duration_ms, new.fuel, new.peak_memory_bytes, new.digest, call),
+    recorded AS (
+        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest)
+        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest FROM ended
+        ON CONFLICT (seq, lease) DO UPDATE SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest) =
+            (excluded.attempt, excluded.outcome, NULL, excluded.started_at, excluded.duration_ms, excluded.fuel,
+             excluded.peak_memory_bytes, excluded.digest))
+    SELECT call FROM ended"#
+);
+
+/// Does what [`end_attempt::complete`] does, for attempts that have no follow-ups and aren't part of a trial.
+pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
+    // All daemons lock rows in the same order.
+    let mut sorted: Vec<(usize, &Receipt, &str)> =
+        calls.iter().enumerate().map(|(call, (receipt, result))| (call, receipt, result.as_str())).collect();
+    sorted.sort_by_key(|(_, receipt, _)| receipt.lease.job);
+    let receipts: Vec<&Receipt> = column(&sorted, |(_, receipt, _)| *receipt);
+    let rows: Params<'_> = &[
+        &column(&receipts, |receipt| receipt.lease.job),
+        &column(&receipts, |receipt| receipt.lease.token),
+        &column(&receipts, |receipt| &receipt.lease.worker),
+        &column(&receipts, |receipt| receipt.attempt),
+        &column(&sorted, |(.., result)| AnyText(result)),
+        &column(&receipts, |receipt| attempts::started_at(tx, receipt)),
+        &column(&receipts, |receipt| receipt.duration),
+        &column(&receipts, |receipt| receipt.fuel),
+        &column(&receipts, |receipt| receipt.peak_memory),
+        &column(&receipts, |receipt| receipt.digest),
+    ];
+    // A job can be in the batch twice, with a stale lease and a valid one, so results are matched by call.
+    let done = tx.all(COMPLETE_MANY, rows, |row| Ok(sorted[row.get::<usize>("call")? - 1].0)).await?;
+    let done: HashSet<usize> = done.into_iter().collect();
+    let (mut written, mut completed) = (Vec::with_capacity(calls.len()), Vec::with_capacity(done.len()));
+    for (call, (receipt, _)) in calls.iter().enumerate() {
+        if done.contains(&call) {
+            attempts::finish(tx, receipt, Outcome::Completed).await?;
+            completed.push(receipt);
+            written.push(AttemptWrite::Done);
+        } else {
+            attempts::complete_cancelled(tx, receipt).await?;
+            written.push(AttemptWrite::LeaseLost);
+        }
+    }
+    end_attempt::completed(tx, &completed).await?;
+    Ok(written)
+}

@@ -1,0 +1,39 @@
+//! What a claim has to look at besides due jobs. Usually there is nothing, so one short statement asks for all of it.
+
+use tokio_postgres::Row;
+
+use crate::postgres::db::error::Result;
+use crate::postgres::db::session::Session;
+use crate::sql::{Sql, sql};
+
+const PRESENT: Sql = sql!(
+    r#"
+    SELECT EXISTS (SELECT 1 FROM "jobs__types"),
+        ARRAY(SELECT type FROM unnest($2::text[]) AS wanted (type) WHERE EXISTS (
+            SELECT 1 FROM "jobs"
+            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND type = wanted.type COLLATE "C")),
+        EXISTS (SELECT 1 FROM "jobs__changed_parents"),
+        EXISTS (SELECT 1 FROM "jobs__holds" WHERE held_until > $1)"#
+);
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Present {
+    /// A type is paused or has limits.
+    pub(super) states: bool,
+    /// The wanted types with a waiting job that has a group.
+    pub(super) grouped: Vec<String>,
+    /// The children of a parent have to be updated.
+    pub(super) changed_parents: bool,
+    /// A group is held.
+    pub(super) holds: bool,
+}
+
+impl Present {
+    pub(super) async fn read(db: &Session, wanted: &[&str]) -> Result<Self> {
+        let read = |row: &Row| {
+            let (states, grouped) = (row.try_get(0)?, row.try_get(1)?);
+            Ok(Self { states, grouped, changed_parents: row.try_get(2)?, holds: row.try_get(3)? })
+        };
+        Ok(db.first(PRESENT, &[&db.now(), &wanted], read).await?.unwrap_or_default())
+    }
+}

@@ -1,0 +1,60 @@
+//! Deletes jobs. A trigger deletes what belongs to them.
+
+use super::db::error::Result;
+use super::db::session::Session;
+use crate::model::retention::PruneCursor;
+use crate::ops::retention::deletion::Deletion;
+use crate::ops::retention::old;
+use crate::sql::{Sql, sql};
+use crate::{JobRef, Pruned};
+
+const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#);
+
+/// Deletes up to `limit` old jobs, and returns where the next call continues, so that jobs that are kept don't hold up
+/// the others.
+pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -> Result<(Pruned, PruneCursor)> {
+    let mut deletion = Deletion::default();
+    let more = loop {
+        let capacity = limit - deletion.deleted.len();
+        let mut found = old::next(db, &mut cursor, capacity.saturating_add(1)).await?;
+        let (is_done, more) = (found.is_empty(), found.len() > capacity);
+        found.truncate(capacity);
+        cursor.last = found.last().copied().or(cursor.last);
+        let unneeded = deletion.unneeded(db, &found.into_iter().map(|(_, job)| job).collect::<Vec<_>>()).await?;
+        delete(db, &unneeded, &mut deletion).await?;
+        if is_done || more {
+            break more;
+        }
+    };
+    let pruned = Pruned { deleted: deletion.deleted.len(), more, obstacles: deletion.obstacles };
+    Ok((pruned, if more { cursor } else { PruneCursor::default() }))
+}
+
+/// Deletes jobs, except those that the application's tables or triggers protect. Finds those by bisection.
+pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletion) -> Result<()> {
+    let mut parts = vec![jobs];
+    while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
+        db.connection().batch("SAVEPOINT deletion").await?;
+        let error = match delete_all(db, part).await {
+            Ok(()) => {
+                deletion.deleted.extend(part);
+                continue;
+            }
+            Err(error) if error.is_about_the_rows() => error,
+            Err(error) => return Err(error),
+        };
+        db.connection().batch("ROLLBACK TO deletion; RELEASE deletion").await?;
+        match (part.split_at(part.len() / 2), error.referring_table()) {
+            (([], _), Some(table)) => deletion.referenced_by(table),
+            (([], _), None) => _ = deletion.obstacles.insert(error.to_string()),
+            ((first, second), _) => parts.extend([second, first]),
+        }
+    }
+    Ok(())
+}
+
+async fn delete_all(db: &Session, jobs: &[JobRef]) -> Result<()> {
+    db.execute(DELETE, &[&jobs.iter().map(|job| job.seq()).collect::<Vec<_>>()]).await?;
+    // A deferred constraint would fail the commit.
+    db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE deletion").await
+}

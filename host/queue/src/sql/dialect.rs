@@ -1,0 +1,102 @@
+//! Translates a shared statement for one database.
+//!
+//! Statements are written for PostgreSQL and a queue named `"jobs"`, with two additions:
+//!
+//! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock. SQLite
+//!   skips a statement that ends up empty.
+//! - `$now` is the time of the transaction.
+//!
+//! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a statement
+//! with a [list](super::Value::List) runs once per element.
+
+use std::fmt::Write;
+
+/// A database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(not(debug_assertions), expect(unreachable_pub, reason = "only debug builds export it"))]
+#[cfg_attr(not(any(feature = "postgres", debug_assertions)), expect(dead_code, reason = "nothing selects PostgreSQL"))]
+pub enum Dialect {
+    /// SQLite.
+    Sqlite,
+    /// PostgreSQL.
+    Postgres,
+}
+
+/// A statement for one database.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Translated {
+    pub(crate) text: String,
+    /// How many of the caller's parameters it uses. The rest are for the other database.
+    pub(crate) params: usize,
+    /// Whether it takes the time as one more parameter.
+    pub(crate) uses_now: bool,
+}
+
+impl Dialect {
+    pub(crate) fn translate(self, sql: &str) -> Translated {
+        let sql = self.select_fragments(sql);
+        let numbers = sql.split('$').skip(1).filter_map(|rest| split_number(rest).0.parse::<usize>().ok());
+        let params = numbers.max().unwrap_or(0);
+        let text = sql.replace("$now", &format!("${}::timestamptz", params + 1));
+        let text = if self == Self::Sqlite { for_sqlite(&text) } else { text };
+        Translated { text: text.trim().to_owned(), params, uses_now: sql.contains("$now") }
+    }
+
+    fn select_fragments(self, mut sql: &str) -> String {
+        let mut selected = String::new();
+        while let Some((before, after)) = sql.split_once('{') {
+            selected += before;
+            let (inside, rest) = split_at_closing_brace(after);
+            match (inside.split_once(':'), self) {
+                (Some(("sqlite", text)), Self::Sqlite) | (Some(("postgres", text)), Self::Postgres) => selected += text,
+                (Some(("sqlite" | "postgres", _)), _) => {}
+                _ => _ = write!(selected, "{{{inside}}}"),
+            }
+            sql = rest;
+        }
+        selected + sql
+    }
+}
+
+fn split_at_closing_brace(text: &str) -> (&str, &str) {
+    let mut depth = 1;
+    let closes = |character: char| {
+        depth += i32::from(character == '{') - i32::from(character == '}');
+        depth == 0
+    };
+    text.split_once(closes).unwrap_or((text, ""))
+}
+
+fn split_number(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len()))
+}
+
+fn for_sqlite(sql: &str) -> String {
+    let mut parts = sql.split('$');
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for (number, rest) in parts.map(split_number) {
+        let cast = rest.strip_prefix("::").map(|cast| cast.trim_start_matches(|c: char| c.is_ascii_lowercase()));
+        text.push(if number.is_empty() { '$' } else { '?' });
+        text.extend([number, cast.unwrap_or(rest)]);
+    }
+    text.replace("= ANY (?", "= (?").replace("greatest(", "max(")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_database_gets_its_own_fragments_and_parameters() {
+        let sql = "a = ANY ($1) AND $2::text < $now{sqlite: AND '$.b'}{postgres: AND f($3, '{schema}')} '{jobs}'";
+        let sqlite = "a = (?1) AND ?2 < ?3 AND '$.b' '{jobs}'".to_owned();
+        assert_eq!(Dialect::Sqlite.translate(sql), Translated { text: sqlite, params: 2, uses_now: true });
+        let postgres = "a = ANY ($1) AND $2::text < $4::timestamptz AND f($3, '{schema}') '{jobs}'".to_owned();
+        assert_eq!(Dialect::Postgres.translate(sql), Translated { text: postgres, params: 3, uses_now: true });
+    }
+
+    #[test]
+    fn a_statement_for_the_other_database_is_empty() {
+        assert_eq!(Dialect::Sqlite.translate(" {postgres: LOCK TABLE t} ").text, "");
+    }
+}

@@ -1,0 +1,23 @@
+//! A SQL statement, and in debug builds a registry with which tests check that each one is valid and gets executed.
+
+/// The text of a statement for a queue named `jobs`. Create one with [`sql!`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sql(pub(crate) &'static str);
+
+/// Concatenates literals into a [`Sql`], and registers it.
+macro_rules! sql {
+    ($($text:expr),+ $(,)?) => {{
+        const TEXT: &str = concat!($($text),+);
+        #[cfg(debug_assertions)]
+        inventory::submit!($crate::statements::Statement { file: file!(), line: line!(), source: TEXT });
+        $crate::sql::Sql(TEXT)
+    }};
+}
+pub(crate) use sql;
+
+impl Sql {
+    /// Identifies the statement in a cache. An address is cheaper to hash than the text.
+    pub(crate) fn key(self) -> (usize, usize) {
+        (self.0.as_ptr().addr(), self.0.len())
+    }
+}

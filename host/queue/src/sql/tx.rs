@@ -1,0 +1,75 @@
+//! An open transaction.
+
+use std::cell::RefMut;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use super::error::Result;
+use super::row::Row;
+use super::statement::Sql;
+use super::value::Params;
+use crate::model::stats::activity::Tally;
+use crate::{JobRef, Tags, Timestamp};
+
+/// A future that stays on the thread of its connection.
+pub(crate) type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
+
+/// Receives each row of a query.
+pub(crate) type OnRow<'a> = &'a mut dyn FnMut(&dyn Row) -> Result<()>;
+
+/// A transaction on either database.
+///
+/// On SQLite it is the only writer, and its futures are always ready. On PostgreSQL other daemons write concurrently, so
+/// an operation must lock the rows that it depends on, or repeat its condition in the `UPDATE`.
+pub(crate) trait Tx {
+    /// The time of the transaction, by the database's clock. Statements refer to it as `$now`.
+    fn now(&self) -> Timestamp;
+
+    /// Who requested the operation.
+    fn author(&self) -> Arc<str>;
+
+    /// The attempts that end in this transaction. Don't hold this across an `await`.
+    fn tally(&self) -> RefMut<'_, Tally>;
+
+    /// Runs a statement, and returns how many rows it changed or returned.
+    fn run<'a>(&'a self, sql: Sql, params: Params<'a>, on_row: Option<OnRow<'a>>) -> LocalFuture<'a, Result<usize>>;
+
+    /// Returns jobs that include all those with `tags`, or `None` if no index narrows them down to `limit`.
+    fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>>;
+}
+
+impl dyn Tx + '_ {
+    /// Returns how many rows the statement changed.
+    pub(crate) async fn execute(&self, sql: Sql, params: Params<'_>) -> Result<usize> {
+        self.run(sql, params, None).await
+    }
+
+    /// Returns whether the query has any rows.
+    pub(crate) async fn exists(&self, sql: Sql, params: Params<'_>) -> Result<bool> {
+        Ok(self.run(sql, params, Some(&mut |_| Ok(()))).await? > 0)
+    }
+
+    /// Reads the row of a query that has at most one.
+    pub(crate) async fn first<T>(
+        &self,
+        sql: Sql,
+        params: Params<'_>,
+        read: impl Fn(&dyn Row) -> Result<T>,
+    ) -> Result<Option<T>> {
+        let mut first = None;
+        self.run(sql, params, Some(&mut |row| read(row).map(|value| _ = first.get_or_insert(value)))).await?;
+        Ok(first)
+    }
+
+    /// Reads all rows of a query.
+    pub(crate) async fn all<T>(
+        &self,
+        sql: Sql,
+        params: Params<'_>,
+        read: impl Fn(&dyn Row) -> Result<T>,
+    ) -> Result<Vec<T>> {
+        let mut all = Vec::new();
+        self.run(sql, params, Some(&mut |row| read(row).map(|value| all.push(value)))).await?;
+        Ok(all)
+    }
+}

@@ -1,0 +1,91 @@
+//! The values of parameters and columns.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::model::value::timestamp::millis;
+use crate::{
+    Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status, Timestamp, TraceParent, VersionState,
+    WorkerName,
+};
+
+#[derive(Clone, Debug)]
+pub(crate) enum Value<'a> {
+    Null,
+    /// Also a boolean, or milliseconds since the epoch. The backend converts it to the type of the column.
+    Integer(i64),
+    /// Text or JSON. What another program has stored in SQLite may not be UTF-8.
+    Text(&'a [u8]),
+    AnyText(&'a str),
+    Blob(&'a [u8]),
+    /// PostgreSQL receives an array. SQLite runs the statement once for each element, stepping through all lists together.
+    List(Vec<Value<'a>>),
+}
+
+/// The parameters `$1`, `$2` and so on.
+pub(crate) type Params<'a> = &'a [&'a dyn Param];
+
+pub(crate) trait Param {
+    fn value(&self) -> Value<'_>;
+}
+
+/// Text that may contain NUL, which PostgreSQL can only store escaped. Read it with [`Row::any_text`](super::Row::any_text).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AnyText<'a>(pub(crate) &'a str);
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Blob<'a>(pub(crate) &'a [u8]);
+
+macro_rules! param {
+    ($($type:ty),+ => |$this:ident| $value:expr) => {$(
+        impl Param for $type {
+            fn value(&self) -> Value<'_> {
+                let $this = self;
+                $value
+            }
+        }
+    )+};
+}
+
+param!(bool, u8, i16, u32, i64 => |number| Value::Integer(i64::from(*number)));
+param!(u64, usize => |number| Value::Integer(i64::try_from(*number).unwrap_or(i64::MAX)));
+param!(NonZeroU32 => |number| Value::Integer(number.get().into()));
+param!(JobRef => |job| Value::Integer(job.seq()));
+param!(Timestamp => |time| Value::Integer(time.as_millis()));
+param!(Duration => |duration| Value::Integer(millis(*duration)));
+param!(str, String, Arc<str> => |text| Value::Text(text.as_bytes()));
+param!(Id, JobType, Key, Group, Payload, TraceParent, WorkerName => |text| Value::Text(text.as_str().as_bytes()));
+param!(Status, Outcome, LogSource, VersionState => |word| Value::Text(word.as_str().as_bytes()));
+param!(AnyText<'_> => |text| Value::AnyText(text.0));
+param!(Blob<'_> => |blob| Value::Blob(blob.0));
+param!(Digest => |digest| Value::Blob(&digest.0));
+
+impl<T: Param + ?Sized> Param for &T {
+    fn value(&self) -> Value<'_> {
+        T::value(self)
+    }
+}
+
+impl<T: Param> Param for Option<T> {
+    fn value(&self) -> Value<'_> {
+        self.as_ref().map_or(Value::Null, Param::value)
+    }
+}
+
+impl<T: Param> Param for [T] {
+    fn value(&self) -> Value<'_> {
+        Value::List(self.iter().map(Param::value).collect())
+    }
+}
+
+impl<T: Param> Param for Vec<T> {
+    fn value(&self) -> Value<'_> {
+        self[..].value()
+    }
+}
+
+/// One value of each item, as a list parameter.
+pub(crate) fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {
+    items.iter().map(value).collect()
+}

@@ -1,0 +1,51 @@
+//! Lets shared operations run on a SQLite session.
+
+use std::cell::RefMut;
+use std::future::ready;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+
+use super::session::Session;
+use super::tag_indexes;
+use crate::model::stats::activity::Tally;
+use crate::sql::{LocalFuture, OnRow, Params, Result, Sql, Tx};
+use crate::{JobRef, Tags, Timestamp};
+
+impl Tx for Session<'_> {
+    fn now(&self) -> Timestamp {
+        self.now()
+    }
+
+    fn author(&self) -> Arc<str> {
+        self.author()
+    }
+
+    fn tally(&self) -> RefMut<'_, Tally> {
+        self.tally()
+    }
+
+    fn run<'a>(&'a self, sql: Sql, params: Params<'a>, on_row: Option<OnRow<'a>>) -> LocalFuture<'a, Result<usize>> {
+        Box::pin(ready(self.run_shared(sql, params, on_row)))
+    }
+
+    fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {
+        Box::pin(async move {
+            for (name, value) in tags.iter() {
+                if let Some(jobs) = tag_indexes::find(self, name, value, limit + 1)?.filter(|jobs| jobs.len() <= limit)
+                {
+                    return Ok(Some(jobs));
+                }
+            }
+            Ok(None)
+        })
+    }
+}
+
+/// Runs a shared operation to its end. It never has to wait, because SQLite's statements block the thread instead.
+pub(crate) fn block_on<T>(operation: impl Future<Output = Result<T>>) -> rusqlite::Result<T> {
+    match pin!(operation).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(result) => Ok(result?),
+        Poll::Pending => unreachable!("an operation awaits only its transaction"),
+    }
+}

@@ -1,0 +1,40 @@
+//! All SQL statements of this crate and which of them this process has run. Only for this crate's tests.
+
+use std::collections::BTreeSet;
+
+use parking_lot::Mutex;
+
+pub use crate::sql::dialect::Dialect;
+
+/// A registered statement.
+pub struct Statement {
+    /// Where it is defined.
+    pub file: &'static str,
+    /// The line in that file.
+    pub line: u32,
+    pub(crate) source: &'static str,
+}
+
+inventory::collect!(Statement);
+
+static EXECUTED: Mutex<BTreeSet<(Dialect, &str)>> = Mutex::new(BTreeSet::new());
+
+pub(crate) fn record_execution(dialect: Dialect, source: &'static str) {
+    EXECUTED.lock().insert((dialect, source));
+}
+
+/// Returns the statements that run on a database, each with its text for a queue named `jobs`.
+pub fn all(dialect: Dialect) -> impl Iterator<Item = (&'static Statement, String)> {
+    let other_backend = if dialect == Dialect::Sqlite { "/postgres/" } else { "/sqlite/" };
+    let statements = inventory::iter::<Statement>().filter(move |statement| !statement.file.contains(other_backend));
+    statements
+        .map(move |statement| (statement, dialect.translate(statement.source).text))
+        .filter(|(_, text)| !text.is_empty())
+}
+
+impl Statement {
+    /// Returns whether this process has run the statement on a database.
+    pub fn was_executed(&self, dialect: Dialect) -> bool {
+        EXECUTED.lock().contains(&(dialect, self.source))
+    }
+}
