@@ -17,7 +17,9 @@ use jobq_harness::Backend::{Postgres, Sqlite};
 fn main() -> std::process::ExitCode {
     jobq_harness::run(&[
         ("daemon::hosts", &[Postgres]),
+        ("cli::dependencies", &[Sqlite, Postgres]),
         ("cli::key_scope", &[Sqlite, Postgres]),
+        ("cli::upgrade", &[Sqlite, Postgres]),
         ("daemon::drain", &[Sqlite, Postgres]),
         ("daemon::hooks", &[Sqlite, Postgres]),
         ("daemon::pause", &[Sqlite, Postgres]),

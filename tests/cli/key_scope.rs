@@ -1,9 +1,9 @@
 //! A unique key can't affect other job types or schedules.
 
-use jobq_harness::repository;
 use serde_json::json;
 
-use crate::project::{Server, TestProject};
+use super::upgrade::create_old_queue;
+use crate::project::TestProject;
 
 const SETTINGS: &str = r#"
 [jobs.follow]
@@ -25,20 +25,6 @@ fn run_nightly(project: &TestProject) -> String {
     let output = project.jobq(&["schedule", "run", "nightly"]);
     assert_eq!(output.code, 0, "{output:?}");
     output.stdout.trim_end().to_owned()
-}
-
-/// Creates the tables as they were while keys were global.
-fn create_old_queue(project: &TestProject) {
-    let (backend, version) = if project.server.is_some() { ("postgres", 4) } else { ("sqlite", 16) };
-    let directory = repository().join(format!("host/queue/src/{backend}/migrations"));
-    let mut files: Vec<_> = directory.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.sort();
-    let mut sql: String = files[..version].iter().map(|file| std::fs::read_to_string(file).unwrap()).collect();
-    if let Some(Server { schema, .. }) = &project.server {
-        sql = sql.replace("\"jobs", &format!("{schema}.\"jobs")).replace("{jobs}", "jobs");
-    }
-    sql += "CREATE TABLE jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);";
-    project.execute(&format!("{sql} INSERT INTO jobq_queues VALUES ('jobs', {version})"));
 }
 
 #[test]

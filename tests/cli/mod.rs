@@ -26,4 +26,5 @@ mod read;
 mod read_only;
 mod terminal;
 mod transcript;
+mod upgrade;
 mod wait;

@@ -55,7 +55,7 @@ pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
 pub use self::policy::limits::{Quota, Rate, TypeLimits};
 pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
-pub use self::policy::state::{Event, Outcome, Status};
+pub use self::policy::state::{CancelledBy, Event, Outcome, Status};
 pub use self::policy::suspicion::Crashes;
 pub use self::policy::trial::{
     AfterTrip, BadAttempt, Refund, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,

@@ -16,6 +16,7 @@
 
 pub mod bench;
 mod eventually;
+pub mod old_schema;
 mod paths;
 mod port;
 pub mod postgres;

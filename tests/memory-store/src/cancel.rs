@@ -1,6 +1,6 @@
 //! Cancel: pending, failed, running → cancelled.
 
-use jobq_queue::{BulkResult, Cancelled, Event, Id, JobRef, Outcome, Status, Timestamp};
+use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status, Timestamp};
 
 use crate::table::Table;
 
@@ -26,7 +26,9 @@ impl Table {
     fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
         let Some(row) = self.rows.get(&job) else { return Cancelled::NotFound };
         let status = row.job.status;
-        let Some(after) = status.after(Event::Cancel) else { return Cancelled::Forbidden(status) };
+        if status.after(Event::Cancel).is_none() && row.job.cancelled_by != Some(CancelledBy::Parent) {
+            return Cancelled::Forbidden(status);
+        }
         if status == Status::Running {
             self.activity.end_without_receipt(&row.job.job_type, Outcome::Cancelled, now);
         }
@@ -35,8 +37,8 @@ impl Table {
                 row.end_attempt_without_receipt(Outcome::Cancelled, None, now);
             }
             row.history.changed("cancelled", format!("was {status}"), now);
-            row.job.status = after;
-            row.job.completed_at = Some(now);
+            (row.job.status, row.job.cancelled_by) = (Status::Cancelled, Some(CancelledBy::Operator));
+            row.job.completed_at.get_or_insert(now);
             row.job.lease_until = None;
         });
         Cancelled::From(status)

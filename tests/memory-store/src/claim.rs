@@ -14,6 +14,7 @@ use crate::table::Table;
 impl Table {
     /// Leases due jobs in the order of claims.
     pub fn claim(&mut self, claim: &Claim, now: Timestamp) -> Claims {
+        self.follow_clock(now);
         self.resolve_dependencies(now);
         let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
         let mut reply = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
@@ -33,9 +34,7 @@ impl Table {
         }
         for found in types {
             reply.exhausted.extend(self.exhausted(&found, now));
-            if let Some(job) = found.round_robin.end() {
-                self.round_robin_positions.insert(found.want.job_type, job);
-            }
+            self.round_robin_positions.insert(found.want.job_type, found.round_robin.end());
         }
         reply
     }
@@ -113,7 +112,7 @@ impl Table {
                 timeout: job.timeout,
                 created_at: job.created_at,
                 scheduled_at: job.scheduled_at,
-                has_steps: !row.steps.is_empty(),
+                has_steps: row.has_steps,
                 has_started,
                 start_by: job.start_by,
                 trace_parent: job.trace_parent.clone(),
@@ -145,7 +144,7 @@ struct TypeClaim {
 
 impl TypeClaim {
     fn open(table: &Table, want: Want, now: Timestamp) -> Self {
-        let last = table.round_robin_positions.get(&want.job_type).copied();
+        let last = table.round_robin_positions.get(&want.job_type).copied().unwrap_or_default();
         let Ok(round_robin) = RoundRobin::begin(&groups(table, &want.job_type), last, want.slots + want.ahead, now);
         let mut found =
             Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, round_robin };

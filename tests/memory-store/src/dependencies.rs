@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jobq_queue::{DependencyState, JobRef, Timestamp};
+use jobq_queue::{DependencyState, JobRef};
 
 /// The dependencies of all jobs.
 #[derive(Clone, Debug, Default)]
@@ -19,8 +19,6 @@ pub(crate) struct Dependencies {
 pub(crate) struct Entry {
     pub(crate) any_end: bool,
     pub(crate) state: DependencyState,
-    /// When the child may run, were it not for its parents.
-    pub(crate) due_at: Timestamp,
 }
 
 impl Dependencies {
@@ -41,16 +39,23 @@ impl Dependencies {
         }
     }
 
-    pub(crate) fn has_waiting_children(&self, job: JobRef) -> bool {
-        self.children_of(job).any(|child| self.entries[&(child, job)].state == DependencyState::Waiting)
+    pub(crate) fn has(&self, child: JobRef, state: DependencyState) -> bool {
+        self.parents_of(child).any(|(_, entry)| entry.state == state)
     }
 
-    /// Sets when a job that waits for its parents may run after them. `false` if it doesn't wait.
-    pub(crate) fn set_due(&mut self, job: JobRef, due_at: Timestamp) -> bool {
-        let waits = self.parents_of(job).any(|(_, entry)| entry.state == DependencyState::Waiting);
-        let all = (job, JobRef::from_seq(i64::MIN))..=(job, JobRef::from_seq(i64::MAX));
-        self.entries.range_mut(all).filter(|_| waits).for_each(|(_, entry)| entry.due_at = due_at);
-        waits
+    pub(crate) fn set_state(&mut self, child: JobRef, parent: JobRef, state: DependencyState) {
+        self.entries.entry((child, parent)).and_modify(|entry| entry.state = state);
+    }
+
+    /// Makes the children of `old` wait for `new` instead.
+    pub(crate) fn move_children(&mut self, old: JobRef, new: JobRef) {
+        for child in self.children_of(old).collect::<Vec<_>>() {
+            self.children.remove(&(old, child));
+            self.children.insert((new, child));
+            let entry = self.entries.remove(&(child, old));
+            self.entries.extend(entry.map(|entry| ((child, new), entry)));
+        }
+        self.parent_changed(new);
     }
 
     /// Forgets what a deleted job has waited for.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jobq_queue::{Edit, Edited, Event, Id, Timestamp};
 
 use crate::table::Table;
+use crate::wait::set_timing;
 
 impl Table {
     /// Gives a pending or failed job new values.
@@ -14,15 +15,11 @@ impl Table {
         if status.after(Event::Claim).is_none() {
             return Edited::Forbidden(status);
         }
-        let waits = edit.due.is_some_and(|due| self.dependencies.set_due(job, due.instant(now)));
         self.change(job, |row| {
             row.history.changed("edited", edit.detail(now), now);
             let job = &mut row.job;
-            if let Some(due) = edit.due.filter(|_| !waits).map(|due| due.instant(now)) {
-                // The limit for the first attempt keeps its distance.
-                let (later, sooner) = (due.since(job.scheduled_at), job.scheduled_at.since(due));
-                job.start_by = job.start_by.map(|start_by| start_by.after(later).before(sooner));
-                job.scheduled_at = due;
+            if let Some(due) = edit.due {
+                set_timing(job, |timing| timing.rescheduled(due.instant(now), now));
             }
             if let Some(payload) = edit.payload {
                 job.payload = payload.into_text();

@@ -23,10 +23,11 @@ impl Table {
         now: Timestamp,
     ) -> Result<AttemptWrite, StoreError> {
         self.complete_cancelled(&receipt, now);
-        let Some(row) = self.held(&receipt.lease) else { return Ok(AttemptWrite::LeaseLost) };
+        if self.held(&receipt.lease).is_none() {
+            return Ok(AttemptWrite::LeaseLost);
+        }
         // The job is completed before its follow-ups are added, so that one of them may take its key.
-        let before = (!follow_ups.is_empty()).then(|| row.clone());
-        let before = before.map(|row| (row, self.activity.clone()));
+        let before = (!follow_ups.is_empty()).then(|| self.clone());
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
         let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
@@ -38,16 +39,13 @@ impl Table {
             row.job.error = None;
             row.job.lease_until = None;
             if receipt.drops_steps {
-                row.steps.clear();
+                (row.steps, row.has_steps) = (Vec::new(), false);
             }
             row.end_attempt(receipt, Outcome::Completed, None, now);
         });
         let added = self.enqueue(follow_ups, now);
         match (&added, before) {
-            (Err(_), Some((before, activity))) => {
-                self.change(job, |row| *row = before);
-                self.activity = activity;
-            }
+            (Err(_), Some(before)) => *self = before,
             _ => self.count_attempt(trial, &lease, Outcome::Completed, None, now),
         }
         added.map(|_| AttemptWrite::Done)
@@ -67,7 +65,7 @@ impl Table {
         });
         if holds {
             if let Some(length) = group_hold {
-                self.hold_group(lease.job, now.after(length.min(MAX_DELAY)));
+                self.hold_group(lease.job, now.after(length.min(MAX_DELAY)), now);
             }
             self.count_attempt(trial, &lease, outcome, Some(&error), now);
         }

@@ -1,11 +1,11 @@
 //! Enqueue.
 
 use std::collections::HashMap;
-use std::time::Duration;
 
+use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
-    Crashes, Dependency, Due, Enqueued, Event, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status, StoreError,
-    Timestamp,
+    CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status,
+    StoreError, Timestamp,
 };
 
 use crate::history::{History, Row};
@@ -90,7 +90,7 @@ impl Table {
                 && job.key.as_deref() == Some(key)
                 && job.unique_until > Some(now)
         };
-        self.jobs().find(holds).map(|job| &job.id)
+        self.jobs().filter(holds).max_by_key(|job| job.unique_until).map(|job| &job.id)
     }
 
     fn add_with_parents(
@@ -100,47 +100,75 @@ impl Table {
         now: Timestamp,
     ) -> Result<Enqueued, StoreError> {
         let (id, after) = (job.id.clone(), std::mem::take(&mut job.after));
-        let result = self.add(job, now)?;
-        if let Enqueued::Held(holder) | Enqueued::Replaced(holder) = &result {
-            held.insert(id, holder.clone());
-            return Ok(result);
+        let (result, replaced) = self.add(job, now)?;
+        match (&result, &replaced) {
+            (Enqueued::Held(holder) | Enqueued::Replaced(holder), _) => _ = held.insert(id, holder.clone()),
+            (_, Some((Replacement::Supersede, holder))) => {
+                held.values_mut().filter(|alias| *alias == holder).for_each(|alias| *alias = id.clone());
+                held.insert(holder.clone(), id);
+            }
+            _ => {}
         }
-        let added = JobRef::from_seq(self.inserted);
-        for dependency in after {
-            let parent = held.get(&dependency.parent).cloned().unwrap_or(dependency.parent);
-            if !self.add_dependency(added, &Dependency { parent: parent.clone(), ..dependency }) {
+        let Some(job) = self.indexes.of_id(result.id()).filter(|_| !matches!(result, Enqueued::Held(_))) else {
+            return Ok(result);
+        };
+        for dependency in &after {
+            let parent = held.get(&dependency.parent).unwrap_or(&dependency.parent);
+            if parent != result.id() && !self.add_dependency(job, &Dependency { parent: parent.clone(), ..*dependency })
+            {
                 return Err(StoreError::Refused(format!("there is no job `{parent}` to wait for")));
             }
         }
-        Ok(result)
+        match replaced {
+            Some((_, holder)) if !after.is_empty() && self.is_in_cycle(job) => {
+                Err(StoreError::Refused(cycle_refusal(&holder)))
+            }
+            _ => Ok(result),
+        }
     }
 
-    fn add(&mut self, new: NewJob, now: Timestamp) -> Result<Enqueued, StoreError> {
+    /// Also returns how the job replaced the holder of its key, if it did.
+    fn add(&mut self, new: NewJob, now: Timestamp) -> Result<(Enqueued, Option<(Replacement, Id)>), StoreError> {
         if let Some(holder) = new.exclusive_schedule.as_deref().and_then(|name| self.unfinished_of_schedule(name)) {
-            return Ok(Enqueued::Held(holder.id.clone()));
+            return Ok((Enqueued::Held(holder.id.clone()), None));
         }
         let (job_type, key) = (new.job_type.as_str(), new.key.as_ref().map(Key::as_str));
         if let Some(completed) = key.and_then(|key| self.completed_holder(job_type, key, now)) {
-            return Ok(Enqueued::Held(completed.clone()));
+            return Ok((Enqueued::Held(completed.clone()), None));
         }
-        if let Some(holder) = key.and_then(|key| self.unfinished_holder(job_type, key)) {
-            let (job, id, waits) = (holder.reference, holder.id.clone(), holder.status.after(Event::Claim).is_some());
-            return match new.on_held_key {
-                OnHeldKey::Keep => Ok(Enqueued::Held(id)),
-                OnHeldKey::Replace { max_wait } if waits => {
-                    self.replace(job, new, max_wait, now);
-                    Ok(Enqueued::Replaced(id))
-                }
-                OnHeldKey::Replace { .. } => {
-                    self.change(job, |row| row.job.key = None);
-                    let added = self.add(new, now)?;
-                    let behind = Dependency { parent: id, any_end: true };
-                    self.add_dependency(JobRef::from_seq(self.inserted), &behind);
-                    Ok(added)
-                }
-            };
-        }
-        self.add_row(new, now)
+        let Some(holder) = key.and_then(|key| self.unfinished_holder(job_type, key)).cloned() else {
+            return Ok((self.add_row(new, now)?, None));
+        };
+        let OnHeldKey::Replace { max_wait } = new.on_held_key else { return Ok((Enqueued::Held(holder.id), None)) };
+        let (old, successor) = (holder.reference, JobRef::from_seq(self.inserted + 1));
+        let how = Replacement::of(holder.status, holder.started_at.is_some(), self.rows[&old].has_steps);
+        let result = match how {
+            Replacement::Overwrite => {
+                let due = Due::At(replace::due(&new, holder.created_at, max_wait, now));
+                let Job { id, created_at, blocked, lease, worker, .. } = holder.clone();
+                let job = Job { id, created_at, blocked, lease, worker, ..new_row(NewJob { due, ..new }, old, now) };
+                self.change(old, |row| row.job = job);
+                Enqueued::Replaced(holder.id.clone())
+            }
+            Replacement::Supersede => {
+                self.cancel_by(old, CancelledBy::Replacement, &superseded_error(&new.id), now);
+                let added = self.add_row(new, now)?;
+                self.dependencies.move_children(old, successor);
+                let parents = self.dependencies.parents_of(old).filter_map(|(parent, entry)| {
+                    let parent = self.rows.get(&parent).filter(|row| !row.job.status.is_terminal())?;
+                    Some(Dependency { parent: parent.job.id.clone(), any_end: entry.any_end })
+                });
+                parents.collect::<Vec<_>>().iter().for_each(|parent| _ = self.add_dependency(successor, parent));
+                added
+            }
+            Replacement::Succeed => {
+                self.change(old, |row| row.job.key = None);
+                let added = self.add_row(new, now)?;
+                self.add_dependency(successor, &Dependency { parent: holder.id.clone(), any_end: true });
+                added
+            }
+        };
+        Ok((result, Some((how, holder.id))))
     }
 
     fn add_row(&mut self, new: NewJob, now: Timestamp) -> Result<Enqueued, StoreError> {
@@ -157,30 +185,12 @@ impl Table {
             job: new_row(new, reference, now),
             history: History::default(),
             steps: Vec::new(),
+            has_steps: false,
         };
         let id = row.job.id.clone();
         self.indexes.add(&row.job);
         self.rows.insert(reference, row);
         Ok(Enqueued::Added(id))
-    }
-
-    /// Makes a waiting job the new one. It is due at the latest `max_wait` after it was first enqueued.
-    fn replace(&mut self, job: JobRef, mut new: NewJob, max_wait: Option<Duration>, now: Timestamp) {
-        let Some(created_at) = self.rows.get(&job).map(|row| row.job.created_at) else { return };
-        let latest = max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait));
-        let due = new.due.instant(now).min(latest);
-        new.due = Due::At(due);
-        let waits_for_parents = self.dependencies.set_due(job, due);
-        self.change(job, |row| {
-            let old = row.job.clone();
-            row.steps.clear();
-            row.job = new_row(new, job, now);
-            (row.job.id, row.job.created_at, row.job.started_at) = (old.id, old.created_at, old.started_at);
-            (row.job.lease, row.job.worker) = (old.lease, old.worker);
-            if waits_for_parents {
-                row.job.scheduled_at = old.scheduled_at;
-            }
-        });
     }
 }
 
@@ -194,6 +204,8 @@ fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
         job_type: new.job_type.as_str().to_owned(),
         payload: new.payload.into_text(),
         status: Status::Pending,
+        blocked: false,
+        cancelled_by: None,
         priority: new.priority,
         attempts: 0,
         max_attempts: new.max_attempts,

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{AttemptWrite, Expired, Job, JobRef, JobType, Lease, Status, Timestamp};
+use jobq_queue::policy::expiry::deadline;
+use jobq_queue::{AttemptWrite, CancelledBy, Expired, Job, JobRef, JobType, Lease, Status, Timestamp};
 
 use crate::table::Table;
 
@@ -11,9 +12,16 @@ impl Table {
     /// Cancels at most `limit` jobs that have not started in time.
     pub fn expire(&mut self, start_within: &BTreeMap<JobType, Duration>, limit: usize, now: Timestamp) -> Vec<Expired> {
         let is_overdue = |job: &&Job| {
-            let by_type = || start_within.get(job.job_type.as_str()).map(|within| job.scheduled_at.after(*within));
+            let by_type = || {
+                start_within
+                    .get(job.job_type.as_str())
+                    .map(|within| deadline(job.scheduled_at, job.created_at, *within))
+            };
             let start_by = job.start_by.or_else(by_type);
-            job.status == Status::Pending && job.started_at.is_none() && start_by.is_some_and(|start_by| start_by < now)
+            job.status == Status::Pending
+                && !job.blocked
+                && job.started_at.is_none()
+                && start_by.is_some_and(|start_by| start_by < now)
         };
         let overdue: Vec<JobRef> = self.jobs().filter(is_overdue).map(|job| job.reference).take(limit).collect();
         let expire = |job| self.change(job, |row| mark_expired(&mut row.job, now));
@@ -31,7 +39,7 @@ impl Table {
 }
 
 fn mark_expired(job: &mut Job, now: Timestamp) -> Expired {
-    (job.status, job.completed_at) = (Status::Cancelled, Some(now));
+    (job.status, job.completed_at, job.cancelled_by) = (Status::Cancelled, Some(now), Some(CancelledBy::Expiry));
     job.error = Some(Expired::ERROR.to_owned());
     Expired { id: job.id.clone(), job_type: job.job_type.clone() }
 }

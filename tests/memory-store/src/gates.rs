@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::ops::Bound;
 
-use jobq_queue::policy::limits::Usage;
+use jobq_queue::policy::limits::{Usage, micros};
 use jobq_queue::policy::round_robin::{Groups, Head};
 use jobq_queue::{Job, JobRef, JobType, Quota, Timestamp};
 
@@ -16,16 +16,17 @@ impl Table {
     pub(crate) fn usage(&self, job_type: &str, group: Option<&str>) -> Usage {
         let counts =
             |job: &&Job| job.job_type == job_type && group.is_none_or(|group| job.group.as_deref() == Some(group));
-        let arrival = self.arrivals.get(&(job_type.to_owned(), group.map(str::to_owned))).copied();
+        let arrival = self.arrivals.get(&(job_type.to_owned(), group.map(str::to_owned))).map(|(arrival, _)| *arrival);
         let held_until = group.and_then(|group| self.holds.get(&(job_type.to_owned(), group.to_owned())).copied());
         Usage { running: self.running().filter(counts).count(), arrival, held_until }
     }
 
     /// Lets no job of this one's group start before an instant.
-    pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp) {
+    pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp, now: Timestamp) {
         let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) else { return };
         let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
         *held_until = until.max(*held_until);
+        self.holds.retain(|_, until| *until > now);
     }
 
     /// Counts a job that was leased in the rates.
@@ -37,9 +38,18 @@ impl Table {
         for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {
             let mut usage = self.usage(&job_type, group.as_deref());
             quota.start(&mut usage, now);
-            if let Some(arrival) = usage.arrival {
-                self.arrivals.insert((job_type.clone(), group), arrival);
+            if let Some(arrival) = usage.arrival.filter(|_| quota.rate.is_some())
+                && self.arrivals.insert((job_type.clone(), group), (arrival, now)).is_none()
+            {
+                self.arrivals.retain(|_, (arrival, _)| *arrival >= micros(now));
             }
+        }
+    }
+
+    /// After the clock was set back, continues as if no time had passed since each rate was last used.
+    pub(crate) fn follow_clock(&mut self, now: Timestamp) {
+        for (arrival, updated_at) in self.arrivals.values_mut().filter(|(_, updated_at)| *updated_at > now) {
+            (*arrival, *updated_at) = (*arrival - (micros(*updated_at) - micros(now)), now);
         }
     }
 }

@@ -13,6 +13,8 @@ pub(crate) struct Row {
     pub(crate) history: History,
     /// In the order in which they were first begun.
     pub(crate) steps: Vec<Step>,
+    /// Whether it has begun a step. Forgetting single steps doesn't reset this.
+    pub(crate) has_steps: bool,
 }
 
 /// A step of one job.

@@ -51,7 +51,7 @@ pub(crate) struct Indexes {
     ids: BTreeMap<Id, JobRef>,
     /// The unfinished job that holds each key, by type and key.
     keys: BTreeMap<(String, String), JobRef>,
-    /// By type.
+    /// The jobs that aren't blocked, by type.
     pub(crate) waiting: BTreeMap<String, BTreeSet<ClaimPosition>>,
     /// Those of them that have a group, by type.
     pub(crate) grouped: BTreeMap<String, BTreeSet<GroupPosition>>,
@@ -92,6 +92,7 @@ impl Indexes {
 
     pub(crate) fn add(&mut self, job: &Job) {
         match job.status {
+            Status::Pending | Status::Failed if job.blocked => {}
             Status::Pending | Status::Failed => {
                 match self.waiting.get_mut(job.job_type.as_str()) {
                     Some(waiting) => _ = waiting.insert(ClaimPosition::of(job)),

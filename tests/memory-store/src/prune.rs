@@ -8,8 +8,7 @@ impl Table {
     /// Deletes at most `limit` finished jobs that are older than their retention.
     pub fn prune(&mut self, retention: &Retention, limit: usize, now: Timestamp) -> Pruned {
         self.activity.fold(now.before(Activities::KEPT));
-        let may_go = |job: &JobRef| !self.dependencies.has_waiting_children(*job);
-        let old: Vec<JobRef> = self.old(retention, now).filter(may_go).take(limit).collect();
+        let old: Vec<JobRef> = self.old(retention, now).take(limit).collect();
         old.iter().for_each(|job| self.delete(*job));
         Pruned { deleted: old.len(), more: old.len() == limit, ..Pruned::default() }
     }
@@ -25,12 +24,13 @@ impl Table {
             (Status::Cancelled, retention.cancelled),
             (Status::Dead, retention.dead),
         ];
-        kept.into_iter().filter_map(move |(status, kept)| Some((status, now.before(kept?)))).flat_map(
-            move |(status, horizon)| {
+        kept.into_iter()
+            .filter_map(move |(status, kept)| Some((status, now.before(kept?))))
+            .flat_map(move |(status, horizon)| {
                 let first = (status, None, JobRef::from_seq(i64::MIN));
                 let last = (status, Some(horizon), JobRef::from_seq(i64::MAX));
                 self.indexes.ended.range(first..=last).map(|(.., job)| *job)
-            },
-        )
+            })
+            .filter(|job| !self.is_awaited(*job) && !self.is_revivable(*job))
     }
 }

@@ -83,7 +83,8 @@ impl Table {
             }
             let entry = types.entry(job.job_type.clone()).or_default();
             *entry.counts.entry(job.status).or_default() += 1;
-            let is_due = matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;
+            let is_due =
+                matches!(job.status, Status::Pending | Status::Failed) && !job.blocked && job.scheduled_at <= now;
             entry.oldest_due = entry.oldest_due.into_iter().chain(is_due.then_some(job.scheduled_at)).min();
         }
         let types = types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect();
@@ -126,15 +127,9 @@ impl Table {
 
     /// The jobs of one state in the order in which a selection takes them.
     fn of_state(&self, status: Status) -> Vec<&Job> {
-        let references: Vec<JobRef> = match status {
-            Status::Pending | Status::Failed => self.indexes.waiting.values().flatten().map(|spot| spot.job).collect(),
-            Status::Running => self.indexes.running.iter().map(|(_, job)| *job).collect(),
-            Status::Completed | Status::Dead | Status::Cancelled => {
-                self.indexes.ended.iter().map(|(.., job)| *job).collect()
-            }
-        };
-        let jobs = references.iter().filter_map(|job| self.rows.get(job)).map(|row| &row.job);
-        jobs.filter(|job| job.status == status).collect()
+        let mut jobs: Vec<&Job> = self.jobs().filter(|job| job.status == status).collect();
+        jobs.sort_by_key(|job| job.completed_at.unwrap_or(job.scheduled_at));
+        jobs
     }
 }
 

@@ -48,6 +48,7 @@ impl Table {
         };
         self.change(job, |row| {
             row.steps.truncate(kept);
+            row.has_steps &= *steps != DropSteps::All;
             row.history.changed("retried", retry_detail(status, steps), now);
             let job = &mut row.job;
             job.max_attempts = policies.of(&job.job_type).limit_for_retry(job.attempts, job.max_attempts);
@@ -55,8 +56,11 @@ impl Table {
             job.scheduled_at = now;
             job.completed_at = None;
             job.start_by = None;
+            job.cancelled_by = None;
         });
-        self.wait_again(job);
+        if status.is_terminal() {
+            self.rejoin(job);
+        }
         Retried::From(status)
     }
 }

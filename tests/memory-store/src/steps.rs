@@ -38,6 +38,7 @@ impl Table {
         let Some(row) = self.held(&step.lease) else { return StepWrite::LeaseLost };
         let StepBegin { lease, attempt, digest, name, position } = step;
         let lease = lease.token;
+        row.has_steps = true;
         let begun = match row.steps.iter().find(|known| known.record.name == name) {
             Some(known) if known.value.is_some() => return StepWrite::Done,
             Some(known) => known.record.begun + u32::from(known.record.lease != lease),

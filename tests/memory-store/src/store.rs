@@ -325,6 +325,15 @@ impl Admin for MemoryStore {
         self.write(|state, now| state.table.retry(id, &policies, &steps, now))
     }
 
+    async fn retry_each(
+        &self,
+        ids: Vec<Id>,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Vec<Retried>, StoreError> {
+        self.write(|state, now| ids.iter().map(|id| state.table.retry(id, &policies, &steps, now)).collect())
+    }
+
     async fn retry_with(
         &self,
         id: &Id,
@@ -443,7 +452,7 @@ impl Maintenance for MemoryStore {
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
-        self.write(|state, _| state.table.set_limits(&limits))
+        self.write(|state, now| state.table.set_limits(&limits, now))
     }
 
     async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {

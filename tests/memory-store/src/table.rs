@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jobq_queue::model::stats::activity::Tally;
+use jobq_queue::policy::round_robin::Cursor;
 use jobq_queue::{
     AttemptRecord, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status, Timestamp, TypeLimits,
 };
@@ -26,12 +27,12 @@ pub struct Table {
     pub(crate) pauses: BTreeMap<String, Pause>,
     /// The types that have limits.
     pub(crate) limits: BTreeMap<String, TypeLimits>,
-    /// How far each rate is in use, by type and group; no group: the rate of the type.
-    pub(crate) arrivals: BTreeMap<(String, Option<String>), i64>,
+    /// How far each rate is in use, by type and group; no group: the rate of the type. With when that was stored.
+    pub(crate) arrivals: BTreeMap<(String, Option<String>), (i64, Timestamp)>,
     /// The groups that are held, by type and group.
     pub(crate) holds: BTreeMap<(String, String), Timestamp>,
-    /// By type, a job of the group that had its turn last.
-    pub(crate) round_robin_positions: BTreeMap<JobType, JobRef>,
+    /// Where the round-robin of each type continues.
+    pub(crate) round_robin_positions: BTreeMap<JobType, Cursor>,
     pub(crate) versions: Versions,
     pub(crate) activity: Tally,
     pub(crate) incidents: Incidents,

@@ -62,9 +62,15 @@ impl Table {
     }
 
     /// Replaces the limits of these types.
-    pub fn set_limits(&mut self, limits: &[(JobType, TypeLimits)]) {
+    pub fn set_limits(&mut self, limits: &[(JobType, TypeLimits)], now: Timestamp) {
         for (job_type, limits) in limits {
             self.limits.insert(job_type.as_str().to_owned(), *limits);
+            for ((_, group), stored) in self.arrivals.iter_mut().filter(|((name, _), _)| name == job_type.as_str()) {
+                let rate = if group.is_some() { limits.per_group.rate } else { limits.total.rate };
+                if let Some(latest) = rate.map(|rate| rate.latest_arrival(now)).filter(|latest| *latest < stored.0) {
+                    *stored = (latest, now);
+                }
+            }
         }
         self.limits.retain(|_, limits| !limits.is_unlimited());
     }

@@ -126,6 +126,9 @@ impl Table {
                             row.job.completed_at = None;
                         }
                     });
+                    if is_dead {
+                        self.rejoin(job);
+                    }
                 }
                 Restore::Nothing => {}
             }

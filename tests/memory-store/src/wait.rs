@@ -1,7 +1,11 @@
 //! Jobs that wait for other jobs.
 
-use jobq_queue::policy::dependency::broken_error;
-use jobq_queue::{Dependency, DependencyState, Id, Job, JobRef, Relative, Relatives, Status, Timestamp};
+use std::collections::BTreeSet;
+
+use jobq_queue::policy::dependency::{CYCLE, Consequence, broken_error};
+use jobq_queue::policy::expiry::Timing;
+use jobq_queue::policy::replace::superseded_error;
+use jobq_queue::{CancelledBy, Dependency, DependencyState, Id, Job, JobRef, Relative, Relatives, Status, Timestamp};
 
 use crate::dependencies::Entry;
 use crate::table::Table;
@@ -10,77 +14,127 @@ impl Table {
     /// Makes a job wait for another one. `false` if there is none with this id.
     pub(crate) fn add_dependency(&mut self, child: JobRef, dependency: &Dependency) -> bool {
         let Some(parent) = self.indexes.of_id(&dependency.parent) else { return false };
-        let due_at = self.rows[&child].job.scheduled_at;
-        let entry = Entry { any_end: dependency.any_end, state: DependencyState::Waiting, due_at };
-        let known = self.dependencies.entries.entry((child, parent));
-        known.and_modify(|known| known.any_end &= entry.any_end).or_insert(entry);
+        let any_end =
+            dependency.any_end && self.dependencies.entries.get(&(child, parent)).is_none_or(|known| known.any_end);
+        self.dependencies.entries.insert((child, parent), Entry { any_end, state: DependencyState::Waiting });
         self.dependencies.children.insert((parent, child));
         self.dependencies.changed.insert(parent);
-        self.park(child);
+        self.update_blocked(child);
         true
     }
 
     /// Releases, cancels or revives the children of parents that have changed.
     pub(crate) fn resolve_dependencies(&mut self, now: Timestamp) {
         while let Some(parent) = self.dependencies.changed.pop_first() {
-            let found = self.rows.get(&parent).map(|row| (row.job.id.clone(), row.job.status));
-            let status = found.as_ref().map(|(_, status)| *status);
-            let error = broken_error(found.as_ref().map(|(id, status)| (id, *status)));
-            let children: Vec<JobRef> = self.dependencies.children_of(parent).collect();
-            for child in children {
-                let Some(entry) = self.dependencies.entries.get_mut(&(child, parent)) else { continue };
-                if DependencyState::outdated(status).contains(&entry.state) {
-                    entry.state = entry.state.after(status, entry.any_end);
-                    self.update_child(child, &error, now);
+            let found = self.rows.get(&parent).map(|row| row.job.clone());
+            let status = found.as_ref().map(|job| job.status);
+            let error = broken_error(found.as_ref().map(|job| (&job.id, job.status)));
+            let mut revived = Vec::new();
+            for child in self.dependencies.children_of(parent).collect::<Vec<_>>() {
+                let Entry { any_end, state } = self.dependencies.entries[&(child, parent)];
+                if DependencyState::outdated(status).contains(&state) {
+                    self.dependencies.set_state(child, parent, DependencyState::of(status, any_end));
+                    revived.extend(self.update_child(child, &error, now).then_some(child));
                 }
+            }
+            revived.into_iter().for_each(|child| self.block_children(child));
+            if found.is_some_and(|job| job.waits_for_parents()) && self.is_in_cycle(parent) {
+                self.cancel_by(parent, CancelledBy::Queue, CYCLE, now);
             }
         }
     }
 
-    /// Brings a job in line with the states of its dependencies.
-    fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) {
-        let states = || self.dependencies.parents_of(child).map(|(_, entry)| entry.state);
-        let is_broken = states().any(|state| state == DependencyState::Broken);
-        let is_waiting = states().any(|state| state == DependencyState::Waiting);
-        let due_at = self.dependencies.parents_of(child).map(|(_, entry)| entry.due_at).min();
-        let Some(job) = self.rows.get(&child).map(|row| &row.job).filter(|job| job.waits_for_parents()) else { return };
-        let was_cancelled = job.status == Status::Cancelled && job.error.is_some();
-        let is_key_taken = self.blocker(child).is_some();
-        if is_broken && !job.status.is_terminal() {
-            self.change(child, |row| {
-                row.job.status = Status::Cancelled;
-                row.job.completed_at = Some(now);
-                row.job.error = Some(error.to_owned());
-            });
-        } else if !is_broken && was_cancelled && !is_key_taken {
-            self.change(child, |row| {
-                row.job.status = Status::Pending;
-                row.job.completed_at = None;
-                row.job.error = None;
-            });
+    /// Brings a job in line with the states of its dependencies. Returns whether it was revived.
+    fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) -> bool {
+        let before = self.rows[&child].job.clone();
+        let is_broken = self.dependencies.has(child, DependencyState::Broken);
+        match (Consequence::of(before.status, before.cancelled_by, is_broken), self.blocker(child)) {
+            (Consequence::Nothing, _) => {}
+            (Consequence::Cancel, _) => self.cancel_by(child, CancelledBy::Parent, error, now),
+            (Consequence::Waive, _) => {
+                let entries = self.dependencies.entries.iter_mut().filter(|((of, _), _)| *of == child);
+                let broken = entries.filter(|(_, entry)| entry.state == DependencyState::Broken);
+                broken.for_each(|(_, entry)| entry.state = DependencyState::Waived);
+            }
+            (Consequence::Revive, Some(holder)) => {
+                self.cancel_by(child, CancelledBy::Replacement, &superseded_error(&holder.id), now);
+            }
+            (Consequence::Revive, None) => {
+                self.change(child, |row| {
+                    let job = &mut row.job;
+                    (job.status, job.completed_at, job.cancelled_by, job.error) = (Status::Pending, None, None, None);
+                });
+            }
         }
-        if !is_broken && !is_waiting {
-            self.change(child, |row| {
-                if !row.job.status.is_terminal() {
-                    row.job.scheduled_at = due_at.map_or(now, |due_at| due_at.max(now));
-                }
-            });
+        self.update_blocked(child);
+        let after = &self.rows[&child].job;
+        let is_revived = before.status.is_terminal() && !after.status.is_terminal();
+        if matches!(after.status, Status::Pending | Status::Failed) && !after.blocked && (before.blocked || is_revived)
+        {
+            self.change(child, |row| set_timing(&mut row.job, |timing| timing.released(now)));
+        }
+        is_revived
+    }
+
+    pub(crate) fn cancel_by(&mut self, job: JobRef, by: CancelledBy, error: &str, now: Timestamp) {
+        self.change(job, |row| {
+            let job = &mut row.job;
+            (job.status, job.cancelled_by, job.error) = (Status::Cancelled, Some(by), Some(error.to_owned()));
+            job.completed_at.get_or_insert(now);
+        });
+    }
+
+    /// Updates the dependencies of a finished job that is about to run again, and blocks its children.
+    pub(crate) fn rejoin(&mut self, job: JobRef) {
+        for (parent, entry) in
+            self.dependencies.parents_of(job).map(|(parent, entry)| (parent, *entry)).collect::<Vec<_>>()
+        {
+            let status = self.rows.get(&parent).map(|row| row.job.status);
+            self.dependencies.set_state(job, parent, entry.state.after_retry(status, entry.any_end));
+        }
+        self.update_blocked(job);
+        self.block_children(job);
+    }
+
+    fn block_children(&mut self, parent: JobRef) {
+        for child in self.dependencies.children_of(parent).collect::<Vec<_>>() {
+            if self.dependencies.entries[&(child, parent)].state != DependencyState::Broken {
+                self.dependencies.set_state(child, parent, DependencyState::Waiting);
+                self.update_blocked(child);
+            }
         }
     }
 
-    /// For a manual retry: a job whose parents are retried too waits for them again. Otherwise it runs without them.
-    pub(crate) fn wait_again(&mut self, child: JobRef) {
-        let is_unfinished = |parent: &JobRef| self.rows.get(parent).is_some_and(|row| !row.job.status.is_terminal());
-        let broken = self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Broken);
-        let retried: Vec<JobRef> = broken.map(|(parent, _)| parent).filter(is_unfinished).collect();
-        for parent in &retried {
-            if let Some(entry) = self.dependencies.entries.get_mut(&(child, *parent)) {
-                entry.state = DependencyState::Waiting;
-            }
+    fn update_blocked(&mut self, job: JobRef) {
+        let blocked = self.dependencies.has(job, DependencyState::Waiting);
+        self.change(job, |row| row.job.blocked = blocked);
+    }
+
+    pub(crate) fn is_in_cycle(&self, job: JobRef) -> bool {
+        let (mut ancestors, mut next) = (BTreeSet::new(), vec![job]);
+        while let Some(child) = next.pop() {
+            let waiting =
+                self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Waiting);
+            next.extend(waiting.map(|(parent, _)| parent).filter(|parent| ancestors.insert(*parent)));
         }
-        if !retried.is_empty() {
-            self.park(child);
-        }
+        ancestors.contains(&job)
+    }
+
+    /// Whether a child keeps this job from being deleted.
+    pub(crate) fn is_awaited(&self, parent: JobRef) -> bool {
+        self.dependencies.children_of(parent).any(|child| {
+            let (job, state) = (&self.rows[&child].job, self.dependencies.entries[&(child, parent)].state);
+            let has_not_failed =
+                state == DependencyState::Waiting || self.rows[&parent].job.status == Status::Completed;
+            !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent) && has_not_failed
+        })
+    }
+
+    /// Whether retrying a parent would revive this job.
+    pub(crate) fn is_revivable(&self, job: JobRef) -> bool {
+        let mut broken = self.dependencies.parents_of(job).filter(|(_, entry)| entry.state == DependencyState::Broken);
+        self.rows[&job].job.cancelled_by == Some(CancelledBy::Parent)
+            && broken.any(|(parent, _)| self.rows.contains_key(&parent))
     }
 
     /// The jobs that a job waits for, and those that wait for it.
@@ -96,7 +150,7 @@ impl Table {
             .children_of(job)
             .map(|child| (self.dependencies.entries[&(child, job)].state, child))
             .collect();
-        let order = [DependencyState::Waiting, DependencyState::Broken, DependencyState::Met];
+        let order = DependencyState::ALL;
         children.sort_by_key(|(state, child)| (order.iter().position(|listed| listed == state), *child));
         Relatives {
             parents: parents.take(Relatives::LISTED).collect(),
@@ -107,9 +161,9 @@ impl Table {
                 .collect(),
         }
     }
+}
 
-    /// While a job waits, it is due at the last instant there is.
-    fn park(&mut self, child: JobRef) {
-        self.change(child, |row| row.job.scheduled_at = Timestamp::LATEST_DUE);
-    }
+pub(crate) fn set_timing(job: &mut Job, change: impl FnOnce(Timing) -> Timing) {
+    let timing = change(Timing { created_at: job.created_at, scheduled_at: job.scheduled_at, start_by: job.start_by });
+    (job.scheduled_at, job.start_by) = (timing.scheduled_at, timing.start_by);
 }

@@ -25,6 +25,15 @@ impl<E: Engine> Admin for E {
         self.write(BatchOrder::First, async move |tx| retry::one(tx, &id, &policies, &steps).await).await
     }
 
+    async fn retry_each(
+        &self,
+        ids: Vec<Id>,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Vec<Retried>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
+    }
+
     async fn retry_with(
         &self,
         id: &Id,

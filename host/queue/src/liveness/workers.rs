@@ -160,11 +160,17 @@ impl Workers {
 
     /// Whether a worker is proved dead. Doesn't keep others from taking its lock.
     pub(crate) fn is_dead(&self, worker: &str) -> bool {
+        self.is_alive(worker) == Some(false)
+    }
+
+    /// Whether a worker's process is running, or `None` if there is no proof either way.
+    pub(crate) fn is_alive(&self, worker: &str) -> Option<bool> {
         if self.own().contains_key(worker) {
-            return false;
+            return Some(true);
         }
-        let Ok(Some(file)) = FoundFile::open(self.path_of(worker)) else { return false };
-        file.header.worker == worker && self.is_of_this_boot(&file) && file.is_unlocked().unwrap_or(false)
+        let file = FoundFile::open(self.path_of(worker)).ok().flatten()?;
+        let is_proof = file.header.worker == worker && self.is_of_this_boot(&file);
+        if is_proof { file.is_unlocked().ok().map(|is_unlocked| !is_unlocked) } else { None }
     }
 
     /// The attempts that a worker, live or dead, has started; `None` if its file is no proof.

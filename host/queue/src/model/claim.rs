@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::policy::expiry;
 use crate::{Crashes, Id, JobType, Lease, Timestamp, TraceParent, WorkerName};
 
 /// What a worker wants to claim.
@@ -120,7 +121,7 @@ impl Claimed {
     /// Whether it is too late for its first attempt at `now`. `start_within` is the rule of its type, which holds for jobs
     /// without a limit of their own.
     pub fn is_expired(&self, start_within: Option<Duration>, now: Timestamp) -> bool {
-        let by_type = || start_within.map(|within| self.scheduled_at.after(within));
+        let by_type = || start_within.map(|within| expiry::deadline(self.scheduled_at, self.created_at, within));
         !self.has_started && self.start_by.or_else(by_type).is_some_and(|start_by| start_by < now)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Crashes, Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
+use crate::{CancelledBy, Crashes, Id, JobRef, Priority, Status, Tags, Timestamp, TraceParent};
 
 /// A row of the jobs table.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,6 +17,10 @@ pub struct Job {
     pub payload: String,
     /// State.
     pub status: Status,
+    /// Whether one of its dependencies is waiting. No attempt starts while it is blocked.
+    pub blocked: bool,
+    /// Why it is cancelled. `None` unless it is, or if an application or an earlier version of jobq cancelled it.
+    pub cancelled_by: Option<CancelledBy>,
     /// Higher is claimed first.
     pub priority: Priority,
     /// Attempts that counted.
@@ -62,9 +66,9 @@ pub struct Job {
 }
 
 impl Job {
-    /// Whether it waits for its parents, or did so when it was cancelled.
+    /// Whether its next attempt has to wait for its parents.
     pub fn waits_for_parents(&self) -> bool {
-        self.scheduled_at == Timestamp::LATEST_DUE
+        self.blocked && matches!(self.status, Status::Pending | Status::Failed)
     }
 
     /// Shows a job as pending that a worker has claimed but not started.
@@ -84,6 +88,8 @@ pub struct JobSummary {
     pub job_type: String,
     /// State.
     pub status: Status,
+    /// Whether one of its dependencies is waiting. No attempt starts while it is blocked.
+    pub blocked: bool,
     /// Higher is claimed first.
     pub priority: Priority,
     /// Attempts that counted.
@@ -127,7 +133,7 @@ pub struct JobSummary {
 impl JobSummary {
     /// See [`Job::waits_for_parents`].
     pub fn waits_for_parents(&self) -> bool {
-        self.scheduled_at == Timestamp::LATEST_DUE
+        self.blocked && matches!(self.status, Status::Pending | Status::Failed)
     }
 
     /// Characters of an error that a summary has.
@@ -141,6 +147,7 @@ impl From<&Job> for JobSummary {
             id: job.id.clone(),
             job_type: job.job_type.clone(),
             status: job.status,
+            blocked: job.blocked,
             priority: job.priority,
             attempts: job.attempts,
             max_attempts: job.max_attempts,

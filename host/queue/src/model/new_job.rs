@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::value::timestamp::millis;
+use crate::policy::expiry;
 use crate::{Group, Id, JobType, Key, Payload, Tags, Timestamp, TraceParent};
 
 /// The priority of a job: higher is claimed first.
@@ -42,8 +43,11 @@ pub struct Dependency {
 pub enum OnHeldKey {
     /// It is not added.
     Keep,
-    /// If the holder waits for an attempt, the new job takes its place, under the id of the holder and without its attempts and
-    /// steps. If the holder runs, the new job takes over its key and waits until the holder has ended.
+    /// If the holder has never started, the new job overwrites it and keeps its id. Otherwise the new job takes over the key
+    /// under its own id, and waits until the holder has finished.
+    ///
+    /// A holder that is waiting for a retry and has begun no step is cancelled instead, and the jobs that wait for it wait
+    /// for the new one.
     Replace {
         /// The job is due at the latest this long after it was first enqueued. Without a limit, a job that is replaced again
         /// and again never runs.
@@ -81,7 +85,7 @@ pub struct NewJob {
     pub unique_for: Option<Duration>,
     /// Names with values, by which it can be found.
     pub tags: Tags,
-    /// Its first attempt must start within this time after it is due. Otherwise it is cancelled with the error `expired`.
+    /// Its first attempt must start within this time after it is due and its parents have finished. Otherwise it is cancelled with the error `expired`.
     /// `None`: the rule of its type.
     pub start_within: Option<Duration>,
     /// Jobs that must end before this one may start. Default: none.
@@ -120,7 +124,7 @@ impl NewJob {
 
     /// By when its first attempt must start, if it is stored at `now` and due at `due`.
     pub fn start_by(&self, due: Timestamp, now: Timestamp) -> Option<Timestamp> {
-        self.start_within.map(|within| due.max(now).after(within).min(Timestamp::LATEST_DUE))
+        self.start_within.map(|within| expiry::deadline(due, now, within))
     }
 
     /// Until when it holds its key, if it is stored at `now` and completes before.

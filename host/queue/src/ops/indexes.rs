@@ -5,20 +5,25 @@ use crate::sql::Sql;
 
 /// `FROM … WHERE …` for the rows of one index, with the table named `job`.
 ///
-/// Waiting jobs are in one of three: `claim` has those without a group, `grouped` those with one, and `parked` those
-/// that a claim needn't look at.
+/// A waiting job is in one of four. `blocked` has those that wait for a parent. On SQLite, `deferred` has those that are
+/// due later. Of the rest, `claim` has those without a group and `grouped` those with one.
 macro_rules! from_index {
     (claim) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__claim"}
-            WHERE status IN ('pending', 'failed') AND group_key IS NULL {sqlite: AND deferred = 0} "#
+            WHERE status IN ('pending', 'failed') AND group_key IS NULL
+              AND {sqlite: deferred = 0 AND blocked = 0} {postgres: NOT blocked} "#
     };
     (grouped) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__grouped"}
-            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL {sqlite: AND deferred = 0} "#
+            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL
+              AND {sqlite: deferred = 0 AND blocked = 0} {postgres: NOT blocked} "#
     };
-    (parked) => {
-        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__deferred"}
-            WHERE status IN ('pending', 'failed') AND {sqlite: deferred = 1} {postgres: false} "#
+    (deferred) => {
+        r#" FROM "jobs" AS job INDEXED BY "jobs__deferred" WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 "#
+    };
+    (blocked) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__blocked"}
+            WHERE status IN ('pending', 'failed') AND blocked {sqlite: = 1} "#
     };
     (running) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__lease"} WHERE status = 'running' {postgres: AND lease >= 0} "#
@@ -31,21 +36,22 @@ macro_rules! from_index {
 }
 pub(crate) use from_index;
 
-/// One query for each index of waiting jobs.
-macro_rules! of_waiting {
-    ($select:expr, $rest:expr) => {
+/// One query for each index of waiting jobs that aren't blocked, followed by any further statements.
+macro_rules! of_unblocked {
+    ($select:expr, $rest:expr $(, $more:expr)*) => {
         [
             $crate::sql::sql!($select, $crate::ops::indexes::from_index!(claim), $rest),
             $crate::sql::sql!($select, $crate::ops::indexes::from_index!(grouped), $rest),
-            $crate::sql::sql!($select, $crate::ops::indexes::from_index!(parked), $rest),
+            $crate::sql::sql!("{sqlite:", $select, $crate::ops::indexes::from_index!(deferred), $rest, "}"),
+            $($more),*
         ]
     };
 }
-pub(crate) use of_waiting;
+pub(crate) use of_unblocked;
 
 /// The same query on every index. `$1` is a status, or NULL for both waiting ones. `$2` is a type, or NULL for all.
 pub(crate) struct ByStatus {
-    pub(crate) waiting: [Sql; 3],
+    pub(crate) waiting: [Sql; 4],
     pub(crate) running: Sql,
     pub(crate) finished: Sql,
 }
@@ -56,11 +62,17 @@ macro_rules! by_status {
         by_status!($select, $rest, finished: $select, $rest)
     };
     ($select:literal, $rest:literal, finished: $select_finished:literal, $rest_finished:literal) => {{
-        use $crate::ops::indexes::{ByStatus, from_index, of_waiting};
+        use $crate::ops::indexes::{ByStatus, from_index, of_unblocked};
         ByStatus {
-            waiting: of_waiting!(
+            waiting: of_unblocked!(
                 $select,
-                concat!("AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ", $rest)
+                concat!("AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ", $rest),
+                $crate::sql::sql!(
+                    $select,
+                    from_index!(blocked),
+                    "AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ",
+                    $rest
+                )
             ),
             running: $crate::sql::sql!($select, from_index!(running), "AND $1 = 'running' AND ($2::text IS NULL OR type = $2) ", $rest),
             finished: $crate::sql::sql!(

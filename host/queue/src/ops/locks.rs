@@ -2,9 +2,9 @@
 
 use crate::sql::{Sql, sql};
 
-/// Serializes updates of children after their parents have changed.
-pub(crate) const DEPENDENCIES: Sql =
-    sql!("{postgres: SELECT pg_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
+/// Lets one daemon at a time update the children of changed parents. The others don't wait: they get a row.
+pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
+    sql!("{postgres: SELECT 1 WHERE NOT pg_try_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
 
 /// Serializes claims that count against limits or serve groups.
 pub(crate) const LIMITS: Sql =

@@ -1,6 +1,6 @@
 //! Jobs that wait for other jobs: what the state of a parent means for its children. Pure.
 
-use crate::{Id, Status};
+use crate::{CancelledBy, Id, Status};
 
 /// What a dependency means for the job that has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -11,34 +11,81 @@ pub enum DependencyState {
     Met,
     /// The parent did not complete, so the job was cancelled. A retry of the parent brings it back.
     Broken,
+    /// The parent did not complete, but the job was retried by hand and runs without it.
+    Waived,
 }
 
 impl DependencyState {
-    /// The word in the output of the commands.
+    /// Every state, in the order in which a job's children are listed.
+    pub const ALL: [Self; 4] = [Self::Waiting, Self::Broken, Self::Waived, Self::Met];
+
+    /// The word in the table and in the output of the commands.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
             Self::Met => "met",
             Self::Broken => "broken",
+            Self::Waived => "waived",
         }
     }
 
-    /// The state after the parent got into the state `parent`; `None`: it was deleted.
-    pub const fn after(self, parent: Option<Status>, any_end: bool) -> Self {
-        match (self, parent) {
-            (Self::Met, _) | (_, Some(Status::Completed)) => Self::Met,
-            (_, Some(Status::Pending | Status::Running | Status::Failed)) => Self::Waiting,
-            (_, Some(Status::Dead | Status::Cancelled) | None) if any_end => Self::Met,
-            (_, Some(Status::Dead | Status::Cancelled) | None) => Self::Broken,
+    /// Parses the word in the table.
+    pub fn parse(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|state| state.as_str() == word)
+    }
+
+    /// The state of a dependency on a parent with this status, or on a deleted one.
+    pub const fn of(parent: Option<Status>, any_end: bool) -> Self {
+        match parent {
+            Some(Status::Pending | Status::Running | Status::Failed) => Self::Waiting,
+            Some(Status::Completed) => Self::Met,
+            Some(Status::Dead | Status::Cancelled) | None if any_end => Self::Met,
+            Some(Status::Dead | Status::Cancelled) | None => Self::Broken,
         }
     }
 
-    /// The states of dependencies on a parent in the state `parent` that [`after`](Self::after) changes.
+    /// The states that are out of date for a parent with this status, and have to become [`of`](Self::of).
     pub const fn outdated(parent: Option<Status>) -> &'static [Self] {
         match parent {
-            Some(Status::Completed) => &[Self::Waiting, Self::Broken],
-            Some(Status::Pending | Status::Running | Status::Failed) => &[Self::Broken],
+            Some(Status::Pending | Status::Running | Status::Failed) => &[Self::Broken, Self::Waived, Self::Met],
+            Some(Status::Completed) => &[Self::Waiting, Self::Broken, Self::Waived],
             Some(Status::Dead | Status::Cancelled) | None => &[Self::Waiting],
+        }
+    }
+
+    /// The state after the child was retried. It runs without a parent that didn't complete, and waits for one that is
+    /// being retried too.
+    #[must_use]
+    pub const fn after_retry(self, parent: Option<Status>, any_end: bool) -> Self {
+        match (self, Self::of(parent, any_end)) {
+            (Self::Met, Self::Broken) => Self::Met,
+            (_, Self::Broken) => Self::Waived,
+            (_, current) => current,
+        }
+    }
+}
+
+/// What happens to a job whose dependencies have changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Consequence {
+    /// It keeps its status.
+    Nothing,
+    /// It is cancelled.
+    Cancel,
+    /// It is already running, so its broken dependencies are waived.
+    Waive,
+    /// It is pending again, unless another job has taken its key.
+    Revive,
+}
+
+impl Consequence {
+    /// `is_broken`: whether any of the job's dependencies is broken.
+    pub const fn of(status: Status, cancelled_by: Option<CancelledBy>, is_broken: bool) -> Self {
+        match (status, cancelled_by, is_broken) {
+            (Status::Pending | Status::Failed, _, true) => Self::Cancel,
+            (Status::Running, _, true) => Self::Waive,
+            (Status::Cancelled, Some(CancelledBy::Parent), false) => Self::Revive,
+            _ => Self::Nothing,
         }
     }
 }
@@ -52,10 +99,13 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
 }
 
 /// The error of a job that was cancelled because its dependencies form a cycle.
-pub(crate) const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
+pub const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
 
 /// Why a job is not deleted.
 pub const CHILDREN_WAIT: &str = "other jobs wait for them";
+
+/// Why retention keeps a job that a parent has cancelled.
+pub const PARENT_REMAINS: &str = "retrying a parent would revive them";
 
 /// A parent or a child of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,30 +136,15 @@ impl Relatives {
 mod tests {
     use super::*;
 
-    const STATES: [DependencyState; 3] = [DependencyState::Waiting, DependencyState::Met, DependencyState::Broken];
-
     #[test]
-    fn exactly_the_outdated_states_change() {
-        for parent in Status::ALL.into_iter().map(Some).chain([None]) {
-            for (state, any_end) in STATES.into_iter().flat_map(|state| [(state, false), (state, true)]) {
-                // With `any_end`, a dependency is never broken.
-                if state == DependencyState::Broken && any_end {
-                    continue;
-                }
-                let changes = state.after(parent, any_end) != state;
-                assert_eq!(
-                    changes,
-                    DependencyState::outdated(parent).contains(&state),
-                    "{parent:?} {state:?} {any_end}"
+    fn an_update_leaves_nothing_outdated() {
+        for parent in Status::ALL.map(Some).into_iter().chain([None]) {
+            for any_end in [false, true] {
+                assert!(
+                    !DependencyState::outdated(parent).contains(&DependencyState::of(parent, any_end)),
+                    "{parent:?}"
                 );
             }
-        }
-    }
-
-    #[test]
-    fn a_dependency_that_was_met_stays_met() {
-        for parent in Status::ALL.into_iter().map(Some).chain([None]) {
-            assert_eq!(DependencyState::Met.after(parent, false), DependencyState::Met);
         }
     }
 }

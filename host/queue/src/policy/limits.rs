@@ -115,12 +115,14 @@ impl Rate {
         self.interval().saturating_mul(i64::from(self.burst.get()) - 1)
     }
 
-    /// The arrival time, no earlier than `now`. After the clock was set back or the rate was raised, the stored one may be later
-    /// than any that this rate leaves: then the full burst is used up, and no more.
+    /// The arrival time at which the whole burst is used up. A stored time can only be later if the rate has changed or
+    /// the clock was set back. Stores then lower it, or the rate would stay used up until the old time has passed.
+    pub fn latest_arrival(self, now: Timestamp) -> i64 {
+        micros(now).saturating_add(self.tolerance()).saturating_add(self.interval())
+    }
+
     fn arrival(self, stored: Option<i64>, now: Timestamp) -> i64 {
-        let now = micros(now);
-        let latest = now.saturating_add(self.tolerance()).saturating_add(self.interval());
-        stored.unwrap_or(now).clamp(now, latest)
+        stored.unwrap_or(i64::MIN).clamp(micros(now), self.latest_arrival(now))
     }
 
     fn capacity(self, stored: Option<i64>, now: Timestamp) -> usize {
@@ -140,7 +142,8 @@ impl Rate {
     }
 }
 
-fn micros(instant: Timestamp) -> i64 {
+/// Converts a time to the unit of arrival times.
+pub fn micros(instant: Timestamp) -> i64 {
     instant.as_millis().saturating_mul(1_000)
 }
 

@@ -2,7 +2,9 @@
 
 pub mod crash;
 pub mod dependency;
+pub mod expiry;
 pub mod limits;
+pub mod replace;
 pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;

@@ -45,6 +45,15 @@ pub trait Groups {
     fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Self::Error>;
 }
 
+/// Where the next claim of a type continues. The default is the first group of the highest priority.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cursor {
+    /// A job of the group that had its turn last.
+    last: Option<JobRef>,
+    /// The priority, round and group at which a claim gave up, if the last one did.
+    gave_up_at: Option<(i64, Round, Option<JobRef>)>,
+}
+
 /// The turns of one type in one claim.
 #[derive(Clone, Debug)]
 pub struct RoundRobin {
@@ -68,6 +77,8 @@ pub struct RoundRobin {
     /// Whether that is so because of a rate.
     is_paced: bool,
     is_exhausted: bool,
+    /// Whether this claim continues a search, and so hasn't seen the groups before.
+    is_resumed: bool,
 }
 
 /// How the groups of a priority are gone through.
@@ -91,15 +102,17 @@ struct Member {
 }
 
 impl RoundRobin {
-    /// Starts after the group of the job `last`. `limit`: how many jobs will be taken.
-    pub fn begin<G: Groups>(groups: &G, last: Option<JobRef>, limit: usize, now: Timestamp) -> Result<Self, G::Error> {
+    /// Starts at `cursor`. `limit`: how many jobs will be taken.
+    pub fn begin<G: Groups>(groups: &G, cursor: Cursor, limit: usize, now: Timestamp) -> Result<Self, G::Error> {
+        let (priority, round, at) = cursor.gave_up_at.unwrap_or((i64::MAX, Round::Known, None));
         let mut round_robin = Self {
             quota: groups.quota(),
             now,
-            last,
-            priority: i64::MAX,
-            round: Round::Known,
-            at: None,
+            last: cursor.last,
+            priority,
+            round,
+            at,
+            is_resumed: cursor.gave_up_at.is_some(),
             members: VecDeque::new(),
             visited: 0,
             has_taken: false,
@@ -156,9 +169,9 @@ impl RoundRobin {
     /// Whether another job may start now.
     pub fn gate(&self) -> Gate {
         let next = self.not_due.iter().map(|head| head.scheduled_at).chain(self.opens);
-        if self.is_exhausted {
+        if self.is_exhausted && !self.is_resumed {
             Gate::Closed(next.min())
-        } else if self.has_given_up() && !self.has_taken {
+        } else if (self.is_exhausted || self.has_given_up()) && !self.has_taken {
             Gate::Closed(next.chain([self.now.after(PAUSE)]).min())
         } else {
             Gate::Open
@@ -167,12 +180,12 @@ impl RoundRobin {
 
     /// Whether jobs are due that only have to wait for some time, because of a rate or because many groups were looked at.
     pub const fn is_held(&self) -> bool {
-        self.is_paced || self.has_given_up()
+        self.is_paced || self.has_given_up() || self.is_resumed
     }
 
     /// Where the next claim begins.
-    pub const fn end(&self) -> Option<JobRef> {
-        if self.has_given_up() { self.at } else { self.last }
+    pub fn end(&self) -> Cursor {
+        Cursor { last: self.last, gave_up_at: self.has_given_up().then_some((self.priority, self.round, self.at)) }
     }
 
     /// Whether enough groups were looked at in vain.

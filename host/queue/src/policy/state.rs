@@ -16,7 +16,8 @@ pub enum Status {
     /// Dead letter: its attempts are used up, its handler returned a fatal error, `dead_on` names the outcome, or it
     /// crashed the daemon. Only a retry by an operator leaves it.
     Dead,
-    /// Stopped on request. Only a manual retry leaves it.
+    /// Stopped before it could finish; [`CancelledBy`] says why. Left by a manual retry of the job, or of the parent that
+    /// cancelled it.
     Cancelled,
 }
 
@@ -65,6 +66,41 @@ impl Status {
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
+    }
+}
+
+/// Who or what cancelled a job. The words are a contract: the `cancelled_by` column of the table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CancelledBy {
+    /// A request through the CLI, the HTTP API or the library.
+    Operator,
+    /// A parent that is dead, cancelled or deleted. Retrying that parent revives the job.
+    Parent,
+    /// Its start deadline.
+    Expiry,
+    /// Another job that took its unique key.
+    Replacement,
+    /// The queue, because the job could never run. Its error says why.
+    Queue,
+}
+
+impl CancelledBy {
+    /// The word in the table.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Operator => "operator",
+            Self::Parent => "parent",
+            Self::Expiry => "expiry",
+            Self::Replacement => "replacement",
+            Self::Queue => "queue",
+        }
+    }
+
+    /// Parses the word in the table.
+    pub fn parse(word: &str) -> Option<Self> {
+        [Self::Operator, Self::Parent, Self::Expiry, Self::Replacement, Self::Queue]
+            .into_iter()
+            .find(|it| it.as_str() == word)
     }
 }
 

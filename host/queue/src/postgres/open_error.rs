@@ -100,7 +100,7 @@ impl From<Error> for OpenError {
             error if error.is_forbidden() => Self::NotAllowed(text),
             error if error.is_untrusted() => Self::Untrusted(text),
             error if error.is_connection_lost() => Self::Unreachable(text),
-            _ => Self::Postgres(text),
+            error => Self::Postgres(error.hint().map_or(text.clone(), |hint| format!("{text}\nhint: {hint}"))),
         }
     }
 }

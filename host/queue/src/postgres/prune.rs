@@ -20,7 +20,7 @@ pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -
         let (is_done, more) = (found.is_empty(), found.len() > capacity);
         found.truncate(capacity);
         cursor.last = found.last().copied().or(cursor.last);
-        let unneeded = deletion.unneeded(db, &found.into_iter().map(|(_, job)| job).collect::<Vec<_>>()).await?;
+        let unneeded = deletion.prunable(db, &found.into_iter().map(|(_, job)| job).collect::<Vec<_>>()).await?;
         delete(db, &unneeded, &mut deletion).await?;
         if is_done || more {
             break more;

@@ -2,8 +2,8 @@
 //!
 //! Statements are written for PostgreSQL and a queue named `"jobs"`, with two additions:
 //!
-//! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock. SQLite
-//!   skips a statement that ends up empty.
+//! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock. A statement
+//!   that ends up empty is skipped.
 //! - `$now` is the time of the transaction.
 //!
 //! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a statement
@@ -48,7 +48,9 @@ impl Dialect {
             selected += before;
             let (inside, rest) = split_at_closing_brace(after);
             match (inside.split_once(':'), self) {
-                (Some(("sqlite", text)), Self::Sqlite) | (Some(("postgres", text)), Self::Postgres) => selected += text,
+                (Some(("sqlite", text)), Self::Sqlite) | (Some(("postgres", text)), Self::Postgres) => {
+                    selected += &self.select_fragments(text)
+                }
                 (Some(("sqlite" | "postgres", _)), _) => {}
                 _ => _ = write!(selected, "{{{inside}}}"),
             }

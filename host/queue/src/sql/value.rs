@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::model::value::timestamp::millis;
 use crate::{
-    Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status, Timestamp, TraceParent, VersionState,
-    WorkerName,
+    CancelledBy, DependencyState, Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status,
+    Timestamp, TraceParent, VersionState, WorkerName,
 };
 
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ param!(Timestamp => |time| Value::Integer(time.as_millis()));
 param!(Duration => |duration| Value::Integer(millis(*duration)));
 param!(str, String, Arc<str> => |text| Value::Text(text.as_bytes()));
 param!(Id, JobType, Key, Group, Payload, TraceParent, WorkerName => |text| Value::Text(text.as_str().as_bytes()));
-param!(Status, Outcome, LogSource, VersionState => |word| Value::Text(word.as_str().as_bytes()));
+param!(Status, CancelledBy, DependencyState, Outcome, LogSource, VersionState => |word| Value::Text(word.as_str().as_bytes()));
 param!(AnyText<'_> => |text| Value::AnyText(text.0));
 param!(Blob<'_> => |blob| Value::Blob(blob.0));
 param!(Digest => |digest| Value::Blob(&digest.0));

@@ -62,6 +62,25 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
+    /// A development build created the table, before the first version that can be upgraded. Nothing was changed.
+    #[error(
+        "queue `{table}` has schema version {version}, and this jobq can only upgrade version {oldest} or later\n\
+         hint: finish its jobs with the jobq that created it, and start a new queue by setting `queue.table` or `queue.database`"
+    )]
+    TooOld {
+        /// The queue's table.
+        table: TableName,
+        /// Its version.
+        version: i64,
+        /// The oldest version that this program can upgrade.
+        oldest: i64,
+    },
+    /// The table needs an upgrade, and an older daemon is using it. Nothing was changed.
+    #[error("the queue cannot be upgraded while an older daemon is running: {worker}\nhint: stop it first")]
+    OlderDaemon {
+        /// The daemon's name.
+        worker: String,
+    },
     /// It is a directory or a device.
     #[error("`{}` is not a file\nhint: `queue.database` names the file itself", .database.display())]
     NotAFile {

@@ -24,6 +24,16 @@ pub trait Admin: Send + Sync + 'static {
     /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
 
+    /// [`retry`](Self::retry) for several jobs in one transaction, so that none starts before a parent among them.
+    ///
+    /// Returns the results in the order of `ids`.
+    async fn retry_each(
+        &self,
+        ids: Vec<Id>,
+        policies: Arc<RetryPolicies>,
+        steps: DropSteps,
+    ) -> Result<Vec<Retried>, StoreError>;
+
     /// [`retry`](Self::retry) with another payload, in one transaction.
     async fn retry_with(
         &self,

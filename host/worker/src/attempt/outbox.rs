@@ -91,9 +91,10 @@ impl Outbox {
         holder.inspect_err(|error| tracing::debug!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
     }
 
-    /// Whether a job runs, so that one with the same key can't replace it, but waits behind it.
-    async fn is_running(&self, id: &Id) -> bool {
-        matches!(self.pool.store.find(id).await, Ok(Some(job)) if job.status == Status::Running)
+    /// Whether `replace` overwrites the holder of a key. Once that has started, the new job keeps its own id.
+    async fn is_overwritten(&self, holder: &Id) -> bool {
+        let Ok(Some(job)) = self.pool.store.find(holder).await else { return true };
+        job.status == Status::Pending && job.started_at.is_none() && job.lease_until.is_none()
     }
 }
 
@@ -146,7 +147,7 @@ impl FollowUps for Outbox {
         let holder = self.holder(&job).await;
         let outcome = match (holder, job.on_held_key) {
             (Some(holder), OnHeldKey::Keep) => return Ok(holder.to_string()),
-            (Some(holder), OnHeldKey::Replace { .. }) if !self.is_running(&holder).await => holder,
+            (Some(holder), OnHeldKey::Replace { .. }) if self.is_overwritten(&holder).await => holder,
             _ => job.id.clone(),
         };
         let id = outcome.to_string();

@@ -49,7 +49,7 @@ words! {
 
 words! {
     /// What a dependency means for the job that waits.
-    Dependency(DependencyState) = [DependencyState::Waiting, DependencyState::Met, DependencyState::Broken]
+    Dependency(DependencyState) = DependencyState::ALL
 }
 
 words! {

@@ -396,7 +396,7 @@ mod tests {
             ("parents", |facts| {
                 let dependency = DependencyState::Waiting;
                 facts.parents = vec![Relative { id: Id::stored("p"), status: Status::Failed, dependency }];
-                facts.job.scheduled_at = Timestamp::LATEST_DUE;
+                facts.job.blocked = true;
             }),
             ("not_due", |facts| {
                 facts.daemons.clear();

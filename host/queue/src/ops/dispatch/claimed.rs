@@ -16,7 +16,7 @@ pub(crate) use claimed_columns;
 
 const CANCEL_UNLEASABLE: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = 'its fencing token cannot grow any further'
+    UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'queue', completed_at = $now, error = 'its fencing token cannot grow any further'
     WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807 RETURNING seq"#
 );
 

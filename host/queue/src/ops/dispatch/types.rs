@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use super::rates;
 use crate::ops::lifecycle::changes;
+use crate::ops::locks;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{JobType, Pause, PauseScope, Quota, Rate, TypeLimits, TypeState, TypeStates};
 
@@ -72,7 +74,9 @@ pub(crate) async fn resume(tx: &dyn Tx, scope: &PauseScope) -> Result<Option<Pau
 pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) -> Result<()> {
     // All daemons lock the rows in the same order.
     let limits: BTreeMap<&JobType, &TypeLimits> = limits.iter().map(|(job_type, limits)| (job_type, limits)).collect();
-    for (job_type, TypeLimits { total, per_group }) in limits {
+    tx.execute(locks::LIMITS, &[]).await?;
+    for (job_type, limits @ TypeLimits { total, per_group }) in limits {
+        rates::follow_limits(tx, job_type, limits).await?;
         let parts = |rate: Option<Rate>| (rate.map(|it| it.starts), rate.map(|it| it.period), rate.map(|it| it.burst));
         let (of_type, of_group) = (parts(total.rate), parts(per_group.rate));
         let row: Params<'_> = &[

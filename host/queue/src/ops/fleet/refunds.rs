@@ -71,7 +71,9 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
             }
             Restore::Position => {
                 tx.execute(RESTORE, &[&job, &attempts, &scheduled_at]).await?;
-                dependencies::parents_changed(tx, &[job]).await?;
+                if status == Status::Dead {
+                    dependencies::rejoin(tx, job).await?;
+                }
                 refund.attempts += u64::from(attempts);
                 refund.revived += u64::from(status == Status::Dead);
             }

@@ -4,10 +4,13 @@ use super::attempts::Interrupted;
 use super::target::Target;
 use super::{changes, dependencies};
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{BulkResult, Cancelled, Event, Id, JobRef, Outcome, Status};
+use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
 
-const CANCEL: Sql =
-    sql!(r#"UPDATE "jobs" SET status = 'cancelled', completed_at = $now, lease_until = NULL WHERE seq = $1"#);
+const CANCEL: Sql = sql!(
+    r#"UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'operator', completed_at = coalesce(completed_at, $now),
+           lease_until = NULL
+       WHERE seq = $1"#
+);
 
 pub(crate) async fn one(tx: &dyn Tx, id: &Id) -> Result<Cancelled> {
     cancel(tx, Target::by_id(tx, id).await?).await
@@ -26,10 +29,11 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
 
 /// Also ends a running attempt, whose worker then finds its lease stale.
 async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
-    let Some(Target { job, ref job_type, status, token, attempts, started_at, .. }) = target else {
+    let Some(Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. }) = target else {
         return Ok(Cancelled::NotFound);
     };
-    if status.after(Event::Cancel).is_none() {
+    // Cancelling a job that its parent has cancelled keeps it from being revived.
+    if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
         return Ok(Cancelled::Forbidden(status));
     }
     tx.execute(CANCEL, &[&job]).await?;

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use super::changes;
 use super::target::Target;
-use super::{changes, dependencies};
+use crate::policy::expiry::Timing;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{Edit, Edited, Event, Id};
 
@@ -11,25 +12,20 @@ const EDIT: Sql = sql!(
     r#"
     UPDATE "jobs" SET payload = coalesce($2, payload), priority = coalesce($3, priority),
         max_attempts = coalesce($4, max_attempts), timeout_ms = coalesce($5, timeout_ms),
-        group_key = coalesce($6, group_key), scheduled_at = coalesce($7, scheduled_at),
-        start_by = start_by + coalesce($7 - scheduled_at, {sqlite: 0} {postgres: '0'})
-        {sqlite: , deferred = coalesce($7 > $now, deferred)}
+        group_key = coalesce($6, group_key), scheduled_at = $7, start_by = $8 {sqlite: , deferred = $7 > $now}
     WHERE seq = $1"#
 );
 
 pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
-    let Some(Target { job, status, .. }) = Target::by_id(tx, id).await? else { return Ok(Edited::NotFound) };
+    let Some(Target { job, status, timing, .. }) = Target::by_id(tx, id).await? else { return Ok(Edited::NotFound) };
     if status.after(Event::Claim).is_none() {
         return Ok(Edited::Forbidden(status));
     }
-    let mut due = edit.due.map(|due| due.instant(tx.now()));
-    if let Some(instant) = due
-        && dependencies::set_due(tx, job, instant).await?
-    {
-        due = None;
-    }
+    let (Edit { payload, priority, max_attempts, group, .. }, now) = (edit, tx.now());
+    let Timing { scheduled_at, start_by, .. } =
+        edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));
     let timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1)));
-    tx.execute(EDIT, &[&job, &edit.payload, &edit.priority, &edit.max_attempts, &timeout, &edit.group, &due]).await?;
-    changes::add(tx, job, "edited", &edit.detail(tx.now())).await?;
+    tx.execute(EDIT, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
+    changes::add(tx, job, "edited", &edit.detail(now)).await?;
     Ok(Edited::Done)
 }

@@ -2,11 +2,13 @@
 
 use std::collections::HashMap;
 
-use super::{dependencies, holders, insert, replace};
+use super::replace::{self, Replaced};
+use super::{dependencies, holders, insert};
+use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, Result, Sql, Tx, sql};
 use crate::{Enqueued, Id, Key, NewJob, OnHeldKey};
 
-const UNDO_INSERT: Sql = sql!(r#"DELETE FROM "jobs" WHERE id = $1"#);
+const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
 
 /// How often the holder of a key may finish, in another transaction, while a job is looking for it.
 const MAX_ROUNDS: usize = 10;
@@ -32,8 +34,7 @@ pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[Vec<NewJob>]) -> Result<
 
 /// Leaves the last jobs that can't conflict and have no parents in `plain`, for the caller to insert together.
 async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob>) -> Result<Vec<Enqueued>> {
-    // The jobs that weren't added, with the holder of their key.
-    let mut held: HashMap<&Id, Id> = HashMap::new();
+    let mut aliases = Aliases::default();
     let mut results = Vec::with_capacity(jobs.len());
     for job in jobs {
         if job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty() {
@@ -42,55 +43,98 @@ async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob
             continue;
         }
         insert::all(tx, &std::mem::take(plain)).await?;
-        let result = add(tx, job).await?;
-        match &result {
-            Enqueued::Held(holder) | Enqueued::Replaced(holder) => _ = held.insert(&job.id, holder.clone()),
-            Enqueued::Added(_) => {
-                for dependency in &job.after {
-                    let parent = held.get(&dependency.parent).unwrap_or(&dependency.parent);
-                    if !dependencies::add(tx, &job.id, parent, dependency.any_end).await? {
-                        return Err(Error::Refused(format!("there is no job `{parent}` to wait for")));
-                    }
-                }
-            }
+        let outcome = add(tx, job).await?;
+        let result = aliases.record(job, &outcome);
+        if !matches!(outcome, Outcome::Held(_)) {
+            add_parents(tx, job, result.id(), &aliases).await?;
+        }
+        // Only a job that takes the place of another already has children.
+        if let Outcome::Replaced(replaced) = outcome
+            && !job.after.is_empty()
+            && dependencies::is_in_cycle(tx, replaced.job).await?
+        {
+            return Err(Error::Refused(cycle_refusal(&replaced.holder)));
         }
         results.push(result);
     }
     Ok(results)
 }
 
-async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Enqueued> {
+async fn add_parents(tx: &dyn Tx, job: &NewJob, id: &Id, aliases: &Aliases) -> Result<()> {
+    for dependency in &job.after {
+        let parent = aliases.resolve(&dependency.parent);
+        if parent != id && !dependencies::add(tx, id, parent, dependency.any_end).await? {
+            return Err(Error::Refused(format!("there is no job `{parent}` to wait for")));
+        }
+    }
+    Ok(())
+}
+
+enum Outcome {
+    Added,
+    Held(Id),
+    Replaced(Replaced),
+}
+
+/// The jobs that stand in for others as parents, for the rest of one call.
+#[derive(Default)]
+struct Aliases(HashMap<Id, Id>);
+
+impl Aliases {
+    /// Returns what the caller is told about `job`.
+    fn record(&mut self, job: &NewJob, outcome: &Outcome) -> Enqueued {
+        let result = match outcome {
+            Outcome::Held(holder) => Enqueued::Held(holder.clone()),
+            Outcome::Replaced(Replaced { how: Replacement::Overwrite, holder, .. }) => {
+                Enqueued::Replaced(holder.clone())
+            }
+            Outcome::Replaced(Replaced { how: Replacement::Supersede, holder, .. }) => {
+                self.0.insert(holder.clone(), job.id.clone());
+                Enqueued::Added(job.id.clone())
+            }
+            Outcome::Added | Outcome::Replaced(_) => Enqueued::Added(job.id.clone()),
+        };
+        self.0.extend((*result.id() != job.id).then(|| (job.id.clone(), result.id().clone())));
+        result
+    }
+
+    /// A job may stand for a holder that was superseded afterwards. Its successor is new, and so is never superseded.
+    fn resolve<'a>(&'a self, id: &'a Id) -> &'a Id {
+        let follow = |id| self.0.get(id).unwrap_or(id);
+        follow(follow(id))
+    }
+}
+
+async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
     if let Some(schedule) = &job.exclusive_schedule
         && let Some(holder) = holders::of_schedule(tx, schedule).await?
     {
-        return Ok(Enqueued::Held(holder));
+        return Ok(Outcome::Held(holder));
     }
-    let Some(key) = &job.key else {
-        return insert::all(tx, &[job]).await.map(|()| Enqueued::Added(job.id.clone()));
-    };
+    let Some(key) = &job.key else { return insert::all(tx, &[job]).await.map(|()| Outcome::Added) };
     for _ in 0..MAX_ROUNDS {
-        if let Some(result) = add_with_key(tx, job, key).await? {
-            return Ok(result);
+        if let Some(outcome) = add_with_key(tx, job, key).await? {
+            return Ok(outcome);
         }
     }
     Err(Error::Refused("the holder of its key changes all the time".to_owned()))
 }
 
-/// Returns `None` if another transaction has changed the key's holder meanwhile.
-async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Enqueued>> {
+/// Returns `None` if the key's holder has finished meanwhile, in another transaction.
+async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Outcome>> {
     if let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? {
-        return Ok(Some(Enqueued::Held(completed)));
+        return Ok(Some(Outcome::Held(completed)));
     }
     if insert::unless_held(tx, job).await? {
         // The holder may have completed since the first lookup, and still hold the key.
         let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? else {
-            return Ok(Some(Enqueued::Added(job.id.clone())));
+            return Ok(Some(Outcome::Added));
         };
         tx.execute(UNDO_INSERT, &[&job.id]).await?;
-        return Ok(Some(Enqueued::Held(completed)));
+        return Ok(Some(Outcome::Held(completed)));
     }
-    match job.on_held_key {
-        OnHeldKey::Keep => Ok(holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Enqueued::Held)),
-        OnHeldKey::Replace { max_wait } => replace::replace(tx, job, key, max_wait).await,
-    }
+    Ok(match job.on_held_key {
+        OnHeldKey::Keep => holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Outcome::Held),
+        OnHeldKey::Replace { max_wait } => replace::replace(tx, job, key, max_wait).await?.map(Outcome::Replaced),
+    })
 }

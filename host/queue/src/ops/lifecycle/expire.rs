@@ -1,6 +1,6 @@
 //! Expiry: pending → cancelled, for jobs that have missed their start deadline.
 //!
-//! A job has a deadline of its own (`start_by`), or its type has one that counts from when the job was due.
+//! A job has a deadline of its own (`start_by`), or that of its type. [`expiry`](crate::policy::expiry) has the rule.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use crate::{AttemptWrite, Expired, JobRef, JobType, Lease, Priority};
 const BY_OWN_DEADLINE: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__start_by"}
-    WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND start_by < $now ORDER BY start_by LIMIT $1"#
+    WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND {sqlite: blocked = 0} {postgres: NOT blocked}
+      AND start_by < $now ORDER BY start_by LIMIT $1"#
 );
 
 macro_rules! by_type {
@@ -21,7 +22,8 @@ macro_rules! by_type {
         concat!(
             "SELECT seq",
             from_index!($index),
-            "AND type = $1 AND scheduled_at < $2 AND status = 'pending' AND started_at IS NULL AND start_by IS NULL ",
+            "AND type = $1 AND scheduled_at < $2 AND created_at < $2
+             AND status = 'pending' AND started_at IS NULL AND start_by IS NULL ",
             $rest,
             " LIMIT $3"
         )
@@ -36,20 +38,21 @@ const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
 /// The index has the groups before the time, so this reads the entries of the whole type.
 const GROUPED: Sql = sql!(by_type!(grouped, ""));
 
-const PARKED: Sql = sql!(by_type!(parked, ""));
+const DEFERRED: Sql = sql!("{sqlite:", by_type!(deferred, ""), "}");
 
 /// Checks again, because the job may have changed since it was found. A claim that has locked it keeps it.
 const EXPIRE: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = $2
+    UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'expiry', completed_at = $now, error = $2
     WHERE seq IN (SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND status = 'pending' AND started_at IS NULL
+                    AND blocked IS NOT TRUE AND coalesce(start_by, scheduled_at) < $now
                   {postgres: FOR NO KEY UPDATE SKIP LOCKED})
     RETURNING seq, id, type"#
 );
 
 const EXPIRE_CLAIMED: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, error = $4, lease_until = NULL, worker = NULL, started_at = NULL
+    UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'expiry', completed_at = $now, error = $4, lease_until = NULL, worker = NULL, started_at = NULL
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
@@ -69,7 +72,7 @@ pub(crate) async fn overdue(
             priority = next;
             found.extend(tx.all(OF_PRIORITY, &[job_type, &due_before, &(limit - found.len()), &priority], read).await?);
         }
-        for sql in [GROUPED, PARKED] {
+        for sql in [GROUPED, DEFERRED] {
             found.extend(tx.all(sql, &[job_type, &due_before, &(limit - found.len())], read).await?);
         }
     }

@@ -24,7 +24,7 @@ const INSERT_UNLESS_HELD: Sql = sql!(insert!(
     "ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"
 ));
 
-/// Inserts jobs that have no unique key, in order.
+/// Inserts jobs in order. Fails if a key is held.
 pub(super) async fn all(tx: &dyn Tx, jobs: &[&NewJob]) -> Result<()> {
     if jobs.is_empty() { Ok(()) } else { run(tx, INSERT, jobs).await.map(drop) }
 }

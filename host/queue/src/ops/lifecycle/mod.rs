@@ -3,6 +3,7 @@
 pub(crate) mod attempts;
 pub(crate) mod cancel;
 pub(crate) mod changes;
+pub(crate) mod children;
 pub(crate) mod dependencies;
 pub(crate) mod edit;
 pub(crate) mod end_attempt;

@@ -1,62 +1,101 @@
-//! Debouncing: a new job replaces the unfinished job that holds its key, or takes over the key.
+//! Debouncing: a new job takes the place of the unfinished job that holds its key. [`Replacement`] decides how.
 
 use std::time::Duration;
 
-use super::{dependencies, insert, steps};
-use crate::sql::{Params, Result, Row, Sql, Tx, sql};
-use crate::{Enqueued, Id, JobRef, Key, NewJob, Status, Timestamp};
+use super::{children, dependencies, insert};
+use crate::policy::replace::{self, Replacement};
+use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
+use crate::{CancelledBy, Id, JobRef, Key, NewJob, Timestamp};
 
 const HOLDER: Sql = sql!(
     r#"
-    SELECT seq, id, status, created_at FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
+    SELECT seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at
+    FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
     WHERE type = $1 AND unique_key = $2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
     {postgres: FOR NO KEY UPDATE}"#
 );
 
-/// Only the id, the type, the creation time and the data from past attempts are kept.
+/// The job keeps its id, its creation time and its dependencies.
 const OVERWRITE: Sql = sql!(
     r#"
     UPDATE "jobs" SET payload = $2, priority = $3, max_attempts = $4, timeout_ms = $5, tags = $6, start_by = $7,
-        unique_until = $8, group_key = $9, traceparent = $10, scheduled_at = coalesce($11, scheduled_at),
-        status = 'pending', attempts = 0, error = NULL, progress_percent = NULL, progress_message = NULL
-        {sqlite: , deferred = coalesce($11 > $now, deferred)}
+        unique_until = $8, group_key = $9, traceparent = $10, scheduled_at = $11, error = NULL {sqlite: , deferred = $11 > $now}
     WHERE seq = $1"#
 );
 
 const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1"#);
 
-/// Returns `None` if another transaction has changed the key's holder meanwhile.
+const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
+
+const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1"#);
+
+const INHERIT_PARENTS: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__after" (seq, parent, any_end) SELECT $2, parent, any_end FROM "jobs__after" AS after
+    WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = after.parent AND completed_at IS NULL)"#
+);
+
+/// What a new job did to the holder of its key.
+pub(super) struct Replaced {
+    pub(super) how: Replacement,
+    pub(super) holder: Id,
+    /// The row that has the new payload.
+    pub(super) job: JobRef,
+}
+
+/// Returns `None` if the holder has finished meanwhile, in another transaction.
 pub(super) async fn replace(
     tx: &dyn Tx,
-    job: &NewJob,
+    new: &NewJob,
     key: &Key,
     max_wait: Option<Duration>,
-) -> Result<Option<Enqueued>> {
-    let read = |row: &dyn Row| Ok((row.get("seq")?, row.get("id")?, row.get("status")?, row.get("created_at")?));
-    let found: Option<(JobRef, Id, Status, Timestamp)> = tx.first(HOLDER, &[&job.job_type, key], read).await?;
-    let Some((holder, id, status, created_at)) = found else { return Ok(None) };
-    if status == Status::Running {
-        tx.execute(FREE_KEY, &[&holder]).await?;
-        let is_added = insert::unless_held(tx, job).await? && dependencies::add(tx, &job.id, &id, true).await?;
-        return Ok(is_added.then(|| Enqueued::Added(job.id.clone())));
-    }
-    let now = tx.now();
-    let due = job.due.instant(now).min(max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait)));
-    let waits = dependencies::set_due(tx, holder, due).await?;
+) -> Result<Option<Replaced>> {
+    let read = |row: &dyn Row| {
+        let how = Replacement::of(row.get("status")?, row.get("has_started")?, row.get("has_steps")?);
+        Ok((Replaced { how, holder: row.get("id")?, job: row.get("seq")? }, row.get::<Timestamp>("created_at")?))
+    };
+    let Some((found, created_at)) = tx.first(HOLDER, &[&new.job_type, key], read).await? else { return Ok(None) };
+    let old = found.job;
+    let job = match found.how {
+        Replacement::Overwrite => overwrite(tx, old, new, replace::due(new, created_at, max_wait, tx.now())).await?,
+        Replacement::Supersede => {
+            children::cancel(tx, &[old], CancelledBy::Replacement, &replace::superseded_error(&new.id)).await?;
+            let job = insert(tx, new).await?;
+            tx.execute(INHERIT_CHILDREN, &[&old, &job]).await?;
+            tx.execute(INHERIT_PARENTS, &[&old, &job]).await?;
+            dependencies::parents_changed(tx, &[job]).await?;
+            job
+        }
+        Replacement::Succeed => {
+            tx.execute(FREE_KEY, &[&old]).await?;
+            let job = insert(tx, new).await?;
+            dependencies::add(tx, &new.id, &found.holder, true).await?;
+            job
+        }
+    };
+    Ok(Some(Replaced { job, ..found }))
+}
+
+async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Result<JobRef> {
     let row: Params<'_> = &[
-        &holder,
-        &job.payload,
-        &job.priority,
-        &job.max_attempts,
-        &job.timeout_millis(),
-        &job.tags.to_json(),
-        &job.start_by(due, now),
-        &job.unique_until(now),
-        &job.group,
-        &job.trace_parent,
-        &(!waits).then_some(due),
+        &job,
+        &new.payload,
+        &new.priority,
+        &new.max_attempts,
+        &new.timeout_millis(),
+        &new.tags.to_json(),
+        &new.start_by(due, tx.now()),
+        &new.unique_until(tx.now()),
+        &new.group,
+        &new.trace_parent,
+        &due,
     ];
-    tx.execute(OVERWRITE, row).await?;
-    steps::delete_all(tx, holder).await?;
-    Ok(Some(Enqueued::Replaced(id)))
+    tx.execute(OVERWRITE, row).await.map(|_| job)
+}
+
+/// No other transaction can take the key first: it would wait for this one, which has just freed it.
+async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
+    insert::all(tx, &[new]).await?;
+    let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;
+    job.ok_or_else(|| Error::Refused("a trigger of the table has dropped the job".to_owned()))
 }

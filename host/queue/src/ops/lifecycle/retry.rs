@@ -8,13 +8,21 @@ use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, St
 
 const RETRY: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'pending', scheduled_at = $now, max_attempts = $2, completed_at = NULL, start_by = NULL
-        {sqlite: , deferred = 0}
+    UPDATE "jobs" SET status = 'pending', scheduled_at = $now, max_attempts = $2, completed_at = NULL, start_by = NULL,
+        cancelled_by = NULL {sqlite: , deferred = 0}
     WHERE seq = $1"#
 );
 
 pub(crate) async fn one(tx: &dyn Tx, id: &Id, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
     retry(tx, Target::by_id(tx, id).await?, policies, steps).await
+}
+
+pub(crate) async fn each(tx: &dyn Tx, ids: &[Id], policies: &RetryPolicies, steps: &DropSteps) -> Result<Vec<Retried>> {
+    let mut results = Vec::with_capacity(ids.len());
+    for id in ids {
+        results.push(one(tx, id, policies, steps).await?);
+    }
+    Ok(results)
 }
 
 pub(crate) async fn many(
@@ -52,8 +60,9 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
         return Ok(Retried::NoStep(names));
     }
     tx.execute(RETRY, &[&job, &policies.of(&job_type).limit_for_retry(attempts, max_attempts)]).await?;
-    dependencies::wait_again(tx, job).await?;
-    dependencies::parents_changed(tx, &[job]).await?;
+    if status.is_terminal() {
+        dependencies::rejoin(tx, job).await?;
+    }
     changes::add(tx, job, "retried", &retry_detail(status, steps)).await?;
     Ok(Retried::From(status))
 }

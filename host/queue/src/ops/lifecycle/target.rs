@@ -1,12 +1,15 @@
 //! The job that a manual change is about, locked until the transaction ends.
 
+use crate::ops::query::job_row::timing;
+use crate::policy::expiry::Timing;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Id, JobRef, Status, Timestamp};
+use crate::{CancelledBy, Id, JobRef, Status, Timestamp};
 
 macro_rules! find {
     ($condition:literal) => {
         concat!(
-            r#"SELECT seq, type, status, lease, attempts, max_attempts, started_at FROM "jobs" WHERE "#,
+            r#"SELECT seq, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+               FROM "jobs" WHERE "#,
             $condition,
             " {postgres: FOR NO KEY UPDATE}"
         )
@@ -25,6 +28,8 @@ pub(crate) struct Target {
     pub(crate) attempts: u32,
     pub(crate) max_attempts: Option<u32>,
     pub(crate) started_at: Option<Timestamp>,
+    pub(crate) cancelled_by: Option<CancelledBy>,
+    pub(crate) timing: Timing,
 }
 
 impl Target {
@@ -46,6 +51,8 @@ impl Target {
             attempts: row.get("attempts")?,
             max_attempts: row.get("max_attempts")?,
             started_at: row.get("started_at")?,
+            cancelled_by: row.get("cancelled_by")?,
+            timing: timing(row)?,
         })
     }
 }

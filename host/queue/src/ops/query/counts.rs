@@ -4,18 +4,24 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::liveness::started::StartNotes;
-use crate::ops::indexes::{from_index, of_waiting};
+use crate::ops::indexes::{from_index, of_unblocked};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Counts, Overview, Status, Timestamp, TypeOverview};
 
-const DUE: [Sql; 3] = of_waiting!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
+const DUE: [Sql; 3] = of_unblocked!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
 
 const HAS_RUNNING: Sql = sql!("SELECT 1", from_index!(running), "LIMIT 1");
 
-const WAITING: [Sql; 3] = of_waiting!(
+const WAITING: [Sql; 4] = of_unblocked!(
     "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending, count(*) FILTER (WHERE status = 'failed') AS failed,
          min(scheduled_at) FILTER (WHERE scheduled_at <= $now) AS oldest_due",
-    "GROUP BY type"
+    "GROUP BY type",
+    sql!(
+        "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending,
+             count(*) FILTER (WHERE status = 'failed') AS failed, NULL AS oldest_due",
+        from_index!(blocked),
+        "GROUP BY type"
+    )
 );
 
 const LEASED: Sql = sql!("SELECT type, worker, seq, lease, scheduled_at", from_index!(running));

@@ -1,5 +1,6 @@
 //! Reads rows of the jobs table.
 
+use crate::policy::expiry::Timing;
 use crate::sql::{Result, Row};
 use crate::{Job, Tags, TraceParent};
 
@@ -16,7 +17,7 @@ macro_rules! select_job {
         concat!(
             "SELECT seq, id, type, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
              completed_at, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, \
-             group_key, tags, start_by, unique_until, traceparent, crashes, ",
+             group_key, tags, start_by, unique_until, traceparent, crashes, blocked, cancelled_by, ",
             $large,
             r#" FROM "jobs" "#
         )
@@ -33,6 +34,8 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         job_type: row.get("type")?,
         payload: row.get("payload")?,
         status: row.get("status")?,
+        blocked: row.get("blocked")?,
+        cancelled_by: row.get("cancelled_by")?,
         priority: row.get("priority")?,
         attempts: row.get("attempts")?,
         crashes: row.get("crashes")?,
@@ -54,6 +57,15 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         lease_until: row.get("lease_until")?,
         worker: row.get("worker")?,
         progress: percent.zip(Some(row.any_text("progress_message")?.unwrap_or_default())),
+    })
+}
+
+/// Reads `created_at`, `scheduled_at` and `start_by`.
+pub(crate) fn timing(row: &dyn Row) -> Result<Timing> {
+    Ok(Timing {
+        created_at: row.get("created_at")?,
+        scheduled_at: row.get("scheduled_at")?,
+        start_by: row.get("start_by")?,
     })
 }
 

@@ -3,13 +3,23 @@
 use std::collections::{BTreeSet, HashSet};
 
 use crate::JobRef;
-use crate::policy::dependency::CHILDREN_WAIT;
+use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
 use crate::sql::{Result, Sql, Tx, sql};
 
+/// A child needs its parent until it has finished. One that may yet be revived needs those that haven't failed it.
 const AWAITED: Sql = sql!(
     r#"
-    SELECT seq FROM "jobs" AS job
-    WHERE seq = ANY ($1) AND EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = job.seq AND state = 0)"#
+    SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND EXISTS (
+        SELECT 1 FROM "jobs__after" AS after CROSS JOIN "jobs" AS child
+        WHERE after.parent = job.seq AND child.seq = after.seq AND (child.completed_at IS NULL
+            OR child.cancelled_by = 'parent' AND (after.state = 'waiting' OR job.status = 'completed')))"#
+);
+
+const REVIVABLE: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND cancelled_by = 'parent' AND EXISTS (
+        SELECT 1 FROM "jobs__after" AS after CROSS JOIN "jobs" AS parent
+        WHERE after.seq = job.seq AND after.state = 'broken' AND parent.seq = after.parent)"#
 );
 
 #[derive(Default)]
@@ -22,11 +32,20 @@ pub(crate) struct Deletion {
 impl Deletion {
     /// Returns those of `jobs` that no other job needs, for the backend to delete.
     pub(crate) async fn unneeded(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
-        let awaited: HashSet<JobRef> = tx.all(AWAITED, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
-        if !awaited.is_empty() {
-            self.obstacles.insert(CHILDREN_WAIT.to_owned());
-        }
-        Ok(jobs.iter().copied().filter(|job| !awaited.contains(job)).collect())
+        self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await
+    }
+
+    /// The same for retention, which also keeps a job for as long as retrying its parent would revive it.
+    pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
+        let unneeded = self.unneeded(tx, jobs).await?;
+        self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
+    }
+
+    /// Returns the jobs that the query doesn't.
+    async fn keep(&mut self, tx: &dyn Tx, jobs: &[JobRef], sql: Sql, reason: &str) -> Result<Vec<JobRef>> {
+        let kept: HashSet<JobRef> = tx.all(sql, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
+        self.obstacles.extend((!kept.is_empty()).then(|| reason.to_owned()));
+        Ok(jobs.iter().copied().filter(|job| !kept.contains(job)).collect())
     }
 
     /// Records that a job is kept because a table of the application refers to it.

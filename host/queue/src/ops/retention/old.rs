@@ -1,9 +1,10 @@
 //! Finds finished jobs that are past their retention.
 
+use super::deletion::Deletion;
 use crate::model::retention::PruneCursor;
 use crate::ops::indexes::from_index;
 use crate::ops::query::select;
-use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Retention, Selected, Timestamp};
 
 macro_rules! old {
@@ -27,7 +28,7 @@ pub(crate) async fn next(tx: &dyn Tx, cursor: &mut PruneCursor, limit: usize) ->
     scan(tx, LOCK_OLD, cursor, limit).await
 }
 
-/// Returns all jobs that are old enough now.
+/// Returns all jobs that are old enough and not needed now.
 pub(crate) async fn prunable(tx: &dyn Tx, retention: Retention) -> Result<Selected> {
     let (mut cursor, mut jobs) = (PruneCursor::default().resume(retention), Vec::new());
     loop {
@@ -35,7 +36,7 @@ pub(crate) async fn prunable(tx: &dyn Tx, retention: Retention) -> Result<Select
         if found.is_empty() {
             return select::with_first_ids(tx, jobs).await;
         }
-        jobs.extend(found.into_iter().map(|(_, job)| job));
+        jobs.extend(Deletion::default().prunable(tx, &column(&found, |(_, job)| *job)).await?);
         cursor = cursor.next_state();
     }
 }

@@ -73,7 +73,8 @@ impl Names {
 }
 
 pub(super) struct Prepared {
-    statement: Statement,
+    /// `None` for a statement that only SQLite runs.
+    statement: Option<Statement>,
     /// See [`Translated`].
     pub(super) params: usize,
     pub(super) uses_now: bool,
@@ -173,11 +174,13 @@ impl Connection {
     }
 
     pub(super) async fn query_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<Vec<Row>> {
-        Ok(self.client.query(&prepared.statement, params).await?)
+        let Some(statement) = &prepared.statement else { return Ok(Vec::new()) };
+        Ok(self.client.query(statement, params).await?)
     }
 
     pub(super) async fn execute_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<usize> {
-        let changed = self.client.execute(&prepared.statement, params).await?;
+        let Some(statement) = &prepared.statement else { return Ok(0) };
+        let changed = self.client.execute(statement, params).await?;
         Ok(usize::try_from(changed).unwrap_or(usize::MAX))
     }
 
@@ -208,7 +211,8 @@ impl Connection {
         crate::statements::record_execution(Dialect::Postgres, sql);
         let Translated { text, params, uses_now } = Dialect::Postgres.translate(sql);
         let statement =
-            Rc::new(Prepared { statement: self.client.prepare(&self.names.put_into(&text)).await?, params, uses_now });
+            if text.is_empty() { None } else { Some(self.client.prepare(&self.names.put_into(&text)).await?) };
+        let statement = Rc::new(Prepared { statement, params, uses_now });
         if self.prelude.is_none() {
             self.statements.borrow_mut().insert(key, statement.clone());
         }

@@ -76,6 +76,12 @@ impl Error {
         matches!(reason, Some(rustls::Error::InvalidCertificate(_)))
     }
 
+    /// The server's advice, if it has any.
+    pub(crate) fn hint(&self) -> Option<&str> {
+        let Self::Database(error) = self else { return None };
+        error.as_db_error()?.hint()
+    }
+
     /// The table with a foreign key that forbids the change.
     pub(crate) fn referring_table(&self) -> Option<&str> {
         let Self::Database(error) = self else { return None };

@@ -1,6 +1,6 @@
 //! The context of an operation: its transaction, timestamp and author.
 
-use std::cell::{RefCell, RefMut};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -12,8 +12,9 @@ use super::claim_position::{ClaimPosition, SearchStart};
 use super::connection::{Connection, Params};
 use super::error::Result;
 use crate::model::stats::activity::Tally;
+use crate::policy::round_robin::Cursor;
 use crate::sql::Sql;
-use crate::{JobRef, JobType, Timestamp};
+use crate::{JobType, Timestamp};
 
 /// By the clock of the server, which all daemons share.
 const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
@@ -21,7 +22,7 @@ const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
 /// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session {
     connection: Rc<Connection>,
-    now: Timestamp,
+    now: Cell<Timestamp>,
     author: Arc<str>,
     shared: Rc<Shared>,
 }
@@ -31,8 +32,8 @@ pub(crate) struct Session {
 pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
-    /// By type, a job of the group that had its turn last. Only a hint: it is lost with the process.
-    round_robin_positions: RefCell<HashMap<JobType, JobRef>>,
+    /// Where the round-robin of each type continues. Only a hint: it is lost with the process.
+    round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// By type, where searches for its first job begin.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
 }
@@ -52,18 +53,24 @@ impl Session {
         author: Arc<str>,
     ) -> Result<Self> {
         connection.begin(begin).await?;
-        let now = read_clock(&connection).await?;
+        let now = Cell::new(read_clock(&connection).await?);
         Ok(Self { connection, now, author, shared })
     }
 
     /// The same transaction, for a command of `author`.
     pub(crate) fn acting_for(&self, author: Arc<str>) -> Self {
-        Self { connection: self.connection.clone(), now: self.now, author, shared: self.shared.clone() }
+        Self { connection: self.connection.clone(), now: self.now.clone(), author, shared: self.shared.clone() }
     }
 
     /// The timestamp of this transaction.
     pub(crate) fn now(&self) -> Timestamp {
-        self.now
+        self.now.get()
+    }
+
+    /// Reads the clock again, after a wait.
+    pub(crate) async fn tick(&self) -> Result<()> {
+        self.now.set(read_clock(&self.connection).await?);
+        Ok(())
     }
 
     /// Who has sent the command that runs.
@@ -80,13 +87,12 @@ impl Session {
         self.shared.take_tally()
     }
 
-    /// A job of the group of `job_type` that had its turn last.
-    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Option<JobRef> {
-        self.shared.round_robin_positions.borrow().get(job_type).copied()
+    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Cursor {
+        self.shared.round_robin_positions.borrow().get(job_type).copied().unwrap_or_default()
     }
 
-    pub(crate) fn set_round_robin_position(&self, job_type: JobType, job: JobRef) {
-        self.shared.round_robin_positions.borrow_mut().insert(job_type, job);
+    pub(crate) fn set_round_robin_position(&self, job_type: JobType, cursor: Cursor) {
+        self.shared.round_robin_positions.borrow_mut().insert(job_type, cursor);
     }
 
     /// Where searches for the first job of `job_type` begin.

@@ -16,7 +16,8 @@ use super::present::Present;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
 use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
-use crate::ops::lifecycle::dependencies;
+use crate::ops::dispatch::rates;
+use crate::ops::lifecycle::children;
 use crate::ops::locks;
 use crate::policy::limits::Gate;
 use crate::policy::round_robin::Head;
@@ -52,7 +53,7 @@ const LEASE: Sql = sql!(lease!(
     AS lane (type, priority, scheduled_at, seq, most)
   CROSS JOIN LATERAL (
     SELECT seq, started_at FROM "jobs"
-    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lane.type COLLATE "C" AND priority = lane.priority
+    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lane.type COLLATE "C" AND priority = lane.priority
       AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807
     ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
 ));
@@ -60,27 +61,41 @@ const LEASE: Sql = sql!(lease!(
 const LEASE_ONE: Sql = sql!(lease!(
     r#"
   SELECT seq, started_at FROM "jobs"
-  WHERE seq = $4 AND status IN ('pending', 'failed') AND lease < 9223372036854775807 FOR NO KEY UPDATE"#
+  WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807 FOR NO KEY UPDATE"#
 ));
 
 pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
     let wanted: Vec<&str> = claim.wants.iter().map(|want| want.job_type.as_str()).collect();
     let mut present = Present::read(db, &wanted).await?;
-    let has_changed_parents = present.changed_parents;
-    if has_changed_parents {
-        dependencies::resolve(db).await?;
+    let is_locked = lock_if_needed(db, &present).await?;
+    let mut has_more_children = false;
+    if present.changed_parents {
+        has_more_children = children::update(db).await?;
         present = Present::read(db, &wanted).await?;
-    }
-    if present.states || !present.grouped.is_empty() {
-        db.execute(locks::LIMITS, &[]).await?;
+        if !is_locked {
+            lock_if_needed(db, &present).await?;
+        }
     }
     let mut types = Wanted::open(db, claim, &present).await?;
     let jobs = types.lease(db, claim).await?;
     let mut claims = types.reply(db, jobs, &present).await?;
-    if has_changed_parents && present.changed_parents {
+    if has_more_children {
         claims.exhausted.clear();
     }
     Ok(claims)
+}
+
+/// Waits for the other claims that count against limits or serve groups. Returns whether that was necessary.
+async fn lock_if_needed(db: &Session, present: &Present) -> Result<bool> {
+    if present.needs_lock() {
+        db.execute(locks::LIMITS, &[]).await?;
+        // The claim before may have begun later than this one. Rates need a clock that doesn't go backwards.
+        db.tick().await?;
+    }
+    if present.rates_ahead {
+        rates::follow_clock(db).await?;
+    }
+    Ok(present.needs_lock())
 }
 
 /// The wanted types: those that can take a job, and what is known about the others.
@@ -181,8 +196,8 @@ impl Wanted {
                 limited.store(db, &found.want.job_type).await?;
             }
             exhausted.extend(found.exhausted(db, present).await?);
-            if let Some(job) = found.round_robin.as_ref().and_then(GroupRoundRobin::end) {
-                db.set_round_robin_position(found.want.job_type, job);
+            if let Some(round_robin) = &found.round_robin {
+                db.set_round_robin_position(found.want.job_type, round_robin.end());
             }
         }
         Ok(Claims { jobs, exhausted, limited: self.limited })

@@ -22,31 +22,31 @@ WITH RECURSIVE lanes AS (
     AS wanted (type, most, priority, scheduled_at, seq)
   CROSS JOIN LATERAL (
     (SELECT priority, scheduled_at, seq FROM "jobs"
-     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = wanted.type COLLATE "C" AND priority > wanted.priority
+     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = wanted.type COLLATE "C" AND priority > wanted.priority
      ORDER BY priority DESC, scheduled_at, seq LIMIT 1)
     UNION ALL
     (SELECT priority, scheduled_at, seq FROM "jobs"
-     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = wanted.type COLLATE "C" AND priority = wanted.priority
+     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = wanted.type COLLATE "C" AND priority = wanted.priority
        AND (scheduled_at, seq) >= (wanted.scheduled_at, wanted.seq)
      ORDER BY scheduled_at, seq LIMIT 1)
     UNION ALL
     (SELECT priority, scheduled_at, seq FROM "jobs"
-     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = wanted.type COLLATE "C" AND priority < wanted.priority
+     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = wanted.type COLLATE "C" AND priority < wanted.priority
      ORDER BY priority DESC, scheduled_at, seq LIMIT 1)
     LIMIT 1) AS first
   UNION ALL
   SELECT lanes.type, lanes.most, next.priority, next.scheduled_at, next.seq FROM lanes CROSS JOIN LATERAL (
     SELECT priority, scheduled_at, seq FROM "jobs"
-    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lanes.type AND priority < lanes.priority
+    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority < lanes.priority
     ORDER BY priority DESC, scheduled_at, seq LIMIT 1) AS next)
 SELECT lanes.type, lanes.priority, job.scheduled_at, job.seq FROM lanes CROSS JOIN LATERAL (
   (SELECT scheduled_at, seq FROM "jobs"
-   WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lanes.type AND priority = lanes.priority
+   WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority = lanes.priority
      AND (scheduled_at, seq) >= (lanes.scheduled_at, lanes.seq) AND scheduled_at <= $3
    ORDER BY scheduled_at, seq LIMIT lanes.most)
   UNION ALL
   (SELECT scheduled_at, seq FROM "jobs"
-   WHERE status IN ('pending', 'failed') AND group_key IS NULL AND type = lanes.type AND priority = lanes.priority
+   WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority = lanes.priority
      AND scheduled_at > $3
    ORDER BY scheduled_at, seq LIMIT 1)) AS job"#
 );

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use crate::ops::dispatch::groups::GroupsOfType;
 use crate::policy::limits::{Gate, Usage};
-use crate::policy::round_robin::{Groups, Head, RoundRobin};
+use crate::policy::round_robin::{Cursor, Groups, Head, RoundRobin};
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::{JobRef, Quota};
@@ -21,11 +21,11 @@ pub(crate) struct GroupRoundRobin {
 impl GroupRoundRobin {
     /// `limit`: how many jobs will be taken.
     pub(crate) async fn begin(db: &Session, of_type: GroupsOfType, limit: usize) -> Result<Self> {
-        let last = db.round_robin_position(&of_type.job_type);
+        let cursor = db.round_robin_position(&of_type.job_type);
         let mut groups =
             KnownGroups { of_type, priorities: HashMap::new(), next: HashMap::new(), first: HashMap::new() };
         loop {
-            match RoundRobin::begin(&groups, last, limit, db.now()) {
+            match RoundRobin::begin(&groups, cursor, limit, db.now()) {
                 Ok(round_robin) => return Ok(Self { round_robin, groups }),
                 Err(missing) => groups.look_up(db, missing).await?,
             }
@@ -73,7 +73,7 @@ impl GroupRoundRobin {
     }
 
     /// Where the next claim begins.
-    pub(crate) fn end(&self) -> Option<JobRef> {
+    pub(crate) fn end(&self) -> Cursor {
         self.round_robin.end()
     }
 }

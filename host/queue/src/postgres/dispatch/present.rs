@@ -11,9 +11,12 @@ const PRESENT: Sql = sql!(
     SELECT EXISTS (SELECT 1 FROM "jobs__types"),
         ARRAY(SELECT type FROM unnest($2::text[]) AS wanted (type) WHERE EXISTS (
             SELECT 1 FROM "jobs"
-            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND type = wanted.type COLLATE "C")),
+            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND NOT blocked AND type = wanted.type COLLATE "C")),
         EXISTS (SELECT 1 FROM "jobs__changed_parents"),
-        EXISTS (SELECT 1 FROM "jobs__holds" WHERE held_until > $1)"#
+        EXISTS (SELECT 1 FROM "jobs__holds" WHERE held_until > $1),
+        EXISTS (SELECT 1 FROM "jobs__rates" WHERE updated_at > $1),
+        EXISTS (SELECT 1 FROM "jobs__types"
+                WHERE type = ANY ($2) AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NOT NULL)"#
 );
 
 #[derive(Clone, Debug, Default)]
@@ -26,13 +29,29 @@ pub(super) struct Present {
     pub(super) changed_parents: bool,
     /// A group is held.
     pub(super) holds: bool,
+    /// The clock has been set back since a rate was last used.
+    pub(super) rates_ahead: bool,
+    /// A wanted type has limits.
+    limits: bool,
 }
 
 impl Present {
+    /// Whether the claims of all daemons have to take turns.
+    pub(super) fn needs_lock(&self) -> bool {
+        self.limits || self.rates_ahead || !self.grouped.is_empty()
+    }
+
     pub(super) async fn read(db: &Session, wanted: &[&str]) -> Result<Self> {
         let read = |row: &Row| {
             let (states, grouped) = (row.try_get(0)?, row.try_get(1)?);
-            Ok(Self { states, grouped, changed_parents: row.try_get(2)?, holds: row.try_get(3)? })
+            Ok(Self {
+                states,
+                grouped,
+                changed_parents: row.try_get(2)?,
+                holds: row.try_get(3)?,
+                rates_ahead: row.try_get(4)?,
+                limits: row.try_get(5)?,
+            })
         };
         Ok(db.first(PRESENT, &[&db.now(), &wanted], read).await?.unwrap_or_default())
     }

@@ -7,20 +7,21 @@ use crate::OpenMode;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 6] = [
+const MIGRATIONS: [&str; 7] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
     include_str!("0004_function_privileges.sql"),
     include_str!("0005_keys_per_type.sql"),
     include_str!("0006_crashes.sql"),
+    include_str!("0007_explicit_state.sql"),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
 
 /// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
 /// take away or change what an older jobq uses, first release one that does without it, then raise this.
-const COMPATIBLE_WITH: i64 = 5;
+const COMPATIBLE_WITH: i64 = 7;
 
 /// The schema version of every queue in the schema.
 const REGISTRY: &str = r#"

@@ -37,7 +37,7 @@ pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connectio
         });
     }
     let opened = connect(options).and_then(|connection| {
-        migrations::migrate(&connection, &options.table, mode, &LockWait::to_open(options.busy_timeout))?;
+        migrations::migrate(&connection, options, mode)?;
         Ok(connection)
     });
     opened.map_err(|error| match error {
@@ -49,7 +49,7 @@ pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connectio
 /// Replaces the write connection when writes aren't allowed.
 fn reader(options: &QueueOptions) -> Result<Connection, OpenError> {
     let connection = read_only(&options.database)?;
-    migrations::migrate(&connection, &options.table, OpenMode::ReadOnly, &LockWait::to_open(options.busy_timeout))?;
+    migrations::migrate(&connection, options, OpenMode::ReadOnly)?;
     Ok(connection)
 }
 

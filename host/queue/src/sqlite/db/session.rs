@@ -13,8 +13,9 @@ use super::statement::Statement;
 use crate::model::author::author;
 use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
+use crate::policy::round_robin::Cursor;
 use crate::sql::{self, OnRow, Sql, sql};
-use crate::{JobRef, JobType, ManualClock, Timestamp};
+use crate::{JobType, ManualClock, Timestamp};
 
 /// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session<'c> {
@@ -28,8 +29,8 @@ pub(crate) struct Session<'c> {
     shared: RefCell<HashMap<(usize, usize), Option<Statement<'c>>>>,
     /// Who has sent the command that runs.
     author: RefCell<Arc<str>>,
-    /// By type, a job of the group that had its turn last. Only a hint: it is lost with the connection.
-    round_robin_positions: RefCell<HashMap<JobType, JobRef>>,
+    /// Where the round-robin of each type continues. Only a hint: it is lost with the connection.
+    round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
     /// When to bring the activity table up to date again.
@@ -105,13 +106,12 @@ impl<'c> Session<'c> {
         self.author.replace(author);
     }
 
-    /// A job of the group of `job_type` that had its turn last.
-    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Option<JobRef> {
-        self.round_robin_positions.borrow().get(job_type).copied()
+    pub(crate) fn round_robin_position(&self, job_type: &JobType) -> Cursor {
+        self.round_robin_positions.borrow().get(job_type).copied().unwrap_or_default()
     }
 
-    pub(crate) fn set_round_robin_position(&self, job_type: JobType, job: JobRef) {
-        self.round_robin_positions.borrow_mut().insert(job_type, job);
+    pub(crate) fn set_round_robin_position(&self, job_type: JobType, cursor: Cursor) {
+        self.round_robin_positions.borrow_mut().insert(job_type, cursor);
     }
 
     pub(crate) fn connection(&self) -> &'c Connection {

@@ -19,7 +19,8 @@ use super::present::Present;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
 use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
-use crate::ops::lifecycle::dependencies;
+use crate::ops::dispatch::rates;
+use crate::ops::lifecycle::children;
 use crate::policy::limits::{Gate, Usage};
 use crate::policy::round_robin::{Head, RoundRobin};
 use crate::sql::Tx;
@@ -32,7 +33,7 @@ use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp
 const NEXT_PRIORITY: Sql = sql!(
     r#"
 SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
-WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2
 ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
 );
 
@@ -40,7 +41,7 @@ ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
 const OF_PRIORITY: Sql = sql!(
     r#"
 SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
-WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2
 ORDER BY scheduled_at, seq LIMIT ?3"#
 );
 
@@ -48,7 +49,7 @@ ORDER BY scheduled_at, seq LIMIT ?3"#
 const DEFERRED_DUE: Sql = sql!(
     r#"
 SELECT seq FROM "jobs" INDEXED BY "jobs__deferred"
-WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1 AND scheduled_at <= ?2
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1 AND scheduled_at <= ?2
 ORDER BY scheduled_at, seq LIMIT ?3"#
 );
 
@@ -56,7 +57,7 @@ ORDER BY scheduled_at, seq LIMIT ?3"#
 const NEXT_DEFERRED: Sql = sql!(
     r#"
 SELECT scheduled_at FROM "jobs" INDEXED BY "jobs__deferred"
-WHERE status IN ('pending', 'failed') AND deferred = 1 AND type = ?1
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1
 ORDER BY scheduled_at LIMIT 1"#
 );
 
@@ -87,8 +88,12 @@ WHERE seq = ?1 AND status IN ('pending', 'failed')"#
 
 pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     let mut present = Present::read(db)?;
+    if present.rates_ahead {
+        block_on(rates::follow_clock(db))?;
+    }
+    let mut has_more_children = false;
     if present.changed_parents {
-        block_on(dependencies::resolve(db))?;
+        has_more_children = block_on(children::update(db))?;
         present = Present::read(db)?;
     }
     let mut wanted = Wanted::of(db, claim, present)?;
@@ -106,7 +111,7 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     defer_not_due(db, &types.open)?;
     types.open.iter().try_for_each(|found| found.store_usage(db))?;
     let mut claims = types.reply(db, jobs, present)?;
-    if present.changed_parents {
+    if has_more_children {
         claims.exhausted.clear();
     }
     Ok(claims)
@@ -115,7 +120,7 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
 /// The result if nothing is due and nothing is to be promoted or deferred. Stops at the first type for which that isn't so.
 pub(crate) fn precheck(db: &Session<'_>, claim: &Claim) -> Result<Option<Claims>> {
     let present = Present::read(db)?;
-    if present.changed_parents {
+    if present.changed_parents || present.rates_ahead {
         return Ok(None);
     }
     let Wanted { open, closed, limited } = Wanted::of(db, claim, present)?;
@@ -174,8 +179,8 @@ impl Wanted<TypeClaim> {
         let mut exhausted = self.closed;
         for found in self.open {
             exhausted.extend(found.exhausted(db, present)?);
-            if let Some(job) = found.round_robin.as_ref().and_then(RoundRobin::end) {
-                db.set_round_robin_position(found.want.job_type, job);
+            if let Some(round_robin) = &found.round_robin {
+                db.set_round_robin_position(found.want.job_type, round_robin.end());
             }
         }
         Ok(Claims { jobs, exhausted, limited: self.limited })

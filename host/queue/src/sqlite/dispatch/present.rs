@@ -9,9 +9,10 @@ const PRESENT: Sql = sql!(
     r#"
 SELECT EXISTS (SELECT 1 FROM "jobs__types"),
     EXISTS (SELECT 1 FROM "jobs" INDEXED BY "jobs__grouped"
-            WHERE status IN ('pending', 'failed') AND deferred = 0 AND group_key IS NOT NULL),
+            WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NOT NULL),
     EXISTS (SELECT 1 FROM "jobs__changed_parents"),
-    EXISTS (SELECT 1 FROM "jobs__holds" INDEXED BY "jobs__hold_end" WHERE held_until > ?1)"#
+    EXISTS (SELECT 1 FROM "jobs__holds" INDEXED BY "jobs__hold_end" WHERE held_until > ?1),
+    EXISTS (SELECT 1 FROM "jobs__rates" WHERE updated_at > ?1)"#
 );
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,12 +25,20 @@ pub(super) struct Present {
     pub(super) changed_parents: bool,
     /// A group is held.
     pub(super) holds: bool,
+    /// The clock has been set back since a rate was last used.
+    pub(super) rates_ahead: bool,
 }
 
 impl Present {
     pub(super) fn read(db: &Session<'_>) -> Result<Self> {
         let read = |row: &Row<'_>| {
-            Ok(Self { states: row.get(0)?, groups: row.get(1)?, changed_parents: row.get(2)?, holds: row.get(3)? })
+            Ok(Self {
+                states: row.get(0)?,
+                groups: row.get(1)?,
+                changed_parents: row.get(2)?,
+                holds: row.get(3)?,
+                rates_ahead: row.get(4)?,
+            })
         };
         Ok(db.first(PRESENT, [db.now().as_millis()], read)?.unwrap_or_default())
     }

@@ -1,34 +1,28 @@
-//! Migrates a queue's tables to the newest schema version. Several processes may try at once.
+//! Creates a queue's tables, or upgrades them to the newest schema version. Several processes may try at once.
 
 use rusqlite::{Connection, OptionalExtension, Result, Transaction, TransactionBehavior};
 
 use super::db::lock_wait::LockWait;
 use super::open_error::OpenError;
-use crate::OpenMode;
+use super::options::QueueOptions;
+use crate::liveness::workers::Workers;
 use crate::model::value::table_name::TableName;
 use crate::store::upgrade_notice::UpgradeNotice;
+use crate::{Daemon, OpenMode, Timestamp};
 
-/// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 18] = [
-    include_str!("0001_queue.sql"),
-    include_str!("0002_deferred.sql"),
-    include_str!("0003_constraints.sql"),
-    include_str!("0004_steps.sql"),
-    include_str!("0005_limits.sql"),
-    include_str!("0006_schedules.sql"),
-    include_str!("0007_options.sql"),
-    include_str!("0008_versions.sql"),
-    include_str!("0009_dependencies.sql"),
-    include_str!("0010_trials.sql"),
-    include_str!("0011_holds.sql"),
-    include_str!("0012_activity.sql"),
-    include_str!("0013_drains.sql"),
-    include_str!("0014_hooks.sql"),
-    include_str!("0015_traces.sql"),
-    include_str!("0016_plugin_files.sql"),
-    include_str!("0017_keys_per_type.sql"),
-    include_str!("0018_crashes.sql"),
-];
+/// Creates the newest version.
+const SCHEMA: &str = include_str!("schema.sql");
+
+/// The oldest version that can be upgraded.
+const OLDEST: i64 = 16;
+
+/// Each takes a queue one version further, starting from [`OLDEST`]. Only append to this, and change [`SCHEMA`] to match.
+const UPGRADES: [&str; 3] =
+    [include_str!("0017_keys_per_type.sql"), include_str!("0018_crashes.sql"), include_str!("0019_explicit_state.sql")];
+
+const LATEST: i64 = OLDEST + UPGRADES.len() as i64;
+
+const DAEMONS: &str = r#"SELECT worker, seen_at FROM "jobs__daemons" ORDER BY worker"#;
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(17);
 
@@ -59,55 +53,66 @@ enum TableState {
 
 /// The SQL that creates a queue.
 pub fn schema(table: &TableName) -> String {
-    let migrations = MIGRATIONS.map(|migration| table.put_into(migration)).join("\n");
-    let register = format!("INSERT INTO jobq_queues (table_name, version) VALUES ('{table}', {})", latest());
-    format!("BEGIN IMMEDIATE;{REGISTRY};\n{migrations}\n{register};\nCOMMIT;\n")
+    let register = format!("INSERT INTO jobq_queues (table_name, version) VALUES ('{table}', {LATEST})");
+    format!("BEGIN IMMEDIATE;{REGISTRY};\n{}\n{register};\nCOMMIT;\n", table.put_into(SCHEMA))
 }
 
-/// Creates or migrates the queue's tables. Takes the write lock only if there is something to do.
-pub(super) fn migrate(
-    connection: &Connection,
-    table: &TableName,
-    mode: OpenMode,
-    lock_wait: &LockWait,
-) -> Result<(), OpenError> {
+/// Creates or upgrades the queue's tables in one transaction. Takes the write lock only if there is something to do.
+pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: OpenMode) -> Result<(), OpenError> {
+    let table = &options.table;
     // One snapshot for all queries. Otherwise another process could create the queue in between, and it would look foreign.
     let snapshot = connection.unchecked_transaction()?;
-    if missing(&snapshot, table, mode)?.is_empty() {
+    if version(&snapshot, table, mode)? == Some(LATEST) {
         return Ok(());
     }
     if mode == OpenMode::ReadOnly {
         return Err(OpenError::Older { table: table.clone() });
     }
     drop(snapshot);
-    let transaction = lock_wait.retry(|| Transaction::new_unchecked(connection, TransactionBehavior::Immediate))?;
-    let missing = missing(&transaction, table, mode)?;
-    transaction.execute_batch(REGISTRY)?;
-    for migration in missing {
-        transaction.execute_batch(&table.put_into(migration))?;
-    }
-    transaction.execute(REGISTER, (table.as_str(), latest()))?;
+    let begin = || Transaction::new_unchecked(connection, TransactionBehavior::Immediate);
+    let transaction = LockWait::to_open(options.busy_timeout).retry(begin)?;
+    let found = version(&transaction, table, mode)?;
+    let scripts = match found {
+        None => &[REGISTRY, SCHEMA][..],
+        Some(LATEST) => return Ok(()),
+        Some(version) => {
+            refuse_beside_daemons(&transaction, options)?;
+            &UPGRADES[(version - OLDEST) as usize..]
+        }
+    };
+    scripts.iter().try_for_each(|script| transaction.execute_batch(&table.put_into(script)))?;
+    transaction.execute(REGISTER, (table.as_str(), LATEST))?;
     transaction.commit()?;
-    NOTICE.log_if_upgraded_from(MIGRATIONS.len() - missing.len());
+    NOTICE.log_if_upgraded_from(found.unwrap_or(0) as usize);
     Ok(())
 }
 
-/// The migrations that this queue still needs.
-fn missing(connection: &Connection, table: &TableName, mode: OpenMode) -> Result<&'static [&'static str], OpenError> {
-    let version = match (table_state(connection, table)?, mode) {
-        (TableState::Missing, OpenMode::Create) => 0,
-        (TableState::Missing, OpenMode::Existing | OpenMode::ReadOnly) => {
-            return Err(OpenError::NoTable { table: table.clone() });
+/// Returns the queue's schema version, or `None` if it is to be created.
+fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result<Option<i64>, OpenError> {
+    let table = table.clone();
+    match table_state(connection, &table)? {
+        TableState::Missing if mode == OpenMode::Create => Ok(None),
+        TableState::Missing => Err(OpenError::NoTable { table }),
+        TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
+        TableState::Dropped => Err(OpenError::DroppedTable { table }),
+        TableState::Queue(version @ ..OLDEST) => Err(OpenError::TooOld { table, version, oldest: OLDEST }),
+        TableState::Queue(version @ OLDEST..=LATEST) => Ok(Some(version)),
+        TableState::Queue(version) => Err(OpenError::Newer { table, version, known: LATEST }),
+    }
+}
+
+/// An older daemon would misread the upgraded tables. Where its file proves nothing, its last report decides.
+fn refuse_beside_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
+    let (workers, silent_since) =
+        (Workers::of(&options.database, &options.table)?, Timestamp::now().before(Daemon::SILENT));
+    let mut daemons = connection.prepare(&options.table.put_into(DAEMONS))?;
+    for daemon in daemons.query_map([], |row| Ok((row.get::<_, String>(0)?, row.get(1)?)))? {
+        let (worker, seen_at) = daemon?;
+        if workers.is_alive(&worker).unwrap_or(Timestamp::from_millis(seen_at) > silent_since) {
+            return Err(OpenError::OlderDaemon { worker });
         }
-        (TableState::Unrelated, _) => return Err(OpenError::UnrelatedTable { table: table.clone() }),
-        (TableState::Dropped, _) => return Err(OpenError::DroppedTable { table: table.clone() }),
-        (TableState::Queue(version), _) => version,
-    };
-    usize::try_from(version).ok().and_then(|done| MIGRATIONS.get(done..)).ok_or_else(|| OpenError::Newer {
-        table: table.clone(),
-        version,
-        known: latest(),
-    })
+    }
+    Ok(())
 }
 
 fn table_state(connection: &Connection, table: &TableName) -> Result<TableState> {
@@ -122,8 +127,4 @@ fn table_state(connection: &Connection, table: &TableName) -> Result<TableState>
         (Some(_), false) => TableState::Dropped,
         (Some(version), true) => TableState::Queue(version),
     })
-}
-
-const fn latest() -> i64 {
-    MIGRATIONS.len() as i64
 }

@@ -52,7 +52,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
                 break 'scan true;
             }
             cursor.last = Some(row);
-            let unneeded = block_on(deletion.unneeded(db, &[row.1]))?;
+            let unneeded = block_on(deletion.prunable(db, &[row.1]))?;
             delete(db, &referrers, &unneeded, &mut deletion)?;
         }
     };

@@ -41,9 +41,6 @@ const MAX_BATCH: usize = 1024;
 /// Changes whenever another connection commits.
 const DATA_VERSION: Sql = sql!("PRAGMA data_version");
 
-/// The rows that this connection has changed.
-const TOTAL_CHANGES: Sql = sql!("SELECT total_changes()");
-
 /// The handle to the thread.
 pub(super) struct WriterThread {
     inbox: Sender<Message>,
@@ -312,9 +309,9 @@ impl<'c> WriterLoop<'c> {
     }
 
     /// While writes fail: how many rows this connection has changed.
-    fn changes_if_failing(&self) -> Option<i64> {
+    fn changes_if_failing(&self) -> Option<u64> {
         let is_failing = self.shared.failures.lock().last.is_some();
-        is_failing.then(|| self.session.first(TOTAL_CHANGES, [], |row| row.get(0)).ok().flatten()).flatten()
+        is_failing.then(|| self.session.connection().total_changes())
     }
 
     fn transact(&self, batch: &mut Batch, run: fn(&Session<'_>, &mut Batch) -> Result<()>) -> Result<(), BatchError> {
@@ -415,7 +412,7 @@ mod tests {
         assert_eq!(rows, Some(stored));
         assert!(matches!(writer.check(), Err(StoreError::Full(_))), "a transaction without a change proves nothing");
 
-        let delete = |db: &Session<'_>, (): &()| db.execute(r#"DELETE FROM "jobs" WHERE seq = 1"#, []);
+        let delete = |db: &Session<'_>, (): &()| db.execute(sql!(r#"DELETE FROM "jobs" WHERE seq = 1"#), []);
         assert_eq!(writer.write(BatchOrder::First, (), delete).await.unwrap(), 1);
         add(&writer, vec![big_job()]).await.unwrap();
         assert!(writer.check().is_ok() && writer.failed_writes() == 1);
@@ -438,9 +435,8 @@ mod tests {
         std::future::poll_fn(|context| std::task::Poll::Ready(call.as_mut().poll(context).is_pending())).await;
         drop(call);
         drop(writer);
-        let table = TableName::default();
-        let shared = Arc::default();
-        WriterLoop::new(&connection, &table, inbox_end, None, shared, &files, &checkpointer).run();
+        let options = QueueOptions::new(files.database());
+        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer).run();
         let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
         assert_eq!(rows, 0);
     }

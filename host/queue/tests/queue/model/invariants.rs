@@ -42,6 +42,7 @@ pub(super) struct Oracle {
     /// The type, group and time of each start since the limits changed or the clock was set back.
     starts: Vec<(String, Option<String>, Timestamp)>,
     now: Option<Timestamp>,
+    pub(super) was_clock_set_back: bool,
 }
 
 /// What the rows don't show about a job.
@@ -82,6 +83,7 @@ impl Oracle {
     pub(super) fn check(&mut self, fact: &Fact, after: Vec<Job>, now: Timestamp) -> Checked {
         let before = std::mem::replace(&mut self.jobs, after);
         if self.now.replace(now) > Some(now) {
+            self.was_clock_set_back = true;
             self.starts.clear();
             self.known.values_mut().for_each(|known| known.ready_at = None);
         }
@@ -162,7 +164,8 @@ impl Oracle {
                     self.starts.retain(|(name, ..)| name != job_type.as_str());
                 }
             }
-            Fact::Edited(_) | Fact::Deleted(_) | Fact::Pruned(_) | Fact::Refunded => {}
+            Fact::Edited(id) => self.known.get_mut(id).unwrap().ready_at = None,
+            Fact::Deleted(_) | Fact::Pruned(_) | Fact::Refunded => {}
         }
         Ok(())
     }
@@ -191,6 +194,7 @@ impl Oracle {
                 if completed.is_some() || job.on_held_key == OnHeldKey::Keep {
                     continue;
                 }
+                self.known.get_mut(&id).unwrap().ready_at = None;
                 id
             } else {
                 continue;
@@ -219,6 +223,10 @@ impl Oracle {
     }
 
     fn record_successor(&mut self, successor: &Id, holder: &Id) {
+        // A job frees its key when it completes, before its follow-ups are added.
+        if self.job(holder).is_some_and(|job| job.status == Status::Completed) {
+            return;
+        }
         if !self.is_superseded(holder) {
             self.known.get_mut(successor).unwrap().parents.insert(holder.clone(), true);
             return;

@@ -24,7 +24,12 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
             found.push(Box::new((attempts, steps, store.logs(id, 0).await?)));
         }
     }
-    let overview = store.overview().await?;
+    let mut overview = store.overview().await?;
+    if oracle.was_clock_set_back {
+        // The databases count completed jobs up to a watermark in time, and only recount once an hour.
+        overview.counts.remove(&Status::Completed);
+        counts.remove(&Status::Completed);
+    }
     ensure!(overview.counts == counts, "the counts are {:?}, but the rows add up to {counts:?}", overview.counts);
     found.push(Box::new((overview, store.due_within(5 * MINUTE).await?, store.types().await?)));
     found.push(Box::new((store.versions().await?, store.schedules().await?)));

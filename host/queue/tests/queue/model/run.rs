@@ -63,7 +63,11 @@ impl Run {
         for operation in history.iter().chain([&Operation::Inspect]) {
             self.step(operation).await?;
         }
-        super::liveness::drain(self).await
+        // Backends may wake a worker at different times, so what follows isn't compared.
+        let compared = self.lines.len();
+        super::liveness::drain(self).await?;
+        self.lines.truncate(compared);
+        Ok(())
     }
 
     /// Runs one operation and checks the invariants.

@@ -12,12 +12,11 @@ mod tls;
 mod upgrade;
 mod workers;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use jobq_harness::postgres::{url, worker_files};
-use jobq_queue::postgres::{PostgresOptions, PostgresStore};
-use jobq_queue::{Durability, OpenMode, TableName};
+use jobq_queue::postgres::PostgresOptions;
+use jobq_queue::{Durability, TableName};
 
 /// A queue of its own on the server of this run.
 pub(crate) fn options() -> PostgresOptions {
@@ -33,8 +32,4 @@ fn options_at(url: &str) -> PostgresOptions {
     let url = format!("{url}{}application_name={schema}", if url.contains('?') { '&' } else { '?' });
     let worker_files = Some(worker_files());
     PostgresOptions { schema, durability: Durability::Normal, worker_files, ..PostgresOptions::new(&url).unwrap() }
-}
-
-pub(crate) fn store(table: TableName) -> Arc<PostgresStore> {
-    Arc::new(PostgresStore::open(PostgresOptions { table, ..options() }, OpenMode::Create).unwrap())
 }

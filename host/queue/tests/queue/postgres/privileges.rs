@@ -65,11 +65,10 @@ async fn a_trigger_function_refuses_other_tables_even_after_a_blanket_grant() {
 #[test]
 async fn a_role_that_may_not_migrate_is_told_that_the_owner_must() {
     let (options, owner) = (options(), connect(url(), "jobq").await);
-    owner.batch_execute(&schema(&options)).await.unwrap();
+    super::upgrade::create_version_3(&owner, &options).await;
     reader(&owner, &options).await;
     let name = &options.schema;
-    let older = format!("GRANT pg_read_all_data TO reader_{name}; UPDATE {name}.jobq_queues SET version = 3");
-    owner.batch_execute(&older).await.unwrap();
+    owner.batch_execute(&format!("GRANT pg_read_all_data TO reader_{name}")).await.unwrap();
     let url = PostgresUrl::parse(&url().replace("//jobq@", &format!("//reader_{name}@"))).unwrap();
     let open =
         || PostgresStore::open(PostgresOptions { url: url.clone(), ..options.clone() }, OpenMode::Create).map(drop);

@@ -24,6 +24,11 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
     admin.batch_execute(&sql).await.unwrap();
 }
 
+pub(super) async fn create_version_3(admin: &Client, options: &PostgresOptions) {
+    let (name, tables) = (&options.schema, jobq_harness::old_schema::postgres(options.schema.as_str(), 3));
+    admin.batch_execute(&format!("CREATE SCHEMA {name}; {tables}")).await.unwrap();
+}
+
 #[test]
 async fn daemons_work_on_while_a_newer_one_migrates_the_tables() {
     let (options, admin) = (options(), connect(url(), "jobq").await);
@@ -47,15 +52,10 @@ async fn tables_that_a_newer_version_has_changed_permanently_are_refused() {
 }
 
 #[test]
-async fn the_printed_sql_creates_a_queue_and_brings_an_older_one_up_to_date() {
+async fn the_printed_sql_brings_an_older_queue_up_to_date() {
     let (options, admin) = (options(), connect(url(), "jobq").await);
     let sql = schema(&options);
-    admin.batch_execute(&sql).await.unwrap();
-    // As the second version had left it.
-    let older = "ALTER TABLE queue.jobs__daemons DROP COLUMN session_key;
-                 ALTER TABLE queue.jobq_queues DROP COLUMN compatible_with;
-                 UPDATE queue.jobq_queues SET version = 2";
-    admin.batch_execute(&older.replace("queue.", &format!("{}.", options.schema))).await.unwrap();
+    create_version_3(&admin, &options).await;
     let reads = || PostgresStore::open(options.clone(), OpenMode::ReadOnly).map(drop);
     assert!(matches!(reads(), Err(OpenError::Older { .. })));
     admin.batch_execute(&sql).await.unwrap();

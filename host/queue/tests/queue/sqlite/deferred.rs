@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::SqliteStore;
-use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Retention, Status, Timestamp};
+use jobq_queue::{Claims, DropSteps, Due, Filter, NewJob, Next, Status, Timestamp};
 use rusqlite::Connection;
 
 use super::File;
@@ -125,53 +125,4 @@ async fn more_jobs_come_due_at_once_than_one_claim_promotes() {
         assert!(taken == 2500 || next_in(&claims, "work") == Err(MayHaveMore), "{taken}: {:?}", claims.exhausted);
     }
     assert_eq!(taken, 2500);
-}
-
-#[test]
-async fn a_queue_of_version_1_is_migrated() {
-    const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
-    let file = File::new();
-    let external = file.external();
-    external.execute_batch(FIRST).unwrap();
-    external.execute_batch("CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT; INSERT INTO jobq_queues VALUES ('jobs', 1)").unwrap();
-    add_externally(&external, 100);
-    external.execute("INSERT INTO jobs (id, type, scheduled_at) VALUES ('due', 'work', 1700000000000)", []).unwrap();
-    let store = file.store();
-    assert_eq!(count(&external, "deferred"), 100);
-    let claims = claimed(&store, 9).await;
-    assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["due"]);
-    assert!(next_due(&claims).is_some());
-}
-
-#[test]
-async fn a_queue_of_version_2_is_migrated_with_the_invalid_values_in_it() {
-    const FIRST: &str = include_str!("../../../src/sqlite/migrations/0001_queue.sql");
-    const SECOND: &str = include_str!("../../../src/sqlite/migrations/0002_deferred.sql");
-    let file = File::new();
-    let external = file.external();
-    external.execute_batch(FIRST).unwrap();
-    external.execute_batch(SECOND).unwrap();
-    external
-        .execute_batch(
-            "CREATE TABLE jobq_queues (table_name TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT;
-             INSERT INTO jobq_queues VALUES ('jobs', 2);
-             INSERT INTO jobs (id, type, status, completed_at, scheduled_at) VALUES
-               ('', 'work', 'pending', NULL, 1700000000000), ('typeless', '', 'pending', NULL, 1700000000000),
-               ('undated', 'work', 'completed', NULL, 1700000000000), ('dated', 'work', 'pending', 5, 1700000000001),
-               ('micro', 'work', 'pending', NULL, 1764547200000000)",
-        )
-        .unwrap();
-    let store = file.store();
-    let claims = claimed(&store, 9).await;
-    assert_eq!(claims.jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["", "dated"]);
-    for job in &claims.jobs {
-        store.complete(receipt(job), String::new(), vec![]).await.unwrap();
-    }
-    let kept = Duration::ZERO;
-    let retention = Retention { completed: Some(kept), ..Retention::default() };
-    while store.prune(retention, 9).await.unwrap().more {}
-    assert_eq!(count(&external, "status = 'completed'"), 0, "one of them had no completed_at");
-    let refused = external.execute("INSERT INTO jobs (type) VALUES ('')", []).unwrap_err().to_string();
-    assert!(refused.contains("type must have"), "a connection that was open before: {refused}");
-    assert_eq!(count(&external, "scheduled_at = 99999999999999"), 1);
 }

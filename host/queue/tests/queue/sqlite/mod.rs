@@ -12,6 +12,7 @@ mod schedules;
 mod schema;
 mod search;
 mod sharing;
+mod upgrade;
 mod workers;
 
 use std::path::PathBuf;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Timestamp};
+use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp};
 
 use super::{DAY, Queue, failure, job, keyed, policies, receipt};
 
@@ -121,4 +121,20 @@ async fn everything_is_the_sum_of_all_periods() {
     queue.store.complete(long_ago, String::new(), vec![]).await.unwrap();
     let all = queue.activity("work", Duration::MAX).await;
     assert_eq!((all.enqueued, all.completed(), all.waits.count()), (1, 1, 1));
+}
+
+#[test]
+async fn idle_types_make_room_for_new_ones() {
+    let (queue, clock) = Queue::with_clock();
+    let upkeep = async |pause| {
+        clock.set(clock.now().after(pause));
+        queue.add(job("old-0")).await;
+        queue.prune(Retention { completed: None, cancelled: None, dead: None }, 1).await;
+    };
+    queue.store.enqueue((0..Activity::MAX_TYPES).map(|number| job(&format!("old-{number}"))).collect()).await.unwrap();
+    upkeep(MINUTE).await;
+    upkeep(30 * DAY).await;
+    queue.add(job("new")).await;
+    upkeep(MINUTE).await;
+    assert_eq!(queue.activity("new", DAY).await.enqueued, 1);
 }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use jobq_queue::{DropSteps, Due, Enqueued, Id, NewJob, Next, OnHeldKey, Payload, Status, Timestamp};
+use jobq_queue::{
+    CancelledBy, Dependency, DropSteps, Due, Enqueued, Id, NewJob, Next, OnHeldKey, Payload, Status, Timestamp,
+};
 
-use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt};
+use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, steps};
 
 const REPLACE: OnHeldKey = OnHeldKey::Replace { max_wait: None };
 
@@ -47,16 +49,61 @@ async fn a_job_that_is_replaced_again_and_again_starts_after_its_max_wait() {
 }
 
 #[test]
-async fn a_failed_holder_starts_over() {
+async fn a_failed_holder_is_superseded_by_a_job_that_takes_over_its_children() {
     let queue = Queue::fresh();
-    queue.add(keyed("k")).await;
+    let holder = queue.add(keyed("k")).await;
+    let after = vec![Dependency { parent: holder.clone(), any_end: false }];
+    let child = queue.add(NewJob { after, ..job("child") }).await;
     let claimed = queue.claim(1).await.remove(0);
     queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
-    assert_eq!(enqueue(&queue, replacing("2", Duration::ZERO)).await, Enqueued::Replaced(claimed.id.clone()));
-    let job = queue.job(&claimed.id).await;
-    assert_eq!((job.status, job.attempts, job.error), (Status::Pending, 0, None));
-    assert_eq!(queue.claim(1).await[0].attempt, 1);
-    assert_eq!(queue.outcomes(&claimed.id).await.len(), 1, "what has happened stays recorded");
+
+    let successor = queue.add(replacing("2", Duration::ZERO)).await;
+    let old = queue.job(&holder).await;
+    assert_eq!((old.status, old.cancelled_by), (Status::Cancelled, Some(CancelledBy::Replacement)));
+    assert_eq!(old.payload, r#"{"to":"ada"}"#, "an id that has run never gets another payload");
+    let next = queue.claim(9).await.remove(0);
+    assert_eq!((&next.id, next.attempt), (&successor, 1));
+    assert!(queue.job(&child).await.waits_for_parents());
+    assert_eq!(queue.store.relatives(&child).await.unwrap().parents[0].id, successor);
+}
+
+#[test]
+async fn a_holder_between_two_steps_finishes_before_its_successor_starts() {
+    for is_asleep in [true, false] {
+        let (queue, clock) = Queue::with_clock();
+        let holder = queue.add(keyed("k")).await;
+        let claimed = queue.claim(1).await.remove(0);
+        steps::begin(&queue, &claimed, "charge", 0).await;
+        steps::finish(&queue, &claimed, "charge", b"paid").await;
+        let ended = match is_asleep {
+            true => queue.store.snooze(receipt(&claimed), HOUR).await,
+            false => queue.store.fail(receipt(&claimed), failure(Next::Retry(HOUR))).await,
+        };
+        ended.unwrap();
+
+        let successor = queue.add(replacing("2", Duration::ZERO)).await;
+        clock.set(clock.now().after(HOUR));
+        let [resumed] = &queue.claim(9).await[..] else { panic!("the successor doesn't wait") };
+        assert_eq!((&resumed.id, resumed.has_steps), (&holder, true));
+        queue.store.complete(receipt(resumed), "done".into(), vec![]).await.unwrap();
+        assert_eq!(queue.claim(9).await[0].id, successor);
+    }
+}
+
+#[test]
+async fn a_replacement_waits_for_its_parents_unless_they_wait_for_it() {
+    let queue = Queue::fresh();
+    let after = |parent: &Id| vec![Dependency { parent: parent.clone(), any_end: false }];
+    let holder = queue.add(keyed("k")).await;
+    let child = queue.add(NewJob { after: after(&holder), ..job("child") }).await;
+    let cycle = NewJob { after: after(&child), ..replacing("2", Duration::ZERO) };
+    let refused = queue.store.enqueue(vec![cycle]).await.unwrap_err();
+    assert!(refused.to_string().contains("cycle"), "{refused}");
+    assert_eq!(queue.job(&holder).await.payload, r#"{"to":"ada"}"#);
+
+    let parent = queue.add(job("parent")).await;
+    enqueue(&queue, NewJob { after: after(&parent), ..replacing("3", Duration::ZERO) }).await;
+    assert!(queue.claim(9).await.is_empty());
 }
 
 #[test]

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Dependency, DependencyState, DropSteps, Due, Enqueued, Id, Key, NewJob, Next, Retention, Retried, Status,
-    StoreError,
+    CancelledBy, Dependency, DependencyState, DropSteps, Due, Enqueued, Id, Key, NewJob, Next, Retention, Retried,
+    Status, StoreError,
 };
 
 use super::{HOUR, Queue, claim, failure, job, policies, receipt};
@@ -137,7 +137,7 @@ async fn a_retried_job_waits_only_for_parents_that_are_retried_too() {
     );
     retry(&queue, &parent).await;
     retry(&queue, &with_parent).await;
-    assert_eq!(due_children(&queue).await, std::slice::from_ref(&alone));
+    assert!(due_children(&queue).await.is_empty(), "no job starts while its parent is unfinished");
     end_parent(&queue, None).await;
     let mut due = due_children(&queue).await;
     due.sort();
@@ -197,8 +197,9 @@ async fn a_job_is_not_deleted_while_others_wait_for_it() {
     let at_once = Retention { completed: Some(Duration::ZERO), cancelled: None, dead: None };
     assert_eq!(queue.prune(at_once, 9).await.deleted, 0);
     assert_eq!(due_children(&queue).await, std::slice::from_ref(&child));
+    assert_eq!(queue.prune(at_once, 9).await.deleted, 0);
+    queue.store.cancel(&child).await.unwrap();
     assert_eq!(queue.prune(at_once, 9).await.deleted, 1);
-    assert_eq!(due_children(&queue).await, [child]);
 }
 
 #[test]
@@ -224,4 +225,98 @@ async fn no_type_is_exhausted_while_children_wait_for_an_update() {
     end_parent(&queue, Some(Next::Dead)).await;
     while queue.store.claim(claim("child", 9)).await.unwrap().exhausted.is_empty() {}
     assert_eq!(queue.all().await.iter().filter(|job| job.status == Status::Cancelled).count(), 1100);
+}
+
+#[test]
+async fn a_child_that_is_cancelled_and_retried_still_waits() {
+    let queue = Queue::fresh();
+    let parent = queue.add(job("work")).await;
+    let child = queue.add(after(&[&parent])).await;
+    queue.store.cancel(&child).await.unwrap();
+    assert_eq!(retry(&queue, &child).await, Retried::From(Status::Cancelled));
+    assert!(due_children(&queue).await.is_empty());
+    end_parent(&queue, None).await;
+    assert_eq!(due_children(&queue).await, [child]);
+}
+
+#[test]
+async fn a_child_that_is_retried_together_with_its_parent_waits_in_either_order() {
+    for is_child_first in [true, false] {
+        let queue = Queue::fresh();
+        let parent = queue.add(job("work")).await;
+        let child = queue.add(after(&[&parent])).await;
+        end_parent(&queue, Some(Next::Dead)).await;
+        due_children(&queue).await;
+        let ids = if is_child_first { vec![child.clone(), parent] } else { vec![parent, child.clone()] };
+        let results = queue.store.retry_each(ids, policies(), DropSteps::None).await.unwrap();
+        assert!(matches!(results[..], [Retried::From(_), Retried::From(_)]), "{results:?}");
+        assert!(due_children(&queue).await.is_empty());
+        end_parent(&queue, None).await;
+        assert_eq!(due_children(&queue).await, [child]);
+    }
+}
+
+#[test]
+async fn cancelling_a_job_that_its_parent_has_cancelled_keeps_it_from_being_revived() {
+    let queue = Queue::fresh();
+    let parent = queue.add(job("work")).await;
+    let child = queue.add(after(&[&parent])).await;
+    end_parent(&queue, Some(Next::Dead)).await;
+    due_children(&queue).await;
+    queue.store.cancel(&child).await.unwrap();
+    retry(&queue, &parent).await;
+    end_parent(&queue, None).await;
+    assert!(due_children(&queue).await.is_empty());
+    assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Operator));
+}
+
+#[test]
+async fn of_two_revived_children_with_one_key_the_older_one_runs() {
+    let queue = Queue::fresh();
+    let parent = queue.add(job("work")).await;
+    end_parent(&queue, Some(Next::Dead)).await;
+    let mut children = Vec::new();
+    for _ in 0..2 {
+        children.push(queue.add(NewJob { key: Key::parse("k").ok(), ..after(&[&parent]) }).await);
+        due_children(&queue).await;
+    }
+    retry(&queue, &parent).await;
+    end_parent(&queue, None).await;
+    assert_eq!(due_children(&queue).await, children[..1]);
+    let error = queue.job(&children[1]).await.error.unwrap();
+    assert!(error.starts_with(&format!("superseded by job {}", children[0])), "{error}");
+}
+
+#[test]
+async fn retention_keeps_the_jobs_that_retrying_a_dead_parent_would_revive() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.add(job("work")).await;
+    let child = queue.add(after(&[&parent])).await;
+    queue.add(after(&[&child])).await;
+    end_parent(&queue, Some(Next::Dead)).await;
+    due_children(&queue).await;
+    clock.set(clock.now().after(2 * HOUR));
+    let cancelled = Retention { completed: None, cancelled: Some(HOUR), dead: None };
+    assert_eq!(queue.prune(cancelled, 9).await.deleted, 0);
+    for _ in 0..3 {
+        queue.prune(Retention { dead: Some(HOUR), ..cancelled }, 9).await;
+    }
+    assert_eq!(queue.all().await, [], "they go after the parent");
+}
+
+#[test]
+async fn a_running_child_is_not_cancelled_when_its_retried_parent_dies_again() {
+    let queue = Queue::fresh();
+    let parent = queue.add(job("work")).await;
+    let child = queue.add(after(&[&parent])).await;
+    end_parent(&queue, Some(Next::Dead)).await;
+    due_children(&queue).await;
+    retry(&queue, &child).await;
+    let running = queue.store.claim(claim("child", 1)).await.unwrap().jobs.remove(0);
+    retry(&queue, &parent).await;
+    end_parent(&queue, Some(Next::Dead)).await;
+    due_children(&queue).await;
+    assert_eq!(queue.store.relatives(&child).await.unwrap().parents[0].dependency, DependencyState::Waived);
+    queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    assert_eq!(due_children(&queue).await, [child]);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{AttemptWrite, Due, Expired, Group, Id, JobType, NewJob, Status, Timestamp};
+use jobq_queue::{AttemptWrite, Dependency, Due, Expired, Group, Id, JobType, NewJob, Status, Timestamp};
 
 use super::{DAY, HOUR, Queue, is_since, job, job_type, policies, receipt};
 
@@ -56,17 +56,19 @@ async fn a_job_that_has_not_started_in_time_is_cancelled_once() {
 
 #[test]
 async fn the_rule_of_a_type_holds_for_jobs_without_their_own() {
-    let queue = Queue::fresh();
+    let (queue, clock) = Queue::with_clock();
     let mut late = Vec::new();
     for priority in [3, 0, -5] {
-        late.push(queue.add(NewJob { priority, ..overdue("work", None) }).await);
+        late.push(queue.add(NewJob { priority, ..job("work") }).await);
     }
     let group = Some(Group::parse("customer-42").unwrap());
-    late.push(queue.add(NewJob { group, ..overdue("work", None) }).await);
+    late.push(queue.add(NewJob { group, ..job("work") }).await);
     late.sort();
-    queue.add(overdue("work", Some(DAY))).await;
-    queue.add(overdue("mail", None)).await;
-    queue.add(job("work")).await;
+    queue.add(NewJob { start_within: Some(DAY), ..job("work") }).await;
+    queue.add(job("mail")).await;
+    clock.set(clock.now().after(HOUR));
+    // It could not have started before it was enqueued.
+    queue.add(overdue("work", None)).await;
     assert_eq!(expired(&queue, rule("work", 2 * HOUR)).await, []);
     assert_eq!(queue.store.expire(rule("work", HOUR / 2), 3).await.unwrap().len(), 3, "the limit");
     expired(&queue, rule("work", HOUR / 2)).await;
@@ -92,9 +94,9 @@ async fn a_job_that_has_started_never_expires() {
 #[test]
 async fn a_claimed_job_that_is_too_late_is_cancelled_by_its_lease_only() {
     let queue = Queue::fresh();
-    let id = queue.add(overdue("work", None)).await;
-    let first = queue.claim(1).await.remove(0);
-    assert!(first.is_expired(Some(HOUR / 2), Timestamp::now()) && !first.is_expired(None, Timestamp::now()));
+    let id = queue.add(job("work")).await;
+    let (first, later) = (queue.claim(1).await.remove(0), Timestamp::now().after(HOUR));
+    assert!(first.is_expired(Some(HOUR / 2), later) && !first.is_expired(None, later));
     queue.store.unclaim(vec![first.lease.clone()]).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     assert_eq!(queue.store.expire_claimed(first.lease).await.unwrap(), AttemptWrite::LeaseLost);
@@ -115,4 +117,23 @@ async fn an_expired_job_can_be_retried() {
     queue.store.retry(&id, policies(), jobq_queue::DropSteps::None).await.unwrap();
     assert_eq!(expired(&queue, rule("work", HOUR)).await, []);
     assert!(!queue.claim(1).await.remove(0).is_expired(Some(HOUR), Timestamp::now()));
+}
+
+#[test]
+async fn the_time_to_start_counts_from_the_end_of_the_last_parent() {
+    for (own, of_type) in [(Some(HOUR), none()), (None, rule("child", HOUR))] {
+        let (queue, clock) = Queue::with_clock();
+        let after = vec![Dependency { parent: queue.add(job("work")).await, any_end: false }];
+        let child = queue.add(NewJob { after, start_within: own, ..job("child") }).await;
+        clock.set(clock.now().after(DAY));
+        assert_eq!(expired(&queue, of_type.clone()).await, [], "it waits for its parent");
+
+        let parent = queue.claim(1).await.remove(0);
+        queue.store.complete(receipt(&parent), "done".into(), vec![]).await.unwrap();
+        queue.claim(1).await;
+        clock.set(clock.now().after(HOUR / 2));
+        assert_eq!(expired(&queue, of_type.clone()).await, []);
+        clock.set(clock.now().after(HOUR));
+        assert_eq!(expired(&queue, of_type).await, [child]);
+    }
 }

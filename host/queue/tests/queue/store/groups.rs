@@ -185,3 +185,21 @@ fn a_group_has_1_to_255_bytes() {
         assert!(Group::parse(bad).is_err(), "{bad:?}");
     }
 }
+
+#[test]
+async fn many_groups_at_their_limit_do_not_starve_one_of_lower_priority() {
+    let queue = limited(Quota::default(), max_running(1)).await;
+    let busy = (0..400).map(|number| NewJob { priority: 1, ..of_group(&format!("busy-{}", number / 2)) });
+    queue.store.enqueue(busy.collect()).await.unwrap();
+    assert_eq!(queue.claim(200).await.len(), 200);
+    add(&queue, &[("free", 1)]).await;
+    // One claim looks at a bounded number of groups, and asks for another claim if there are more.
+    for _ in 0..9 {
+        let claims = queue.store.claim(claim("work", 1)).await.unwrap();
+        if groups(&queue, &claims.jobs).await == "free" {
+            return;
+        }
+        assert_ne!(next_in(&claims, "work"), Ok(None));
+    }
+    panic!("the free group starves");
+}

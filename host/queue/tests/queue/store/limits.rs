@@ -154,3 +154,29 @@ async fn eight_claimers_never_exceed_a_limit() {
     }
     assert_eq!(done, 200);
 }
+
+#[test]
+async fn a_raised_rate_applies_at_once() {
+    let (queue, clock) = Queue::with_clock();
+    let set = |total| queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })]);
+    set(rate(5, DAY, 5)).await.unwrap();
+    add(&queue, 9).await;
+    assert_eq!(queue.claim(9).await.len(), 5);
+    set(rate(100, Duration::from_secs(1), 100)).await.unwrap();
+    clock.set(clock.now().after(Duration::from_secs(1)));
+    assert_eq!(queue.claim(9).await.len(), 4);
+}
+
+#[test]
+async fn setting_the_clock_back_does_not_stall_a_rate() {
+    let (queue, clock) = Queue::with_clock();
+    let limits = TypeLimits { total: rate(1, HOUR, 1), ..TypeLimits::default() };
+    queue.store.set_limits(vec![(job_type("work"), limits)]).await.unwrap();
+    add(&queue, 1).await;
+    assert_eq!(queue.claim(9).await.len(), 1);
+    clock.set(clock.now().before(DAY));
+    add(&queue, 1).await;
+    assert!(queue.claim(9).await.is_empty(), "the start still counts");
+    clock.set(clock.now().after(HOUR));
+    assert_eq!(queue.claim(9).await.len(), 1);
+}

@@ -50,11 +50,12 @@ use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_memory::MemoryStore;
+use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{
     AttemptFailure, AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, Digest, Due, Enqueued, Filter, Id,
-    Job, JobRef, JobType, Key, LogLine, LogSource, NewJob, Next, Outcome, Payload, Receipt, RetryPolicies, RetryPolicy,
-    Status, Store, StoreError, TableName, Timestamp, Want, WorkerName,
+    Job, JobRef, JobType, Key, LogLine, LogSource, ManualClock, NewJob, Next, Outcome, Payload, Receipt, RetryPolicies,
+    RetryPolicy, Status, Store, StoreError, TableName, Timestamp, Want, WorkerName,
 };
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
@@ -68,12 +69,26 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub(crate) fn fresh() -> Self {
+        Self::open(None)
+    }
+
+    /// A queue whose time only changes when the test sets its clock.
+    pub(crate) fn with_clock() -> (Self, ManualClock) {
+        let clock = ManualClock::new(Timestamp::now());
+        (Self::open(Some(clock.clone())), clock)
+    }
+
+    fn open(clock: Option<ManualClock>) -> Self {
         // Not the default name, so that a statement which hard-codes `jobs` or forgets to quote the name fails.
         let table = TableName::parse("Order").unwrap();
-        match Backend::current() {
-            Backend::Sqlite => Self::sqlite(table),
-            Backend::Postgres => Self::of(crate::postgres::store(table)),
-            Backend::Memory => Self::of(Arc::new(MemoryStore::new())),
+        match (Backend::current(), clock) {
+            (Backend::Sqlite, clock) => Self::sqlite(table, clock),
+            (Backend::Postgres, clock) => {
+                let options = PostgresOptions { table, clock, ..crate::postgres::options() };
+                Self::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap()))
+            }
+            (Backend::Memory, Some(clock)) => Self::of(Arc::new(MemoryStore::with_clock(move || clock.now()))),
+            (Backend::Memory, None) => Self::of(Arc::new(MemoryStore::new())),
         }
     }
 
@@ -82,10 +97,11 @@ impl Queue {
         Self { store, _kept: Box::new(()) }
     }
 
-    fn sqlite(table: TableName) -> Self {
+    fn sqlite(table: TableName, clock: Option<ManualClock>) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let options = QueueOptions {
             table,
+            clock,
             durability: Durability::Normal,
             ..QueueOptions::new(directory.path().join("queue.db"))
         };

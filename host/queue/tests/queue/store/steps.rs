@@ -18,11 +18,11 @@ fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
     StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), hold: DAY }
 }
 
-async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
+pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
     queue.store.begin_step(begun(claimed, name, position)).await.unwrap()
 }
 
-async fn finish(queue: &Queue, claimed: &Claimed, name: &str, value: &[u8]) -> StepWrite {
+pub(super) async fn finish(queue: &Queue, claimed: &Claimed, name: &str, value: &[u8]) -> StepWrite {
     queue.store.finish_step(finished(claimed, name, value)).await.unwrap()
 }
 

@@ -166,7 +166,7 @@ impl<'s> World<'s> {
         let backoff = Backoff { base: Duration::from_millis(100), max: Duration::from_secs(1), jitter: 0.0 };
         let policy = RetryPolicy { backoff, ..RetryPolicy::default() };
         let mut table = Table::default();
-        table.set_limits(&TYPES.each_ref().map(|kind| (job_type(kind.name), kind.limits())));
+        table.set_limits(&TYPES.each_ref().map(|kind| (job_type(kind.name), kind.limits())), Timestamp::from_millis(0));
         Self {
             script,
             rng: Rng::with_seed(script.seed ^ 0x5eed),

@@ -1,0 +1,188 @@
+//! Releases, cancels and revives the children of parents that have changed.
+//!
+//! Each claim does a bounded part of this. The result depends only on stored state, so nothing is lost in a crash.
+
+use super::{dependencies, holders};
+use crate::ops::locks;
+use crate::ops::query::job_row::timing;
+use crate::policy::dependency::{CYCLE, Consequence, broken_error};
+use crate::policy::expiry::Timing;
+use crate::policy::replace::superseded_error;
+use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
+use crate::{CancelledBy, DependencyState, Id, JobRef, Status};
+
+/// The most parents and children that one claim handles.
+const BUDGET: usize = 500;
+
+const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
+
+/// With the lock, a change of the parent either is visible here, or sees the dependencies that are visible here.
+const LOCK_PARENT: Sql =
+    sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
+
+const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#);
+
+const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
+
+const UPDATE_STATES: Sql = sql!(
+    r#"
+    UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $3 ELSE $4 END
+    WHERE parent = $1 AND seq IN (SELECT seq FROM "jobs__after" WHERE parent = $1 AND state = $2 ORDER BY seq LIMIT $5)
+    RETURNING seq"#
+);
+
+/// Whoever changes a job's dependencies then locks the job, so the next statement sees all changes but later ones.
+const LOCK_CHILDREN: Sql =
+    sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = ANY ($1) ORDER BY seq FOR NO KEY UPDATE}"#);
+
+const CHILDREN: Sql = sql!(
+    r#"
+    SELECT seq, status, cancelled_by, blocked, created_at, scheduled_at, start_by,
+        coalesce(unique_key, exclusive_schedule) IS NOT NULL AS is_exclusive,
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting') AS is_waiting,
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'broken') AS is_broken
+    FROM "jobs" AS job WHERE seq = ANY ($1)"#
+);
+
+const CANCEL: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'cancelled', completed_at = coalesce(completed_at, $now), cancelled_by = $2, error = $3
+    WHERE seq = ANY ($1)"#
+);
+
+const REVIVE: Sql = sql!(
+    r#"UPDATE "jobs" SET status = 'pending', completed_at = NULL, cancelled_by = NULL, error = NULL WHERE seq = ANY ($1)"#
+);
+
+const WAIVE: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'waived' WHERE seq = $1 AND state = 'broken'"#);
+
+const SET_BLOCKED: Sql = sql!(
+    r#"
+    {sqlite: UPDATE "jobs" SET blocked = $2, scheduled_at = $3, start_by = $4, deferred = $3 > $now WHERE seq = $1}
+    {postgres: UPDATE "jobs" AS job SET blocked = new.blocked, scheduled_at = new.scheduled_at, start_by = new.start_by
+               FROM unnest($1::bigint[], $2::boolean[], $3::timestamptz[], $4::timestamptz[])
+                   AS new (seq, blocked, scheduled_at, start_by)
+               WHERE job.seq = new.seq}"#
+);
+
+/// Works through the changed parents, oldest first. Returns whether it stopped because its budget was spent.
+pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
+    if tx.exists(locks::DEPENDENCIES_ARE_TAKEN, &[]).await? {
+        return Ok(false);
+    }
+    let (mut left, mut skipped) = (BUDGET, JobRef::from_seq(i64::MIN));
+    while left > 0 {
+        let Some(Some(job)) = tx.first(NEXT_CHANGED, &[&skipped], |row| row.get("parent")).await? else {
+            return Ok(false);
+        };
+        let read = |row: &dyn Row| {
+            Ok(Parent { id: row.get("id")?, status: row.get("status")?, is_blocked: row.get("blocked")? })
+        };
+        let parent = tx.first(LOCK_PARENT, &[&job], read).await?;
+        if parent.is_none() && tx.exists(IS_LOCKED, &[&job]).await? {
+            (left, skipped) = (left - 1, job);
+            continue;
+        }
+        // Before the update, which may cancel the parent itself.
+        tx.execute(CHANGE_DONE, &[&job]).await?;
+        let updated = update_children(tx, job, parent.as_ref(), left).await?;
+        if updated == left {
+            dependencies::parents_changed(tx, &[job]).await?;
+        }
+        left = left.saturating_sub(updated + 1);
+    }
+    Ok(true)
+}
+
+struct Parent {
+    id: Id,
+    status: Status,
+    is_blocked: bool,
+}
+
+/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many.
+async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<usize> {
+    let status = parent.map(|parent| parent.status);
+    let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
+    let mut children: Vec<JobRef> = Vec::new();
+    for state in DependencyState::outdated(status) {
+        let params: Params<'_> = &[&job, state, &if_any_end, &otherwise, &(limit - children.len())];
+        children.extend(tx.all(UPDATE_STATES, params, |row| row.get::<JobRef>("seq")).await?);
+    }
+    reconcile(tx, &children, &broken_error(parent.map(|parent| (&parent.id, parent.status)))).await?;
+    let waits = |parent: &Parent| parent.is_blocked && matches!(parent.status, Status::Pending | Status::Failed);
+    if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
+        cancel(tx, &[job], CancelledBy::Queue, CYCLE).await?;
+    }
+    Ok(children.len())
+}
+
+struct Child {
+    job: JobRef,
+    status: Status,
+    consequence: Consequence,
+    was_blocked: bool,
+    is_blocked: bool,
+    /// Whether it has a key or schedule that another job could hold.
+    is_exclusive: bool,
+    timing: Timing,
+}
+
+/// Brings jobs in line with the states of their dependencies. `error` is for those that are cancelled.
+async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
+    tx.execute(LOCK_CHILDREN, &[&jobs]).await?;
+    let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
+    children.sort_by_key(|child| child.job);
+    let (mut cancelled, mut revived, mut changed) = (Vec::new(), Vec::new(), Vec::new());
+    for child in children {
+        let Child { job, consequence, was_blocked, is_blocked, timing, .. } = child;
+        let is_revived = consequence == Consequence::Revive && (!child.is_exclusive || take_key(tx, job).await?);
+        match consequence {
+            Consequence::Cancel => cancelled.push(job),
+            Consequence::Waive => _ = tx.execute(WAIVE, &[&job]).await?,
+            Consequence::Revive | Consequence::Nothing => revived.extend(is_revived.then_some(job)),
+        }
+        let waits = consequence == Consequence::Nothing && matches!(child.status, Status::Pending | Status::Failed);
+        if !is_blocked && (is_revived || waits && was_blocked) {
+            changed.push((job, false, timing.released(tx.now())));
+        } else if is_blocked != was_blocked {
+            changed.push((job, is_blocked, timing));
+        }
+    }
+    let rows: Params<'_> = &[
+        &column(&changed, |(job, ..)| job),
+        &column(&changed, |(_, is_blocked, _)| is_blocked),
+        &column(&changed, |(.., timing)| timing.scheduled_at),
+        &column(&changed, |(.., timing)| timing.start_by),
+    ];
+    tx.execute(SET_BLOCKED, rows).await?;
+    cancel(tx, &cancelled, CancelledBy::Parent, error).await?;
+    tx.execute(REVIVE, &[&revived]).await?;
+    dependencies::parents_reopened(tx, &revived).await
+}
+
+/// Revives a job at once, so that a sibling with the same key sees it. If the key is taken, the job stays cancelled for good.
+async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
+    match holders::rival(tx, job).await? {
+        Some(holder) => cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await.map(|()| false),
+        None => tx.execute(REVIVE, &[&vec![job]]).await.map(|_| true),
+    }
+}
+
+pub(super) async fn cancel(tx: &dyn Tx, jobs: &[JobRef], by: CancelledBy, error: &str) -> Result<()> {
+    tx.execute(CANCEL, &[&jobs, &by, &error]).await?;
+    dependencies::parents_changed(tx, jobs).await
+}
+
+fn read_child(row: &dyn Row) -> Result<Child> {
+    let status = row.get("status")?;
+    Ok(Child {
+        job: row.get("seq")?,
+        status,
+        consequence: Consequence::of(status, row.get("cancelled_by")?, row.get("is_broken")?),
+        was_blocked: row.get("blocked")?,
+        is_blocked: row.get("is_waiting")?,
+        is_exclusive: row.get("is_exclusive")?,
+        timing: timing(row)?,
+    })
+}

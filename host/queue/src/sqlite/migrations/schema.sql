@@ -1,0 +1,401 @@
+-- The tables of a queue named `jobs`. Every name that begins with "jobs is replaced with the queue's own.
+--
+-- Times are milliseconds since 1970. Applications write to these tables with SQLite 3.38 or later, so defaults, checks and
+-- triggers must use no newer function. SQLite reports a failed constraint by its name, so the names are error messages.
+
+CREATE TABLE "jobs" (
+  -- The order of insertion. A number is never reused.
+  seq INTEGER PRIMARY KEY AUTOINCREMENT CHECK (seq < 4611686018427387904),
+  -- A UUID version 7 by default.
+  id TEXT NOT NULL CONSTRAINT "id must have 1 to 255 bytes without NUL"
+    CHECK (length(CAST(id AS BLOB)) BETWEEN 1 AND 255 AND instr(id, char(0)) = 0)
+    UNIQUE DEFAULT (printf('%08x-%04x-7%03x-%04x-%012x',
+      CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER) >> 16,
+      CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER) & 0xffff,
+      random() & 0xfff, 0x8000 | (random() & 0x3fff), random() & 0xffffffffffff)),
+  type TEXT NOT NULL CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
+    CHECK (length(type) BETWEEN 1 AND 64 AND type NOT GLOB '*[^A-Za-z0-9_.-]*'),
+  payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
+    CHECK (json_valid(payload) AND instr(payload, char(0)) = 0),
+  status TEXT NOT NULL DEFAULT 'pending'
+    CONSTRAINT "status must be pending, running or failed without completed_at, or completed, dead or cancelled with it"
+    CHECK (CASE WHEN completed_at IS NULL
+      THEN status = 'pending' OR status = 'running' OR status = 'failed'
+      ELSE status = 'completed' OR status = 'dead' OR status = 'cancelled' END),
+  priority INTEGER NOT NULL DEFAULT 0 CONSTRAINT "priority must be an integer from -32768 to 32767"
+    CHECK (priority BETWEEN -32768 AND 32767),
+  attempts INTEGER NOT NULL DEFAULT 0 CONSTRAINT "attempts must not be negative"
+    CHECK (attempts BETWEEN 0 AND 4294967295),
+  max_attempts INTEGER CONSTRAINT "max_attempts must be at least 1, or NULL for the limit of the type"
+    CHECK (max_attempts BETWEEN 1 AND 4294967295),
+  timeout_ms INTEGER CONSTRAINT "timeout_ms must be at least 1, or NULL for the limit of the type"
+    CHECK (timeout_ms > 0),
+  scheduled_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER))
+    CONSTRAINT "scheduled_at must be milliseconds since 1970, with 13 or 14 digits: less looks like seconds, more like microseconds"
+    CHECK (scheduled_at BETWEEN 1000000000000 AND 99999999999999),
+  -- When the latest attempt started.
+  started_at INTEGER,
+  completed_at INTEGER,
+  result TEXT,
+  -- The error of the latest failed attempt, or why jobq cancelled the job. NULL once it has completed.
+  error TEXT,
+  created_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)),
+  unique_key TEXT CONSTRAINT "unique_key must have 1 to 1024 bytes without NUL, or be NULL"
+    CHECK (unique_key IS NULL OR length(CAST(unique_key AS BLOB)) BETWEEN 1 AND 1024 AND instr(unique_key, char(0)) = 0),
+  -- The fencing token, which only grows.
+  lease INTEGER NOT NULL DEFAULT 0,
+  -- Set exactly while the job is running.
+  lease_until INTEGER,
+  -- The worker and progress of the latest attempt.
+  worker TEXT,
+  progress_percent INTEGER,
+  progress_message TEXT,
+  -- Whether the job was due later when jobq last looked. Only a hint that keeps it out of the way of claims.
+  deferred INTEGER NOT NULL DEFAULT 0 CHECK (deferred IN (0, 1)),
+  has_steps INTEGER NOT NULL DEFAULT 0,
+  group_key TEXT CONSTRAINT "group_key must have 1 to 255 bytes without NUL, or be NULL"
+    CHECK (group_key IS NULL OR length(CAST(group_key AS BLOB)) BETWEEN 1 AND 255 AND instr(group_key, char(0)) = 0),
+  -- A CHECK can't iterate over an object. In JSON without spaces and escapes, each name is followed by `":"` if its value is
+  -- a string.
+  tags TEXT CONSTRAINT "tags must be a JSON object of strings, such as {""customer"": ""42""}, or be NULL"
+    CHECK (CASE WHEN tags IS NULL THEN 1 WHEN NOT json_valid(tags) OR instr(tags, char(0)) THEN 0
+      ELSE json_type(tags) = 'object' AND replace(replace(json(tags), '\\', ''), '\"', '') NOT GLOB '*[^{,:]":[^"]*' END),
+  start_by INTEGER CONSTRAINT "start_by must be milliseconds since 1970, with 13 or 14 digits, or be NULL"
+    CHECK (start_by IS NULL OR start_by BETWEEN 1000000000000 AND 99999999999999),
+  unique_until INTEGER CONSTRAINT "unique_until must be milliseconds since 1970, with 13 or 14 digits, or be NULL"
+    CHECK (unique_until IS NULL OR unique_until BETWEEN 1000000000000 AND 99999999999999),
+  -- A W3C Trace Context header.
+  traceparent TEXT,
+  -- The schedule that enqueued the job, if its jobs must not overlap.
+  exclusive_schedule TEXT,
+  -- How many daemon crashes have interrupted the job since one of its attempts last ended on its own.
+  crashes INTEGER NOT NULL DEFAULT 0,
+  -- Whether one of its dependencies is waiting.
+  blocked INTEGER NOT NULL DEFAULT 0,
+  -- Set while the job is cancelled: operator, parent, expiry, replacement or queue.
+  cancelled_by TEXT
+) STRICT;
+
+-- A waiting job is in exactly one of the next four indexes. Each ends with status so that counts and lists needn't read rows.
+-- The parentheses matter: SQLite only derives the values of columns from the last operand of a condition.
+
+-- Due jobs without a group. group_key is listed because SQLite would otherwise read it from the row.
+CREATE INDEX "jobs__claim" ON "jobs" (type, priority DESC, scheduled_at, seq, status, group_key)
+  WHERE status IN ('pending', 'failed') AND group_key IS NULL AND (deferred = 0 AND blocked = 0);
+
+-- Due jobs with a group.
+CREATE INDEX "jobs__grouped" ON "jobs" (type, priority DESC, group_key, scheduled_at, seq, status)
+  WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND (deferred = 0 AND blocked = 0);
+
+-- Jobs that are due later. A claim moves them to the indexes above when their time has come.
+CREATE INDEX "jobs__deferred" ON "jobs" (type, scheduled_at, seq, status)
+  WHERE status IN ('pending', 'failed') AND (deferred = 1 AND blocked = 0);
+
+-- Jobs that wait for their parents.
+CREATE INDEX "jobs__blocked" ON "jobs" (type, scheduled_at, seq, status)
+  WHERE status IN ('pending', 'failed') AND blocked = 1;
+
+-- Jobs that may miss their start deadline.
+CREATE INDEX "jobs__start_by" ON "jobs" (start_by)
+  WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND blocked = 0;
+
+-- Running jobs. Only another program can leave one without lease_until, which counts as expired.
+CREATE INDEX "jobs__lease" ON "jobs" (ifnull(lease_until, 0)) WHERE status = 'running';
+
+CREATE INDEX "jobs__group_running" ON "jobs" (type, group_key) WHERE status = 'running' AND group_key IS NOT NULL;
+
+-- Finished jobs, by status first because each status has its own retention.
+CREATE INDEX "jobs__done" ON "jobs" (status, completed_at)
+  WHERE status = 'completed' OR status = 'dead' OR status = 'cancelled';
+
+CREATE INDEX "jobs__dead" ON "jobs" (type, status) WHERE status = 'dead';
+
+-- The key comes first so that a search by key alone can use the index. ON CONFLICT accepts the columns in either order.
+CREATE UNIQUE INDEX "jobs__key" ON "jobs" (unique_key, type)
+  WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed');
+
+-- Keys that are held although their job has completed.
+CREATE INDEX "jobs__unique_until" ON "jobs" (unique_key, unique_until) WHERE unique_until IS NOT NULL AND status = 'completed';
+
+CREATE UNIQUE INDEX "jobs__exclusive" ON "jobs" (exclusive_schedule)
+  WHERE exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed');
+
+-- One row for each attempt that has ended.
+CREATE TABLE "jobs__attempts" (
+  seq               INTEGER NOT NULL,
+  lease             INTEGER NOT NULL,
+  attempt           INTEGER NOT NULL,
+  outcome           TEXT NOT NULL,
+  error             TEXT,
+  started_at        INTEGER NOT NULL,
+  duration_ms       INTEGER NOT NULL,
+  fuel              INTEGER,                          -- NULL: not counted
+  peak_memory_bytes INTEGER,                          -- NULL: not known
+  digest            BLOB,                             -- SHA-256 of the .wasm that ran
+  PRIMARY KEY (seq, lease)
+) STRICT, WITHOUT ROWID;
+
+-- The output of attempts, numbered within each job.
+CREATE TABLE "jobs__logs" (
+  seq     INTEGER NOT NULL,
+  line    INTEGER NOT NULL,
+  lease   INTEGER NOT NULL,
+  attempt INTEGER NOT NULL,
+  time    INTEGER NOT NULL,
+  source  TEXT NOT NULL,                              -- log, stdout, stderr
+  level   TEXT,                                       -- debug, info, warn, error
+  message TEXT NOT NULL,
+  PRIMARY KEY (seq, line)
+) STRICT, WITHOUT ROWID;
+
+-- Results that a handler stores so that a later attempt doesn't repeat the work.
+CREATE TABLE "jobs__steps" (
+  seq         INTEGER NOT NULL,
+  name        TEXT NOT NULL,
+  position    INTEGER NOT NULL,                       -- in the order in which the steps of the job were first begun
+  begun       INTEGER NOT NULL,                       -- attempts that began it
+  attempt     INTEGER NOT NULL,                       -- number of the latest of them
+  lease       INTEGER NOT NULL,                       -- its fencing token
+  begun_at    INTEGER NOT NULL,
+  finished_at INTEGER,                                -- NULL: not finished
+  digest      BLOB,                                   -- SHA-256 of the .wasm that began it
+  value       BLOB,                                   -- NULL until it is finished; last, because it may be long
+  PRIMARY KEY (seq, name)
+) STRICT, WITHOUT ROWID;
+
+-- Manual changes, numbered within each job. Those that outlive their job or concern none have seq 0.
+CREATE TABLE "jobs__changes" (
+  seq    INTEGER NOT NULL,
+  number INTEGER NOT NULL,
+  time   INTEGER NOT NULL,
+  who    TEXT NOT NULL,                               -- user and host
+  action TEXT NOT NULL,                               -- retried, cancelled, edited, deleted, paused, resumed
+  detail TEXT NOT NULL,
+  PRIMARY KEY (seq, number)
+) STRICT, WITHOUT ROWID;
+
+-- Parents whose status has changed since their children were last updated. Each claim works through some of them.
+CREATE TABLE "jobs__changed_parents" (parent INTEGER PRIMARY KEY) STRICT;
+
+-- Dependencies. An application adds one by inserting seq and parent in the transaction that inserts the job.
+CREATE TABLE "jobs__after" (
+  seq     INTEGER NOT NULL,                           -- the child
+  parent  INTEGER NOT NULL,
+  any_end INTEGER NOT NULL DEFAULT 0 CHECK (any_end IN (0, 1)), -- 1: the parent may also be dead or cancelled
+  state   TEXT NOT NULL DEFAULT 'waiting' CHECK (state IN ('waiting', 'met', 'broken', 'waived')),
+  PRIMARY KEY (seq, parent)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__children" ON "jobs__after" (parent, state, seq);
+
+CREATE INDEX "jobs__parents" ON "jobs__after" (seq, state);
+
+-- Every cycle contains a dependency on a job that isn't older. There are few of those.
+CREATE INDEX "jobs__backward" ON "jobs__after" (parent, seq) WHERE seq <= parent AND state = 'waiting';
+
+CREATE TRIGGER "jobs__wait" AFTER INSERT ON "jobs__after" BEGIN
+  UPDATE "jobs" SET blocked = 1 WHERE seq = new.seq AND blocked = 0;
+  INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (new.parent);
+END;
+
+-- The pauses and limits of job types. The type `*` stands for all, and can only be paused.
+CREATE TABLE "jobs__types" (
+  type            TEXT PRIMARY KEY,
+  paused_at       INTEGER,                            -- NULL: not paused
+  resume_at       INTEGER,                            -- NULL: paused until it is resumed by hand
+  reason          TEXT,
+  max_running     INTEGER CHECK (max_running > 0),    -- limits of jobq.toml for all daemons together; NULL: none
+  rate_starts     INTEGER CHECK (rate_starts > 0),
+  rate_ms         INTEGER CHECK (rate_ms > 0),
+  rate_burst      INTEGER CHECK (rate_burst > 0),
+  key_max_running INTEGER CHECK (key_max_running > 0), -- the same for each group
+  key_rate_starts INTEGER CHECK (key_rate_starts > 0),
+  key_rate_ms     INTEGER CHECK (key_rate_ms > 0),
+  key_rate_burst  INTEGER CHECK (key_rate_burst > 0)
+) STRICT, WITHOUT ROWID;
+
+-- How far each rate limit is used up. A row whose arrival time has passed means the same as none.
+CREATE TABLE "jobs__rates" (
+  type       TEXT NOT NULL,
+  group_key  TEXT NOT NULL,                           -- '': the rate of the type
+  arrival    INTEGER NOT NULL,                        -- microseconds: when the next start is due at the steady pace
+  updated_at INTEGER NOT NULL DEFAULT 0,
+  PRIMARY KEY (type, group_key)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__rate_arrival" ON "jobs__rates" (arrival);
+
+CREATE INDEX "jobs__rate_updated" ON "jobs__rates" (updated_at);
+
+-- Groups whose jobs don't start for a while, because one of their handlers was told to try again later.
+CREATE TABLE "jobs__holds" (
+  type       TEXT NOT NULL,
+  group_key  TEXT NOT NULL,
+  held_until INTEGER NOT NULL,
+  PRIMARY KEY (type, group_key)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__hold_end" ON "jobs__holds" (held_until);
+
+-- Applications may add, change and delete schedules. jobq writes the configured ones (source toml) and the last four columns.
+CREATE TABLE "jobs__schedules" (
+  name      TEXT PRIMARY KEY
+            CONSTRAINT "name must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
+            CHECK (length(name) BETWEEN 1 AND 64 AND name NOT GLOB '*[^A-Za-z0-9_.-]*'),
+  source    TEXT NOT NULL DEFAULT 'sql'
+            CONSTRAINT "source must be toml or sql" CHECK (source IN ('toml', 'sql')),
+  type      TEXT NOT NULL
+            CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
+            CHECK (length(type) BETWEEN 1 AND 64 AND type NOT GLOB '*[^A-Za-z0-9_.-]*'),
+  payload   TEXT NOT NULL DEFAULT '{}'
+            CONSTRAINT "payload must be JSON text without NUL" CHECK (json_valid(payload) AND instr(payload, char(0)) = 0),
+  cron      TEXT,                                     -- in the time zone `zone`
+  every_ms  INTEGER
+            CONSTRAINT "every_ms must be 1000 (a second) to 31622400000 (366 days)" CHECK (every_ms BETWEEN 1000 AND 31622400000),
+  zone      TEXT NOT NULL DEFAULT 'UTC',              -- an IANA name such as Europe/Madrid
+  missed    TEXT NOT NULL DEFAULT 'last'
+            CONSTRAINT "missed must be last, all or skip" CHECK (missed IN ('last', 'all', 'skip')),
+  overlap   TEXT NOT NULL DEFAULT 'allow'
+            CONSTRAINT "overlap must be allow or skip" CHECK (overlap IN ('allow', 'skip')),
+  jitter_ms INTEGER NOT NULL DEFAULT 0
+            CONSTRAINT "jitter_ms must be 0 to 86400000 (a day)" CHECK (jitter_ms BETWEEN 0 AND 86400000),
+  next_at   INTEGER                                   -- NULL: a daemon computes it from now
+            CONSTRAINT "next_at must be milliseconds since 1970, with 13 or 14 digits, or NULL"
+            CHECK (next_at BETWEEN 1000000000000 AND 99999999999999),
+  last_at   INTEGER,                                  -- the latest slot that has passed
+  paused_at INTEGER,
+  error     TEXT,                                     -- why it enqueues nothing
+  CONSTRAINT "either cron or every_ms must be set" CHECK ((cron IS NULL) <> (every_ms IS NULL))
+) STRICT, WITHOUT ROWID;
+
+-- A change of timing, or the end of a pause, counts from now unless the same update sets next_at.
+CREATE TRIGGER "jobs__reschedule" AFTER UPDATE OF cron, every_ms, zone, paused_at ON "jobs__schedules"
+WHEN new.next_at IS old.next_at
+ AND ((new.cron, new.every_ms, new.zone) IS NOT (old.cron, old.every_ms, old.zone)
+      OR (new.paused_at IS NULL AND old.paused_at IS NOT NULL))
+BEGIN
+  UPDATE "jobs__schedules" SET next_at = NULL, error = NULL WHERE name = new.name;
+END;
+
+-- What each daemon reports about itself and its plugins.
+CREATE TABLE "jobs__daemons" (
+  worker     TEXT PRIMARY KEY,
+  pid        INTEGER NOT NULL,
+  started_at INTEGER NOT NULL,
+  seen_at    INTEGER NOT NULL,
+  slots      INTEGER NOT NULL,
+  busy       INTEGER NOT NULL,
+  drained_at INTEGER                                  -- since when it is quiet
+) STRICT, WITHOUT ROWID;
+
+CREATE TABLE "jobs__plugins" (
+  worker   TEXT NOT NULL,
+  type     TEXT NOT NULL,
+  file     TEXT NOT NULL,
+  state    TEXT NOT NULL,                             -- compiling, serving, broken, missing
+  digest   TEXT,
+  reason   TEXT,
+  since    INTEGER NOT NULL,
+  attempts INTEGER NOT NULL,
+  PRIMARY KEY (worker, type)
+) STRICT, WITHOUT ROWID;
+
+-- Plugins that were pushed, for daemons to fetch.
+CREATE TABLE "jobs__plugin_files" (
+  name      TEXT PRIMARY KEY,                         -- of the file, without .wasm
+  digest    BLOB NOT NULL,                            -- SHA-256 of the content
+  pushed_at INTEGER NOT NULL,
+  pushed_by TEXT NOT NULL,
+  content   BLOB NOT NULL
+) STRICT;
+
+-- Plugin versions and the counts of their trials.
+CREATE TABLE "jobs__versions" (
+  type          TEXT NOT NULL,
+  digest        BLOB NOT NULL,                        -- SHA-256 of the .wasm
+  activated_at  INTEGER NOT NULL,                     -- when a daemon last found it as the new version of the type
+  state         TEXT NOT NULL,                        -- trial, good, quarantined
+  since         INTEGER NOT NULL,                     -- when it entered that state
+  good          INTEGER NOT NULL DEFAULT 0,           -- attempts that completed during the trial
+  bad_in_a_row  INTEGER NOT NULL DEFAULT 0,           -- bad attempts since a handler last returned
+  bad_jobs      TEXT NOT NULL DEFAULT '',             -- seq of the first jobs among them
+  first_bad_at  INTEGER,                              -- the first of them
+  first_outcome TEXT,
+  first_error   TEXT,
+  returned      INTEGER NOT NULL DEFAULT 0,           -- attempts in which the handler returned
+  all_bad_jobs  TEXT NOT NULL DEFAULT '',             -- seq of the jobs with a bad attempt
+  PRIMARY KEY (type, digest)
+) STRICT, WITHOUT ROWID;
+
+-- The bad attempts of each job on a version on trial. They are refunded if the version is quarantined.
+CREATE TABLE "jobs__spent" (
+  type         TEXT NOT NULL,
+  digest       BLOB NOT NULL,
+  seq          INTEGER NOT NULL,                      -- the job
+  lease        INTEGER NOT NULL,                      -- fencing token of the latest of its bad attempts
+  attempts     INTEGER NOT NULL,                      -- how many there were
+  scheduled_at INTEGER NOT NULL,                      -- when the job was due before the first of them
+  PRIMARY KEY (type, digest, seq)
+) STRICT, WITHOUT ROWID;
+
+-- The last 10,000 dead jobs and quarantined versions, recorded only while there are hooks to report them.
+CREATE TABLE "jobs__incidents" (
+  number  INTEGER PRIMARY KEY,
+  kind    TEXT NOT NULL,                              -- 'died' or 'quarantined'
+  at      INTEGER NOT NULL,
+  type    TEXT NOT NULL,
+  subject TEXT NOT NULL,                              -- the id of the job, or the digest of the version
+  error   TEXT
+) STRICT;
+
+-- How far each hook has reported them.
+CREATE TABLE "jobs__hooks" (
+  name    TEXT PRIMARY KEY,
+  told    INTEGER NOT NULL,                           -- the last incident that it has told or left out
+  last_at INTEGER,                                    -- when its last message was enqueued
+  is_late INTEGER NOT NULL                            -- 1: it has told that jobs wait too long, and they still do
+) STRICT, WITHOUT ROWID;
+
+-- Counters by period and type, for charts and metrics.
+CREATE TABLE "jobs__activity" (
+  length INTEGER NOT NULL,                            -- of the period in milliseconds; 0: everything older than a week
+  start  INTEGER NOT NULL,
+  type   TEXT NOT NULL,
+  counts BLOB NOT NULL,
+  PRIMARY KEY (length, start, type)
+) STRICT, WITHOUT ROWID;
+
+-- One row of watermarks, which keeps counts fast with millions of jobs.
+CREATE TABLE "jobs__counted" (
+  seq           INTEGER NOT NULL,                     -- every job up to this one is counted as enqueued
+  completed     INTEGER NOT NULL,                     -- completed jobs among these up to the place below in jobs__done
+  completed_at  INTEGER NOT NULL,
+  completed_seq INTEGER NOT NULL,
+  corrections   INTEGER NOT NULL                      -- how often the number of completed jobs was corrected
+) STRICT;
+
+INSERT INTO "jobs__counted" VALUES (0, 0, 0, 0, 0);
+
+-- Whoever deletes a job deletes everything that belongs to it. The conditions keep that cheap for ordinary jobs.
+CREATE TRIGGER "jobs__forget" AFTER DELETE ON "jobs" BEGIN
+  DELETE FROM "jobs__attempts" WHERE seq = old.seq;
+  DELETE FROM "jobs__logs" WHERE seq = old.seq;
+  UPDATE "jobs__counted" SET completed = completed - 1
+  WHERE old.status = 'completed' AND old.seq <= seq AND (old.completed_at, old.seq) <= (completed_at, completed_seq);
+END;
+
+CREATE TRIGGER "jobs__forget_steps" AFTER DELETE ON "jobs" WHEN old.has_steps BEGIN
+  DELETE FROM "jobs__steps" WHERE seq = old.seq;
+END;
+
+CREATE TRIGGER "jobs__forget_changes" AFTER DELETE ON "jobs" BEGIN
+  DELETE FROM "jobs__changes" WHERE seq = old.seq;
+END;
+
+CREATE TRIGGER "jobs__forget_dependencies" AFTER DELETE ON "jobs"
+WHEN EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = old.seq)
+  OR EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = old.seq)
+BEGIN
+  DELETE FROM "jobs__after" WHERE seq = old.seq;
+  INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (old.seq);
+END;
