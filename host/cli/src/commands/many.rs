@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::known_types::unknown_type;
-use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, words};
+use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, retry_together, words};
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_daemon::config::Settings;
 use jobq_queue::{Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
@@ -59,8 +59,7 @@ impl Selector {
             match selection {
                 None if self.dry_run => dry_run_each(operation, &self.ids, &queue, context).await,
                 None => {
-                    let act = |id| change.clone().one(queue.clone(), id);
-                    let done = each_id(&self.ids, operation.now, context.format(), act).await;
+                    let done = each_id(change, &self.ids, &queue, context.format()).await;
                     if matches!(change, Change::Delete) {
                         queue.store.erase_deleted().await;
                     }
@@ -136,18 +135,14 @@ impl Selector {
     }
 }
 
-/// Changes each job by `act`, which returns the state it was in; afterwards it is `now`. A job that isn't found or whose state
-/// forbids it doesn't keep the others from being changed. The first error decides the exit code.
-///
-/// The calls of a batch run at the same time, so that the store commits them together.
-async fn each_id<F>(ids: &[Id], now: &'static str, format: Format, act: impl Fn(Id) -> F) -> anyhow::Result<Code>
-where
-    F: Future<Output = Result<Status, RequestError>> + Send + 'static,
-{
+/// Changes the jobs with these ids. One that isn't found, or whose state forbids the change, doesn't stop the others.
+/// The first error decides the exit code.
+async fn each_id(change: &Change, ids: &[Id], queue: &Queue, format: Format) -> anyhow::Result<Code> {
+    let now = change.operation().now;
     let (mut code, mut done) = (Code::Ok, Vec::new());
     let mut line = (format != Format::Table).then(LiveLine::on_stderr).flatten();
     for batch in ids.chunks(BATCH) {
-        for (id, was) in batch.iter().zip(run_concurrently(batch, &act).await?) {
+        for (id, was) in batch.iter().zip(change_batch(change, batch, queue).await?) {
             let one = ChangedJob { id: id.as_str().to_owned(), was: None, status: None, error: None };
             match was {
                 Ok(was) => {
@@ -173,6 +168,15 @@ where
         output::many(format, &done, String::new)?;
     }
     Ok(code)
+}
+
+/// Returns the state that each job was in.
+async fn change_batch(change: &Change, ids: &[Id], queue: &Queue) -> anyhow::Result<Vec<anyhow::Result<Status>>> {
+    let Change::Retry(steps) = change else {
+        // The store commits concurrent calls together.
+        return run_concurrently(ids, |id| change.clone().one(queue.clone(), id)).await;
+    };
+    Ok(retry_together(queue, ids, steps).await?.into_iter().map(|status| Ok(status?)).collect())
 }
 
 /// The results of `act` in the order of `ids`.

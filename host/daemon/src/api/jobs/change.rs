@@ -149,7 +149,12 @@ impl Change {
         mut progress: impl FnMut(usize),
     ) -> Result<Batch, Interrupted> {
         let mut sum = Batch::default();
-        let (mut left, mut size) = (jobs, BATCH);
+        let mut jobs = jobs.to_vec();
+        if matches!(self, Self::Retry(_)) {
+            // Parents are older than their children, which would start without a parent that is in a later batch.
+            jobs.sort_unstable();
+        }
+        let (mut left, mut size) = (jobs.as_slice(), BATCH);
         while !left.is_empty() {
             let (now, later) = left.split_at(size.min(left.len()));
             let batch = match self.batch(queue, now.to_vec(), from.to_vec()).await {
@@ -238,6 +243,32 @@ pub(crate) async fn retry(
         Some(payload) => queue.store.retry_with(id, policies, dropped, payload).await?,
         None => queue.store.retry(id, policies, dropped).await?,
     };
+    previous_status(retried, id, &steps, may_read)
+}
+
+/// Retries jobs, whose ids may be abbreviated, in one transaction: a child must not start before its parent is retried.
+///
+/// Returns the state that each job was in, or why it wasn't retried, in the order of `typed`.
+///
+/// # Errors
+/// When the store fails. No job is retried then.
+pub async fn retry_together(
+    queue: &Queue,
+    typed: &[Id],
+    steps: &DropSteps,
+) -> Result<Vec<Result<Status, RequestError>>, StoreError> {
+    let mut ids = Vec::with_capacity(typed.len());
+    for typed in typed {
+        ids.push(job_id(&*queue.store, typed).await);
+    }
+    let found = ids.iter().flatten().cloned().collect();
+    let mut results = queue.store.retry_each(found, queue.policies.clone(), steps.clone()).await?.into_iter();
+    let mut status = |id: Id| previous_status(results.next().unwrap_or(Retried::NotFound), &id, steps, true);
+    Ok(ids.into_iter().map(|id| status(id?)).collect())
+}
+
+/// Returns the state that a job was retried from, or explains why it wasn't retried.
+fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool) -> Result<Status, RequestError> {
     match retried {
         Retried::From(status) => Ok(status),
         Retried::NotFound => Err(no_such_job(id).into()),
@@ -257,7 +288,7 @@ pub(crate) async fn retry(
             let hint = format!("wait for {holder} to end, or cancel it");
             Err(Failure::new(Code::Conflict, message).hint(hint).into())
         }
-        Retried::NoStep(names) => Err(no_such_step(id, &steps, &names).into()),
+        Retried::NoStep(names) => Err(no_such_step(id, steps, &names).into()),
     }
 }
 
