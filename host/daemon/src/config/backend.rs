@@ -26,13 +26,7 @@ impl Settings {
     /// The queue of the settings, on this server.
     pub fn server_options(&self, url: PostgresUrl) -> PostgresOptions {
         let Queue { schema, table, durability, .. } = self.queue.clone();
-        PostgresOptions {
-            url,
-            schema,
-            table,
-            durability,
-            worker_files: Some(self.plugins.cache_dir.join("workers")),
-            clock: None,
-        }
+        let worker_files = Some(self.plugins.cache_dir.join("workers"));
+        PostgresOptions { schema, table, durability, worker_files, ..PostgresOptions::at(url) }
     }
 }

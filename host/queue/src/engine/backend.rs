@@ -26,6 +26,9 @@ pub(crate) enum BatchOrder {
     Row(JobRef),
     /// After everything that may add to its result.
     Last,
+    /// It may take long, and gets a transaction of its own.
+    #[cfg(feature = "postgres")]
+    Alone,
 }
 
 impl BatchOrder {
@@ -40,6 +43,14 @@ pub(crate) trait Operation<T>: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'stat
 
 impl<T, F: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static> Operation<T> for F {}
 
+/// Returns the job that an item concerns.
+pub(crate) type JobOf<I> = fn(&I) -> JobRef;
+
+/// An operation on some of a list of items, each of which concerns one job.
+pub(crate) trait ListOperation<I, T>: AsyncFn(&dyn Tx, &[I]) -> sql::Result<T> + Copy + Send + 'static {}
+
+impl<I, T, F: AsyncFn(&dyn Tx, &[I]) -> sql::Result<T> + Copy + Send + 'static> ListOperation<I, T> for F {}
+
 /// Runs transactions, and the operations whose SQL depends on how the database works.
 #[async_trait]
 pub(crate) trait Engine: Send + Sync + 'static {
@@ -48,6 +59,15 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     /// Runs `operation` in the next write transaction, and returns after the commit.
     async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError>;
+
+    /// Like [`write`](Self::write), but doesn't wait for jobs that another transaction has locked. Their items are written in
+    /// the background, and aren't part of the result.
+    async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
+        &self,
+        items: Vec<I>,
+        job_of: JobOf<I>,
+        operation: impl ListOperation<I, T>,
+    ) -> Result<T, StoreError>;
 
     /// The files that show which workers on this host are alive.
     fn workers(&self) -> &Arc<Workers>;

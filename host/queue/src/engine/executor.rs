@@ -6,6 +6,7 @@ use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
 use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps};
+use crate::sql::Tx;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, NewJob, ParkedClaim,
     Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWrite, StoreError, StoredStep, WorkerName,
@@ -34,7 +35,8 @@ impl<E: Engine> Executor for E {
     }
 
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
-        self.write(BatchOrder::First, async move |tx| heartbeat::renew(tx, &leases, lease).await).await
+        let renew = async move |tx: &dyn Tx, leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
+        self.write_without_waiting(leases, |lease| lease.job, renew).await
     }
 
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
@@ -46,7 +48,8 @@ impl<E: Engine> Executor for E {
     }
 
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {
-        self.write(BatchOrder::First, async move |tx| heartbeat::save_progress(tx, &progress).await).await
+        let save = async |tx: &dyn Tx, progress: &[Progress]| heartbeat::save_progress(tx, progress).await;
+        self.write_without_waiting(progress, |progress| progress.lease.job, save).await
     }
 
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError> {

@@ -1,6 +1,7 @@
-//! PostgreSQL's advisory locks. Each is held until the transaction ends. SQLite needs none, because it has one writer.
+//! PostgreSQL's locks. Each is held until the transaction ends. SQLite needs none, because it has one writer.
 
-use crate::sql::{Sql, sql};
+use crate::JobRef;
+use crate::sql::{Result, Sql, Tx, sql};
 
 /// Lets one daemon at a time update the children of changed parents. The others don't wait: they get a row.
 pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
@@ -23,3 +24,13 @@ macro_rules! session_lock_class {
     };
 }
 pub(crate) use session_lock_class;
+
+/// Locks the rows of `jobs` that are free. Returns the others, which another transaction has locked.
+pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
+    const LOCKED: Sql = sql!(
+        r#"
+        {postgres: SELECT seq FROM "jobs" WHERE seq = ANY ($1)
+                   EXCEPT SELECT * FROM (SELECT seq FROM "jobs" WHERE seq = ANY ($1) FOR NO KEY UPDATE SKIP LOCKED) AS free}"#
+    );
+    tx.all(LOCKED, &[&jobs], |row| row.get("seq")).await
+}

@@ -138,7 +138,7 @@ pub fn import(
             }
         }
         target.batch(ADVANCE_SEQUENCES).await?;
-        target.batch(COMMIT).await?;
+        target.batch_without_timeout(COMMIT).await?;
         Ok(source.count("jobs")?)
     };
     LocalSet::new().block_on(&runtime, import)

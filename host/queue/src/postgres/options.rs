@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use super::url::{PostgresUrl, PostgresUrlError};
 use crate::{Durability, ManualClock, TableName};
@@ -22,6 +23,9 @@ pub struct PostgresOptions {
     /// that it was killed, and which of its jobs had started. They have to name the same directory. Default: none, and the jobs of a
     /// killed worker wait for their leases to expire.
     pub worker_files: Option<PathBuf>,
+    /// How long the server may take to answer a statement before the connection is replaced. Migrations are exempt.
+    /// Default: 60 seconds.
+    pub response_timeout: Duration,
     /// Replaces the server's clock, for tests. Default: `None`.
     pub clock: Option<ManualClock>,
 }
@@ -32,14 +36,20 @@ impl PostgresOptions {
     /// # Errors
     /// When the URL is not one of PostgreSQL.
     pub fn new(url: &str) -> Result<Self, PostgresUrlError> {
-        Ok(Self {
-            url: PostgresUrl::parse(url)?,
+        PostgresUrl::parse(url).map(Self::at)
+    }
+
+    /// Like [`new`](Self::new), for a URL that is already parsed.
+    pub fn at(url: PostgresUrl) -> Self {
+        Self {
+            url,
             schema: TableName::parse("jobq").unwrap_or_default(),
             table: TableName::default(),
             durability: Durability::Full,
             worker_files: None,
+            response_timeout: Duration::from_secs(60),
             clock: None,
-        })
+        }
     }
 
     /// With what the names of this queue's worker files begin. Queues may share a directory.

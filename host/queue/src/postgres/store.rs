@@ -15,17 +15,22 @@ use super::runtime::watch::ChangeWatcher;
 use super::runtime::writer::Writer;
 use super::stats::{activity, completed, health, upkeep};
 use super::{OpenError, PostgresOptions, prune};
-use crate::engine::backend::{BatchOrder, Engine, Operation};
+use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::model::retention::PruneCursor;
 use crate::ops::lifecycle::enqueue;
+use crate::ops::locks;
 use crate::ops::query::counts;
 use crate::ops::retention::delete;
+use crate::sql::{Tx, column};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, OpenMode, Overview,
     ParkedClaim, Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
 };
+
+/// Jobs with keys or parents take several round trips each. A call with more than this many doesn't share a transaction.
+const MAX_BATCHED_JOBS: usize = 500;
 
 /// A queue in PostgreSQL. Used from any number of tasks.
 pub struct PostgresStore {
@@ -68,6 +73,25 @@ impl Engine for PostgresStore {
         self.writer.write(order, operation, async |db, operation| Ok(operation(db).await?)).await
     }
 
+    async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
+        &self,
+        items: Vec<I>,
+        job_of: JobOf<I>,
+        operation: impl ListOperation<I, T>,
+    ) -> Result<T, StoreError> {
+        let unlocked = async move |tx: &dyn Tx| {
+            let locked = locks::try_lock_jobs(tx, &column(&items, job_of)).await?;
+            let (later, now): (Vec<I>, Vec<I>) = items.iter().cloned().partition(|item| locked.contains(&job_of(item)));
+            Ok((operation(tx, &now).await?, later))
+        };
+        let (result, later) = self.write(BatchOrder::First, unlocked).await?;
+        for item in later {
+            let write = async move |db: &Session, items: &[I; 1]| Ok(operation(db, items).await.map(drop)?);
+            self.writer.write_in_background([item], write);
+        }
+        Ok(result)
+    }
+
     fn workers(&self) -> &Arc<Workers> {
         &self.workers
     }
@@ -78,7 +102,8 @@ impl Engine for PostgresStore {
 
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let enqueue = async |db: &Session, calls: &[Vec<NewJob>]| Ok(enqueue::enqueue_calls(db, calls).await?);
-        self.writer.write_joined(BatchOrder::Enqueue, jobs, enqueue).await
+        let is_slow = jobs.iter().filter(|job| !enqueue::is_plain(job)).count() > MAX_BATCHED_JOBS;
+        self.writer.write_joined(if is_slow { BatchOrder::Alone } else { BatchOrder::Enqueue }, jobs, enqueue).await
     }
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError> {

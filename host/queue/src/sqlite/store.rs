@@ -20,7 +20,7 @@ use super::watch::ChangeWatcher;
 use super::watch::poll_timer::PollIntervals;
 use super::writer::WriterThread;
 use super::{OpenError, OpenMode, QueueOptions};
-use crate::engine::backend::{BatchOrder, Engine, Operation};
+use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::ops::lifecycle::{end_attempt, enqueue, rescue};
@@ -133,6 +133,16 @@ impl Engine for SqliteStore {
 
     async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError> {
         self.writer.write(order, operation, |db, operation| block_on(operation(db))).await
+    }
+
+    /// SQLite has no row locks.
+    async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
+        &self,
+        items: Vec<I>,
+        _: JobOf<I>,
+        operation: impl ListOperation<I, T>,
+    ) -> Result<T, StoreError> {
+        self.write(BatchOrder::First, async move |tx| operation(tx, &items).await).await
     }
 
     fn workers(&self) -> &Arc<Workers> {

@@ -24,16 +24,12 @@ const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
+const OUTDATED: Sql = sql!(r#"SELECT seq FROM "jobs__after" WHERE parent = $1 AND state = $2 ORDER BY seq LIMIT $3"#);
+
 const UPDATE_STATES: Sql = sql!(
     r#"
-    UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $3 ELSE $4 END
-    WHERE parent = $1 AND seq IN (SELECT seq FROM "jobs__after" WHERE parent = $1 AND state = $2 ORDER BY seq LIMIT $5)
-    RETURNING seq"#
+    UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $4 ELSE $5 END WHERE seq = ANY ($1) AND parent = $2 AND state = $3"#
 );
-
-/// Whoever changes a job's dependencies then locks the job, so the next statement sees all changes but later ones.
-const LOCK_CHILDREN: Sql =
-    sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = ANY ($1) ORDER BY seq FOR NO KEY UPDATE}"#);
 
 const CHILDREN: Sql = sql!(
     r#"
@@ -85,10 +81,11 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
         }
         // Before the update, which may cancel the parent itself.
         tx.execute(CHANGE_DONE, &[&job]).await?;
-        let updated = update_children(tx, job, parent.as_ref(), left).await?;
-        if updated == left {
+        let (updated, locked) = update_children(tx, job, parent.as_ref(), left).await?;
+        if updated == left || locked > 0 {
             dependencies::parents_changed(tx, &[job]).await?;
         }
+        skipped = if locked > 0 { job } else { skipped };
         left = left.saturating_sub(updated + 1);
     }
     Ok(true)
@@ -100,21 +97,28 @@ struct Parent {
     is_blocked: bool,
 }
 
-/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many.
-async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<usize> {
+/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many it has updated, and how many
+/// it has skipped because another transaction has locked them.
+async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<(usize, usize)> {
     let status = parent.map(|parent| parent.status);
     let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
-    let mut children: Vec<JobRef> = Vec::new();
+    let (mut children, mut skipped) = (Vec::new(), 0);
     for state in DependencyState::outdated(status) {
-        let params: Params<'_> = &[&job, state, &if_any_end, &otherwise, &(limit - children.len())];
-        children.extend(tx.all(UPDATE_STATES, params, |row| row.get::<JobRef>("seq")).await?);
+        let mut outdated: Vec<JobRef> =
+            tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
+        // Whoever changes a job's dependencies locks the job, so `reconcile` sees all changes but later ones.
+        let locked = locks::try_lock_jobs(tx, &outdated).await?;
+        outdated.retain(|child| !locked.contains(child));
+        tx.execute(UPDATE_STATES, &[&outdated, &job, state, &if_any_end, &otherwise]).await?;
+        children.extend(outdated);
+        skipped += locked.len();
     }
     reconcile(tx, &children, &broken_error(parent.map(|parent| (&parent.id, parent.status)))).await?;
     let waits = |parent: &Parent| parent.is_blocked && matches!(parent.status, Status::Pending | Status::Failed);
     if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
         cancel(tx, &[job], CancelledBy::Queue, CYCLE).await?;
     }
-    Ok(children.len())
+    Ok((children.len(), skipped))
 }
 
 struct Child {
@@ -130,7 +134,6 @@ struct Child {
 
 /// Brings jobs in line with the states of their dependencies. `error` is for those that are cancelled.
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
-    tx.execute(LOCK_CHILDREN, &[&jobs]).await?;
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
     let (mut cancelled, mut revived, mut changed) = (Vec::new(), Vec::new(), Vec::new());

@@ -24,20 +24,28 @@ pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued
 /// Adds the jobs of many callers, with as few statements as possible.
 #[cfg(feature = "postgres")]
 pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[Vec<NewJob>]) -> Result<Vec<Vec<Enqueued>>> {
-    let (mut plain, mut results) = (Vec::new(), Vec::with_capacity(calls.len()));
-    for jobs in calls {
-        results.push(add_all(tx, jobs, &mut plain).await?);
+    // All daemons take keys in the same order, to avoid deadlocks. The sort is stable.
+    let mut sorted: Vec<_> = calls.iter().enumerate().collect();
+    sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
+    let (mut plain, mut results) = (Vec::new(), vec![Vec::new(); calls.len()]);
+    for (call, jobs) in sorted {
+        results[call] = add_all(tx, jobs, &mut plain).await?;
     }
     insert::all(tx, &plain).await?;
     Ok(results)
 }
 
-/// Leaves the last jobs that can't conflict and have no parents in `plain`, for the caller to insert together.
+/// Returns whether a job can be inserted together with others: it can't conflict, and has no parents.
+pub(crate) fn is_plain(job: &NewJob) -> bool {
+    job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
+}
+
+/// Leaves the last [plain](is_plain) jobs in `plain`, for the caller to insert together.
 async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob>) -> Result<Vec<Enqueued>> {
     let mut aliases = Aliases::default();
     let mut results = Vec::with_capacity(jobs.len());
     for job in jobs {
-        if job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty() {
+        if is_plain(job) {
             plain.push(job);
             results.push(Enqueued::Added(job.id.clone()));
             continue;

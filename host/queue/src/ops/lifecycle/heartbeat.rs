@@ -30,11 +30,8 @@ const PROGRESS: Sql = sql!(
 
 /// Extends leases, and returns those that are no longer valid.
 pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Result<Vec<StaleLease>> {
-    // All daemons lock rows in the same order.
-    let mut sorted: Vec<&Lease> = leases.iter().collect();
-    sorted.sort_unstable_by_key(|lease| lease.job);
-    let (jobs, tokens) = (column(&sorted, |lease| lease.job), column(&sorted, |lease| lease.token));
-    let workers = column(&sorted, |lease| &lease.worker);
+    let (jobs, tokens) = (column(leases, |lease| lease.job), column(leases, |lease| lease.token));
+    let workers = column(leases, |lease| &lease.worker);
     let renewed = tx.execute(RENEW, &[&jobs, &tokens, &workers, &tx.now().after(hold)]).await?;
     if renewed == leases.len() { Ok(Vec::new()) } else { stale(tx, leases).await }
 }

@@ -3,11 +3,15 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::select;
 use tokio::sync::Notify;
+use tokio::time::timeout;
 use tokio_postgres::types::ToSql;
 use tokio_postgres::{AsyncMessage, Client, CopyInSink, Row, SimpleQueryMessage, Statement};
 
@@ -88,6 +92,9 @@ pub(crate) struct Connection {
     /// With a pooler that gives each transaction another session: what each of them begins with.
     prelude: Option<String>,
     clock: Option<ManualClock>,
+    response_timeout: Duration,
+    /// Closes the socket, even if a response is outstanding.
+    close: Rc<Notify>,
 }
 
 impl Connection {
@@ -95,35 +102,41 @@ impl Connection {
     pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
         let server = options.url.server();
         let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
-        let (client, mut connection) = server.config.connect(connector).await?;
+        let response_timeout = options.response_timeout;
+        let connected = timeout(response_timeout, server.config.connect(connector)).await;
+        let (client, mut connection) = connected.map_err(|_| Error::Timeout(response_timeout))??;
         let session_key = listener.as_ref().filter(|_| !server.is_pooled).map(|listener| listener.session_key);
+        let close = Rc::<Notify>::default();
+        let closed = close.clone();
         tokio::task::spawn_local(async move {
-            while let Some(message) = poll_fn(|context| connection.poll_message(context)).await {
-                match (message, &listener) {
-                    (Ok(AsyncMessage::Notification(notification)), Some(listener)) => {
-                        (listener.on_notification)(notification.payload());
-                    }
-                    (Ok(_), _) => {}
-                    (Err(error), _) => {
-                        tracing::debug!(%error, "a connection to PostgreSQL was lost");
-                        break;
+            let receive = async {
+                while let Some(message) = poll_fn(|context| connection.poll_message(context)).await {
+                    match (message, &listener) {
+                        (Ok(AsyncMessage::Notification(notification)), Some(listener)) => {
+                            (listener.on_notification)(notification.payload());
+                        }
+                        (Ok(_), _) => {}
+                        (Err(error), _) => return tracing::debug!(%error, "a connection to PostgreSQL was lost"),
                     }
                 }
-            }
+            };
+            select(pin!(receive), pin!(closed.notified())).await;
+            drop(connection);
             if let Some(listener) = listener {
                 listener.ended.notify_one();
             }
         });
         let commits = (options.durability == Durability::Normal).then_some("synchronous_commit = off");
         let settings = SETTINGS.into_iter().chain(commits);
-        let prelude = if server.is_pooled {
-            Some(settings.map(|setting| format!("; SET LOCAL {setting}")).collect())
-        } else {
-            client.batch_execute(&settings.map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
-            None
-        };
-        let names = Names { schema: options.schema.clone(), table: options.table.clone() };
-        let connection = Self { client, names, statements: RefCell::default(), prelude, clock: options.clock.clone() };
+        let prelude =
+            server.is_pooled.then(|| settings.clone().map(|setting| format!("; SET LOCAL {setting}")).collect());
+        let (names, clock) =
+            (Names { schema: options.schema.clone(), table: options.table.clone() }, options.clock.clone());
+        let connection =
+            Self { client, names, statements: RefCell::default(), prelude, clock, response_timeout, close };
+        if !server.is_pooled {
+            connection.batch(&settings.map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
+        }
         if let Some(key) = session_key {
             connection.batch(&format!("{LISTEN}; {}", key.lock())).await?;
         }
@@ -142,13 +155,34 @@ impl Connection {
         self.client.is_closed()
     }
 
-    /// Begins a transaction with `begin`. With a pooler, everything but [`batch`](Self::batch) and [`text`](Self::text) needs one.
+    /// Waits for the server's response. Without one, closes the connection: its state is unknown.
+    async fn response<T>(&self, request: impl Future<Output = Result<T, tokio_postgres::Error>>) -> Result<T> {
+        let response = timeout(self.response_timeout, request).await.inspect_err(|_| self.close.notify_one());
+        Ok(response.map_err(|_| Error::Timeout(self.response_timeout))??)
+    }
+
+    /// Begins a transaction with the first statement of `begin`, and runs the others in it.
+    ///
+    /// With a pooler, everything but [`batch`](Self::batch) and [`text`](Self::text) needs a transaction.
     pub(crate) async fn begin(&self, begin: &str) -> Result<()> {
-        self.batch(&format!("{begin}{}", self.prelude.as_deref().unwrap_or_default())).await
+        let (first, others) = begin.split_once(';').unwrap_or((begin, ""));
+        self.batch(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await
+    }
+
+    /// Ends the transaction, if there is one, so that the next one can begin. If that fails, closes the connection.
+    pub(crate) async fn roll_back(&self) {
+        if self.batch("ROLLBACK").await.is_err() {
+            self.close.notify_one();
+        }
     }
 
     /// Runs statements without parameters.
     pub(crate) async fn batch(&self, sql: &str) -> Result<()> {
+        self.response(self.client.batch_execute(&self.names.put_into(sql))).await
+    }
+
+    /// Like [`batch`](Self::batch), for statements whose duration depends on the size of the queue.
+    pub(crate) async fn batch_without_timeout(&self, sql: &str) -> Result<()> {
         Ok(self.client.batch_execute(&self.names.put_into(sql)).await?)
     }
 
@@ -156,7 +190,7 @@ impl Connection {
     pub(crate) async fn text(&self, sql: &str) -> Result<Option<String>> {
         // The statements of one message share an implicit transaction, so the prelude applies to the query.
         let sql = format!("{}; {sql}", self.prelude.as_deref().unwrap_or_default());
-        let messages = self.client.simple_query(&self.names.put_into(&sql)).await?;
+        let messages = self.response(self.client.simple_query(&self.names.put_into(&sql))).await?;
         Ok(messages.iter().find_map(|message| match message {
             SimpleQueryMessage::Row(row) => row.get(0).map(ToOwned::to_owned),
             _ => None,
@@ -175,12 +209,12 @@ impl Connection {
 
     pub(super) async fn query_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<Vec<Row>> {
         let Some(statement) = &prepared.statement else { return Ok(Vec::new()) };
-        Ok(self.client.query(statement, params).await?)
+        self.response(self.client.query(statement, params)).await
     }
 
     pub(super) async fn execute_prepared(&self, prepared: &Prepared, params: Params<'_>) -> Result<usize> {
         let Some(statement) = &prepared.statement else { return Ok(0) };
-        let changed = self.client.execute(statement, params).await?;
+        let changed = self.response(self.client.execute(statement, params)).await?;
         Ok(usize::try_from(changed).unwrap_or(usize::MAX))
     }
 
@@ -210,8 +244,11 @@ impl Connection {
         #[cfg(debug_assertions)]
         crate::statements::record_execution(Dialect::Postgres, sql);
         let Translated { text, params, uses_now } = Dialect::Postgres.translate(sql);
-        let statement =
-            if text.is_empty() { None } else { Some(self.client.prepare(&self.names.put_into(&text)).await?) };
+        let statement = if text.is_empty() {
+            None
+        } else {
+            Some(self.response(self.client.prepare(&self.names.put_into(&text))).await?)
+        };
         let statement = Rc::new(Prepared { statement, params, uses_now });
         if self.prelude.is_none() {
             self.statements.borrow_mut().insert(key, statement.clone());

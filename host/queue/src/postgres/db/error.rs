@@ -1,5 +1,7 @@
 //! Why a statement failed, and what follows for the call.
 
+use std::time::Duration;
+
 use thiserror::Error;
 use tokio_postgres::error::SqlState;
 use tokio_rustls::rustls;
@@ -17,6 +19,9 @@ pub(crate) enum Error {
     /// The queue can't do what was asked for.
     #[error("{0}")]
     Refused(String),
+    /// The server is connected but silent.
+    #[error("no response within {0:?}")]
+    Timeout(Duration),
 }
 
 impl Error {
@@ -24,6 +29,7 @@ impl Error {
     pub(crate) fn is_about_the_rows(&self) -> bool {
         match self {
             Self::Refused(_) => true,
+            Self::Timeout(_) => false,
             // A value that cannot be sent or read has no code.
             Self::Database(error) => match error.code() {
                 Some(code) => matches!(code.code().get(..2), Some("22" | "23" | "54" | "P0")),
@@ -45,7 +51,7 @@ impl Error {
 
     /// Whether the connection is of no more use: it is lost, or leads to a server that only reads.
     pub(crate) fn is_connection_lost(&self) -> bool {
-        let Self::Database(error) = self else { return false };
+        let Self::Database(error) = self else { return matches!(self, Self::Timeout(_)) };
         match error.code() {
             Some(code) => {
                 let shutdown = [SqlState::ADMIN_SHUTDOWN, SqlState::CRASH_SHUTDOWN, SqlState::CANNOT_CONNECT_NOW];
@@ -133,6 +139,7 @@ impl From<Error> for StoreError {
         }
         let database = match &error {
             Error::Refused(_) => return Self::Refused(text),
+            Error::Timeout(_) => return Self::Unreachable(text),
             Error::Database(database) => database,
         };
         match database.code() {

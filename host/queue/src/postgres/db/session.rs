@@ -48,7 +48,7 @@ impl Session {
     /// Begins a transaction with `begin`, and reads the clock.
     pub(crate) async fn begin(
         connection: Rc<Connection>,
-        begin: &'static str,
+        begin: &str,
         shared: Rc<Shared>,
         author: Arc<str>,
     ) -> Result<Self> {

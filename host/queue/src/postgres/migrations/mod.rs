@@ -118,7 +118,7 @@ async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenE
     }
     db.batch(REGISTRY).await?;
     for migration in migrations {
-        db.batch(migration).await?;
+        db.batch_without_timeout(migration).await?;
     }
     db.query(REGISTER, &[&latest(), &COMPATIBLE_WITH]).await?;
     Ok(())

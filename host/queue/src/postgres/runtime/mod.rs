@@ -4,6 +4,8 @@ pub(crate) mod batch;
 pub(crate) mod commit;
 pub(crate) mod readers;
 pub(crate) mod retries;
+pub(crate) mod side_lane;
 pub(crate) mod thread;
+mod transaction;
 pub(crate) mod watch;
 pub(crate) mod writer;

@@ -27,7 +27,7 @@ struct Mode {
 
 const READ: Mode = Mode { begin: "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", end: "ROLLBACK" };
 
-const WRITE: Mode = Mode { begin: "BEGIN", end: "COMMIT" };
+const WRITE: Mode = Mode { begin: "BEGIN ISOLATION LEVEL READ COMMITTED", end: "COMMIT" };
 
 /// A read, with its types erased.
 pub(crate) type Call = Box<dyn for<'a> FnOnce(&'a mut Reader) -> LocalFuture<'a, ()> + Send>;
@@ -140,9 +140,15 @@ impl Reader {
 
     async fn try_to_transact<T>(&mut self, mode: Mode, run: impl AsyncFn(&Session) -> Result<T>) -> Result<T> {
         let connection = self.link.connection().await?;
-        let db = Session::begin(connection, mode.begin, Rc::<Shared>::default(), "".into()).await?;
-        let result = run(&db).await;
-        db.connection().batch(if result.is_ok() { mode.end } else { "ROLLBACK" }).await?;
+        let transaction = async {
+            let db = Session::begin(connection.clone(), mode.begin, Rc::<Shared>::default(), "".into()).await?;
+            let result = run(&db).await?;
+            connection.batch(mode.end).await.map(|()| result)
+        };
+        let result = transaction.await;
+        if result.is_err() {
+            connection.roll_back().await;
+        }
         result
     }
 }

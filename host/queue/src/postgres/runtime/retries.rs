@@ -16,6 +16,8 @@ pub(crate) struct Retries {
     conflicts: u32,
     /// A transaction that crashes the server must not do so for ever.
     losses: u32,
+    /// Another server process may answer, but a statement that is just too slow would time out again.
+    has_timed_out: bool,
 }
 
 impl Retries {
@@ -26,7 +28,9 @@ impl Retries {
     pub(crate) async fn pause(&mut self, link: &mut Link, error: Error) -> Result<(), Error> {
         let count = if error.is_connection_lost() {
             link.drop_connection(&error);
-            if error.is_read_only() || !link.may_retry() {
+            let is_second_timeout =
+                matches!(error, Error::Timeout(_)) && std::mem::replace(&mut self.has_timed_out, true);
+            if is_second_timeout || error.is_read_only() || !link.may_retry() {
                 return Err(error);
             }
             &mut self.losses

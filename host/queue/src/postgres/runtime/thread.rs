@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::task::LocalSet;
 
 use super::readers::{Calls, Reader};
+use super::side_lane::SideLane;
 use super::watch::Changes;
 use super::writer::{Inbox, WriterTask};
 use crate::OpenMode;
@@ -53,8 +54,14 @@ impl Thread {
                 let watch = changes.clone().watch(options.clone(), outage.clone(), session_key).await?;
                 let link = Link::new(options.clone(), outage.clone(), Some(connection));
                 let shared = Rc::<Shared>::default();
-                let begin = if mode == OpenMode::ReadOnly { "BEGIN READ ONLY" } else { "BEGIN" };
-                Ok((WriterTask { inbox, link, changes: changes.clone(), shared, begin }, watch, changes))
+                let is_read_only = mode == OpenMode::ReadOnly;
+                let side_link = || Link::new(options.clone(), outage.clone(), None);
+                let side_lane = SideLane::new(side_link, changes.clone(), is_read_only);
+                Ok((
+                    WriterTask { inbox, link, changes: changes.clone(), shared, side_lane, is_read_only },
+                    watch,
+                    changes,
+                ))
             };
             let (writer, watch, changes) = match tasks.await {
                 Ok(tasks) => tasks,

@@ -2,30 +2,36 @@
 //!
 //! Nothing is delayed to fill a batch: the next batch gathers while one is on its way. Commands about different jobs run at the
 //! same time, so that a batch takes as many round trips as its longest command.
+//!
+//! The writer waits only briefly for a lock. A command that needs longer leaves the batch for the [`SideLane`].
 
-use std::collections::HashSet;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use super::batch::{Batch, Command, JoinedCommand, Step};
-use super::commit;
 use super::retries::Retries;
+use super::side_lane::SideLane;
+use super::transaction::{Transaction, run_isolated, run_together};
 use super::watch::Changes;
 use crate::engine::backend::BatchOrder;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::dispatch::claim;
-use crate::postgres::stats::activity;
 use crate::{Claim, ParkedClaim, StoreError, WriteTimes};
 
 /// The most commands in one transaction.
 const MAX_BATCH: usize = 1024;
+
+/// How long a batch waits for a lock. That is enough for the transactions of other daemons, and ends a deadlock with one.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// How long each command waits while the writer looks for the ones that are blocked.
+const PROBE_LOCK_TIMEOUT: Duration = Duration::from_millis(1);
 
 /// The handle to the task.
 pub(crate) struct Writer {
@@ -70,7 +76,23 @@ impl Writer {
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// The same for an operation that takes the requests of many callers at once, and returns a result for each.
+    /// Runs `write` in a transaction of its own, and waits for it in the background. A failure is only logged.
+    pub(crate) fn write_in_background<R, W>(&self, request: R, write: W)
+    where
+        R: Send + 'static,
+        W: AsyncFn(&Session, &R) -> Result<()> + Send + 'static,
+    {
+        let (reply, received) = oneshot::channel();
+        // If the writer is closed, the reply is dropped.
+        _ = self.send(Box::new(Command::new(BatchOrder::Alone, request, write, reply)));
+        tokio::spawn(async {
+            if let Ok(Err(error)) = received.await {
+                tracing::warn!("cannot update a running job whose row another transaction has locked: {error}");
+            }
+        });
+    }
+
+    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once, and returns a result for each.
     pub(crate) async fn write_joined<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -107,8 +129,8 @@ pub(crate) struct WriterTask {
     pub(crate) link: Link,
     pub(crate) changes: Rc<Changes>,
     pub(crate) shared: Rc<Shared>,
-    /// Begins each transaction.
-    pub(crate) begin: &'static str,
+    pub(crate) side_lane: Rc<SideLane>,
+    pub(crate) is_read_only: bool,
 }
 
 /// How the commands of a batch run.
@@ -116,7 +138,7 @@ pub(crate) struct WriterTask {
 enum Mode {
     /// One that fails fails all.
     Together,
-    /// Each on a savepoint, so that only those fail whose rows the table refuses.
+    /// Each on a savepoint, to find those that are refused or blocked.
     Isolated,
 }
 
@@ -130,6 +152,7 @@ impl WriterTask {
             let committed = self.write(&mut batch).await;
             batch.into_iter().for_each(|step| step.reply(&committed));
         }
+        self.side_lane.close().await;
     }
 
     /// The commands that wait, in the order to run them.
@@ -137,8 +160,10 @@ impl WriterTask {
         let mut batch = Batch::new();
         let mut next = Some(first);
         while let Some(step) = next {
-            if !step.is_abandoned() {
-                batch.push(step);
+            match step.order() {
+                _ if step.is_abandoned() => {}
+                BatchOrder::Alone => self.side_lane.add(step),
+                _ => batch.push(step),
             }
             next = if batch.len() < MAX_BATCH { self.inbox.waiting.try_recv().ok() } else { None };
         }
@@ -170,12 +195,16 @@ impl WriterTask {
             let begun = Instant::now();
             let done = self.transact(batch, mode).await;
             self.inbox.shared.times.lock().add(begun.elapsed());
-            self.shared.take_tally();
             match done {
                 Ok(()) => return Ok(()),
-                Err(error) if error.is_about_the_rows() && mode == Mode::Together => {
+                Err(error) if mode == Mode::Together && (error.is_about_the_rows() || error.is_conflict()) => {
                     mode = Mode::Isolated;
                     *batch = std::mem::take(batch).into_iter().flat_map(Step::split).collect();
+                }
+                // The commit itself is blocked, for example by a migration.
+                Err(error) if error.is_conflict() => {
+                    batch.drain(..).for_each(|step| self.side_lane.add(step));
+                    return Ok(());
                 }
                 Err(error) => retries.pause(&mut self.link, error).await?,
             }
@@ -183,69 +212,15 @@ impl WriterTask {
     }
 
     async fn transact(&mut self, batch: &mut Batch, mode: Mode) -> Result<()> {
-        let connection = self.link.connection().await?;
-        let db = Session::begin(connection, self.begin, self.shared.clone(), "".into()).await?;
-        let run = async {
-            match mode {
-                Mode::Together => run_together(&db, batch).await?,
-                Mode::Isolated => run_isolated(&db, batch).await?,
-            }
-            activity::write(&db).await
+        let Self { link, shared, side_lane, is_read_only, .. } = self;
+        let lock_timeout = if mode == Mode::Together { LOCK_TIMEOUT } else { PROBE_LOCK_TIMEOUT };
+        let run = async |db: &Session| match mode {
+            Mode::Together => run_together(db, batch).await,
+            Mode::Isolated => run_isolated(db, batch, |step| side_lane.add(step)).await,
         };
-        if let Err(error) = run.await {
-            // If this fails too, the connection is lost, and the transaction with it.
-            _ = db.connection().batch("ROLLBACK").await;
-            return Err(error);
-        }
-        if commit::commit(&db, &mut self.link).await? {
+        if (Transaction { link, shared, is_read_only: *is_read_only, lock_timeout }).run(run).await? {
             self.changes.written();
         }
         Ok(())
     }
-}
-
-async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
-    let mut steps = batch.iter_mut().peekable();
-    while let Some(step) = steps.next() {
-        if !matches!(step.order(), BatchOrder::Row(_)) {
-            step.write(db).await?;
-            continue;
-        }
-        let mut wave = vec![step];
-        while let Some(next) = steps.next_if(|next| matches!(next.order(), BatchOrder::Row(_))) {
-            wave.push(next);
-        }
-        while !wave.is_empty() {
-            let mut jobs = HashSet::new();
-            let (now, later): (Vec<_>, Vec<_>) = wave.into_iter().partition(|step| jobs.insert(step.order()));
-            let done = join_all(now.into_iter().map(|step| step.write(db))).await;
-            let errors = done.into_iter().filter_map(Result::err);
-            if let Some(error) = errors.reduce(|first, next| if first.is_consequence() { next } else { first }) {
-                return Err(error);
-            }
-            wave = later;
-        }
-    }
-    Ok(())
-}
-
-async fn run_isolated(db: &Session, batch: &mut Batch) -> Result<()> {
-    for step in batch {
-        db.connection().batch("SAVEPOINT one").await?;
-        let done = async {
-            step.write(db).await?;
-            activity::write(db).await?;
-            db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE one").await
-        };
-        match done.await {
-            Ok(()) => {}
-            Err(error) if error.is_about_the_rows() => {
-                db.connection().batch("ROLLBACK TO one; RELEASE one").await?;
-                db.take_tally();
-                step.refuse(error);
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
 }

@@ -3,6 +3,7 @@
 mod external;
 mod faults;
 mod import;
+mod locks;
 mod plans;
 mod privileges;
 mod proxy;

@@ -1,0 +1,97 @@
+//! Runs commands that would hold up the writer: those that wait for a lock, and very large ones.
+//!
+//! Each gets a transaction of its own on one of a few extra connections. A command that is still blocked gives its
+//! connection back before it tries again, so any number of them can wait without blocking one another.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::batch::Step;
+use super::retries::Retries;
+use super::transaction::Transaction;
+use super::watch::Changes;
+use crate::StoreError;
+use crate::postgres::db::link::Link;
+
+/// The most extra connections. They are opened on first use.
+const CONNECTIONS: usize = 3;
+
+/// How long one try waits for a lock.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// How long a command stays blocked before it fails with [`StoreError::Busy`].
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The longest pause between tries. It is random, so that two commands don't deadlock again.
+const MAX_PAUSE: Duration = Duration::from_millis(20);
+
+pub(crate) struct SideLane {
+    /// One permit for each idle link.
+    permits: Semaphore,
+    idle: RefCell<Vec<Link>>,
+    changes: Rc<Changes>,
+    is_read_only: bool,
+    is_closing: Cell<bool>,
+    tasks: RefCell<JoinSet<()>>,
+}
+
+impl SideLane {
+    pub(crate) fn new(link: impl Fn() -> Link, changes: Rc<Changes>, is_read_only: bool) -> Rc<Self> {
+        let (permits, idle) = (Semaphore::new(CONNECTIONS), RefCell::new((0..CONNECTIONS).map(|_| link()).collect()));
+        Rc::new(Self { permits, idle, changes, is_read_only, is_closing: Cell::new(false), tasks: RefCell::default() })
+    }
+
+    /// Runs `step` in the background, and replies to its caller.
+    pub(super) fn add(self: &Rc<Self>, mut step: Box<dyn Step>) {
+        let (lane, mut tasks) = (self.clone(), self.tasks.borrow_mut());
+        while tasks.try_join_next().is_some() {}
+        tasks.spawn_local(async move {
+            let committed = lane.write(&mut *step).await;
+            step.reply(&committed);
+        });
+    }
+
+    /// Waits for the running commands. Those that are blocked don't try again.
+    pub(super) async fn close(&self) {
+        self.is_closing.set(true);
+        self.tasks.take().join_all().await;
+    }
+
+    async fn write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let written = self.try_to_write(step).await;
+            let gives_up = self.is_closing.get() || step.is_abandoned() || Instant::now() >= deadline;
+            if gives_up || !matches!(written, Err(StoreError::Busy)) {
+                return written;
+            }
+            sleep(MAX_PAUSE.mul_f64(fastrand::f64())).await;
+        }
+    }
+
+    async fn try_to_write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
+        let _permit = self.permits.acquire().await.map_err(|_| StoreError::Closed)?;
+        let mut link = self.idle.borrow_mut().pop().ok_or(StoreError::Closed)?;
+        let (shared, is_read_only, mut retries) = (&Rc::default(), self.is_read_only, Retries::default());
+        let written = loop {
+            let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout: LOCK_TIMEOUT };
+            let error = match transaction.run(async |db| step.write(db).await).await {
+                Err(error) if error.is_connection_lost() => error,
+                written => break written,
+            };
+            if let Err(error) = retries.pause(&mut link, error).await {
+                break Err(error);
+            }
+        };
+        self.idle.borrow_mut().push(link);
+        if written? {
+            self.changes.written();
+        }
+        Ok(())
+    }
+}

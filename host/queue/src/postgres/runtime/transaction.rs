@@ -1,0 +1,102 @@
+//! Runs the commands of a batch in one write transaction.
+
+use std::collections::HashSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::batch::{Batch, Step};
+use super::commit;
+use crate::engine::backend::BatchOrder;
+use crate::postgres::db::error::Result;
+use crate::postgres::db::link::Link;
+use crate::postgres::db::session::{Session, Shared};
+use crate::postgres::stats::activity;
+
+/// The settings of a write transaction.
+pub(super) struct Transaction<'a> {
+    pub(super) link: &'a mut Link,
+    pub(super) shared: &'a Rc<Shared>,
+    pub(super) is_read_only: bool,
+    /// How long each statement may wait for a lock.
+    pub(super) lock_timeout: Duration,
+}
+
+impl Transaction<'_> {
+    /// Commits what `run` does, or rolls it back on any error. Returns whether anything was written.
+    pub(super) async fn run(self, run: impl AsyncFnOnce(&Session) -> Result<()>) -> Result<bool> {
+        // Operations rely on each statement seeing what was committed before it began, whatever the server's default is.
+        let access = if self.is_read_only { "READ ONLY" } else { "" };
+        let millis = self.lock_timeout.as_millis();
+        let begin = format!("BEGIN ISOLATION LEVEL READ COMMITTED {access}; SET LOCAL lock_timeout = {millis}");
+        let connection = self.link.connection().await?;
+        let transaction = async {
+            let db = Session::begin(connection.clone(), &begin, self.shared.clone(), "".into()).await?;
+            run(&db).await?;
+            activity::write(&db).await?;
+            commit::commit(&db, self.link).await
+        };
+        let written = transaction.await;
+        self.shared.take_tally();
+        if written.is_err() {
+            connection.roll_back().await;
+        }
+        written
+    }
+}
+
+/// Fails if any command fails. Commands about different jobs are pipelined.
+pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
+    let mut steps = batch.iter_mut().peekable();
+    while let Some(step) = steps.next() {
+        if !matches!(step.order(), BatchOrder::Row(_)) {
+            step.write(db).await?;
+            continue;
+        }
+        let mut wave = vec![step];
+        while let Some(next) = steps.next_if(|next| matches!(next.order(), BatchOrder::Row(_))) {
+            wave.push(next);
+        }
+        while !wave.is_empty() {
+            let mut jobs = HashSet::new();
+            let (now, later): (Vec<_>, Vec<_>) = wave.into_iter().partition(|step| jobs.insert(step.order()));
+            let done = join_all(now.into_iter().map(|step| step.write(db))).await;
+            let errors = done.into_iter().filter_map(Result::err);
+            if let Some(error) = errors.reduce(|first, next| if first.is_consequence() { next } else { first }) {
+                return Err(error);
+            }
+            wave = later;
+        }
+    }
+    Ok(())
+}
+
+/// Runs each command on a savepoint. One whose rows the table refuses fails alone. One that meets a lock is taken out of
+/// the batch and passed to `blocked`.
+pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl Fn(Box<dyn Step>)) -> Result<()> {
+    let mut next = 0;
+    while let Some(step) = batch.get_mut(next) {
+        db.connection().batch("SAVEPOINT one").await?;
+        let done = async {
+            step.write(db).await?;
+            activity::write(db).await?;
+            db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE one").await
+        };
+        match done.await {
+            Ok(()) => {}
+            Err(error) if error.is_about_the_rows() || error.is_conflict() => {
+                db.connection().batch("ROLLBACK TO one; RELEASE one").await?;
+                db.take_tally();
+                if error.is_conflict() {
+                    blocked(batch.remove(next));
+                    continue;
+                }
+                step.refuse(error);
+            }
+            Err(error) => return Err(error),
+        }
+        next += 1;
+    }
+    Ok(())
+}

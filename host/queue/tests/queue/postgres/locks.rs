@@ -1,0 +1,211 @@
+//! Locks of other transactions delay only the calls that need them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_harness::TIMEOUT;
+use jobq_harness::postgres::Server;
+use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::{
+    AttemptWrite, Dependency, Enqueued, Id, NewJob, OnHeldKey, OpenMode, Progress, Status, Store, Timestamp,
+};
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::time::{sleep, timeout};
+use tokio_postgres::Client;
+
+use super::external::connect;
+use super::{options, options_at, sharing, url};
+use crate::store::{DAY, Queue, claim, job, keyed, line, receipt};
+
+/// A queue, and the connection of an application that finds its tables.
+async fn with_application() -> (Queue, Client) {
+    let options = options();
+    let application = connect(url(), "jobq").await;
+    application.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
+    (Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap())), application)
+}
+
+async fn until(condition: impl AsyncFn() -> bool) {
+    let wait = async {
+        while !condition().await {
+            sleep(Duration::from_millis(5)).await;
+        }
+    };
+    timeout(TIMEOUT, wait).await.unwrap();
+}
+
+/// Waits until some statement waits for the application's transaction.
+async fn until_it_blocks(application: &Client) {
+    let blocked = "SELECT 1 FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))";
+    until(async || !application.query(blocked, &[]).await.unwrap().is_empty()).await;
+}
+
+async fn lock(application: &Client, id: &Id) {
+    application.batch_execute(&format!("BEGIN; SELECT FROM jobs WHERE id = '{id}' FOR UPDATE")).await.unwrap();
+}
+
+async fn run_another_job(queue: &Queue) {
+    queue.add(job("other")).await;
+    let claimed = queue.store.claim(claim("other", 1)).await.unwrap().jobs.remove(0);
+    assert_eq!(queue.store.renew(vec![claimed.lease.clone()], DAY).await.unwrap(), []);
+    assert_eq!(queue.store.complete(receipt(&claimed), "1".into(), vec![]).await.unwrap(), AttemptWrite::Done);
+}
+
+#[test]
+async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
+    let (queue, application) = with_application().await;
+    let insert = "BEGIN; INSERT INTO jobs (id, type, unique_key) VALUES ('theirs', 'work', 'k')";
+    application.batch_execute(insert).await.unwrap();
+    // More than there are connections for them.
+    let enqueue = |store: Arc<dyn Store>| tokio::spawn(async move { store.enqueue(vec![keyed("k")]).await });
+    let waiting: Vec<_> = (0..8).map(|_| enqueue(queue.store.clone())).collect();
+    until_it_blocks(&application).await;
+    run_another_job(&queue).await;
+    assert!(waiting.iter().all(|call| !call.is_finished()));
+    application.batch_execute("COMMIT").await.unwrap();
+    for call in waiting {
+        assert_eq!(call.await.unwrap().unwrap(), [Enqueued::Held(Id::stored("theirs"))]);
+    }
+}
+
+#[test]
+async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
+    let (queue, application) = with_application().await;
+    let jobs = [queue.running().await, queue.running().await];
+    let [locked, free] = [&jobs[0].id, &jobs[1].id];
+    lock(&application, locked).await;
+    let leases = jobs.each_ref().map(|job| job.lease.clone());
+    let progress = leases.clone().map(|lease| Progress { lease, lines: vec![line("hello")], progress: None });
+    queue.store.save_progress(progress.into()).await.unwrap();
+    assert_eq!(queue.store.renew(leases.into(), 2 * DAY).await.unwrap(), []);
+
+    let is_updated = async |id| {
+        queue.job(id).await.lease_until > Some(Timestamp::now().after(DAY))
+            && queue.store.logs(id, 0).await.unwrap().len() == 1
+    };
+    assert!(is_updated(free).await && !is_updated(locked).await);
+    application.batch_execute("COMMIT").await.unwrap();
+    until(async || is_updated(locked).await).await;
+}
+
+#[test]
+async fn a_locked_child_delays_neither_claims_nor_its_siblings() {
+    let (queue, application) = with_application().await;
+    let parent = queue.running().await;
+    let child = || NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job("work") };
+    let (locked, free) = (queue.add(child()).await, queue.add(child()).await);
+    lock(&application, &locked).await;
+    queue.store.complete(receipt(&parent), "1".into(), vec![]).await.unwrap();
+    let claimed = async || queue.claim(9).await.into_iter().map(|job| job.id).collect::<Vec<_>>();
+    assert_eq!(claimed().await, [free]);
+    application.batch_execute("COMMIT").await.unwrap();
+    assert_eq!(claimed().await, [locked]);
+}
+
+#[test]
+async fn an_uncommitted_child_does_not_delay_its_parent() {
+    let (queue, application) = with_application().await;
+    let parent = queue.running().await;
+    let insert = "BEGIN; INSERT INTO jobs (id, type) VALUES ('child', 'work'); INSERT INTO jobs__after VALUES (2, 1)";
+    application.batch_execute(insert).await.unwrap();
+    assert_eq!(queue.store.complete(receipt(&parent), "1".into(), vec![]).await.unwrap(), AttemptWrite::Done);
+    application.batch_execute("COMMIT").await.unwrap();
+    assert_eq!(queue.claim(9).await[0].id.as_str(), "child");
+}
+
+#[test]
+async fn a_large_call_with_keys_does_not_delay_the_writer() {
+    let (queue, application) = with_application().await;
+    let gate = "CREATE TABLE gate (is_open boolean);
+        CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
+            PERFORM pg_advisory_xact_lock('gate'::regclass::oid::bigint);
+            WHILE NOT EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.01); END LOOP;
+            RETURN new;
+        END $$;
+        CREATE TRIGGER slow BEFORE INSERT ON jobs FOR EACH ROW WHEN (new.unique_key = '0') EXECUTE FUNCTION pass_gate()";
+    application.batch_execute(gate).await.unwrap();
+    let (store, jobs) = (queue.store.clone(), (0..600).map(|key| keyed(&key.to_string())).collect());
+    let large = tokio::spawn(async move { store.enqueue(jobs).await });
+    let at_gate = "SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid = 'gate'::regclass";
+    until(async || !application.query(at_gate, &[]).await.unwrap().is_empty()).await;
+    run_another_job(&queue).await;
+    assert!(!large.is_finished());
+    application.batch_execute("INSERT INTO gate VALUES (true)").await.unwrap();
+    assert_eq!(large.await.unwrap().unwrap().len(), 600);
+}
+
+#[test]
+async fn daemons_that_replace_the_same_keys_all_succeed() {
+    let stores = sharing::open(&options(), 3);
+    let replace = |call: usize| {
+        let (store, key) = (stores[call % 3].clone(), ["a", "b"][call % 2]);
+        let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed(key) };
+        tokio::spawn(async move { store.enqueue(vec![job]).await })
+    };
+    for call in (0..150).map(replace).collect::<Vec<_>>() {
+        call.await.unwrap().unwrap();
+    }
+    assert_eq!(stores[0].counts().await.unwrap()[&Status::Pending], 2);
+}
+
+#[test]
+async fn a_cancelled_statement_leaves_no_aborted_transaction_behind() {
+    let (queue, application) = with_application().await;
+    // The last statement before a commit fails once, as if `statement_timeout` had cancelled it.
+    let cancel_once = "CREATE SEQUENCE commits;
+        CREATE FUNCTION cancel_once() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
+            IF nextval('commits') = 1 THEN RAISE query_canceled; END IF;
+            RETURN new;
+        END $$;
+        CREATE TRIGGER cancel_once BEFORE INSERT ON jobs__commits FOR EACH ROW EXECUTE FUNCTION cancel_once()";
+    application.batch_execute(cancel_once).await.unwrap();
+    run_another_job(&queue).await;
+    assert_eq!(queue.all().await.len(), 1);
+}
+
+#[test]
+async fn a_server_process_that_stops_answering_is_replaced() {
+    // A stopped process could hold up the other tests on the shared server.
+    let server = Server::start();
+    let options = PostgresOptions { response_timeout: Duration::from_secs(5), ..options_at(server.url()) };
+    let (admin, name) = (connect(server.url(), "jobq").await, options.schema.to_string());
+    let queue = Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap()));
+    run_another_job(&queue).await;
+    let processes =
+        admin.query("SELECT pid FROM pg_stat_activity WHERE application_name = $1", &[&name]).await.unwrap();
+    let signal = |signal| {
+        for process in &processes {
+            kill_process(Pid::from_raw(process.get(0)).unwrap(), signal).unwrap();
+        }
+    };
+    signal(Signal::STOP);
+    let added = queue.store.enqueue(vec![job("work")]).await;
+    signal(Signal::CONT);
+    assert!(matches!(added.as_deref(), Ok([Enqueued::Added(_)])), "{added:?}");
+}
+
+#[test]
+async fn a_locked_parent_delays_only_its_children() {
+    let (queue, application) = with_application().await;
+    let parent = queue.in_state(Status::Completed).await.id;
+    let child =
+        queue.add(NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job("work") }).await;
+    lock(&application, &parent).await;
+    run_another_job(&queue).await;
+    assert_eq!(queue.job(&child).await.status, Status::Pending, "the parent is not mistaken for deleted");
+    application.batch_execute("COMMIT").await.unwrap();
+    assert_eq!(queue.claim(9).await[0].id, child);
+}
+
+#[test]
+async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
+    let (queue, application) = with_application().await;
+    let holder = queue.add(NewJob { unique_for: Some(DAY), ..keyed("k") }).await;
+    // Does what another daemon could do between two statements.
+    let complete = "CREATE FUNCTION complete() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
+            AS $$ BEGIN UPDATE jobs SET status = 'completed', completed_at = now(); RETURN new; END $$;
+        CREATE TRIGGER complete BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION complete()";
+    application.batch_execute(complete).await.unwrap();
+    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Held(holder)]);
+    assert_eq!(queue.all().await.len(), 1);
+}
