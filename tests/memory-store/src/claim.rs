@@ -112,6 +112,7 @@ impl Table {
                 timeout: job.timeout,
                 created_at: job.created_at,
                 scheduled_at: job.scheduled_at,
+                claimed_at: now,
                 has_steps: row.has_steps,
                 has_started,
                 start_by: job.start_by,

@@ -105,6 +105,8 @@ pub struct Claimed {
     pub created_at: Timestamp,
     /// When it was due.
     pub scheduled_at: Timestamp,
+    /// When it was claimed, by the database's clock.
+    pub claimed_at: Timestamp,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
     /// By when its first attempt had to start; `None`: the rule of its type.
@@ -118,10 +120,10 @@ pub struct Claimed {
 }
 
 impl Claimed {
-    /// Whether it is too late for its first attempt at `now`. `start_within` is the rule of its type, which holds for jobs
-    /// without a limit of their own.
-    pub fn is_expired(&self, start_within: Option<Duration>, now: Timestamp) -> bool {
+    /// Returns whether it was claimed too late for its first attempt. `start_within` is the limit of its type, which applies
+    /// if the job has none.
+    pub fn is_expired(&self, start_within: Option<Duration>) -> bool {
         let by_type = || start_within.map(|within| expiry::deadline(self.scheduled_at, self.created_at, within));
-        !self.has_started && self.start_by.or_else(by_type).is_some_and(|start_by| start_by < now)
+        !self.has_started && self.start_by.or_else(by_type).is_some_and(|start_by| start_by < self.claimed_at)
     }
 }

@@ -44,7 +44,7 @@ const TABLES: [&str; 17] = [
 
 /// Moved jobs are not new: they are neither counted nor made to wait for their parents once more.
 const BEGIN: &str = r#"
-BEGIN; LOCK TABLE "jobs";
+BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE "jobs";
 ALTER TABLE "jobs" DISABLE TRIGGER USER; ALTER TABLE "jobs__after" DISABLE TRIGGER USER"#;
 
 const COMMIT: &str = r#"

@@ -54,6 +54,12 @@ pub enum OpenError {
         /// The version that this jobq creates.
         known: i64,
     },
+    /// The database can't store all of Unicode.
+    #[error(
+        "the database has the encoding {0}, which cannot store every payload\n\
+         hint: use a database that was created with `ENCODING 'UTF8'`"
+    )]
+    Encoding(String),
     /// The names of its tables would be longer than PostgreSQL allows.
     #[error("`{table}` is too long for a queue in PostgreSQL: its name may have {max} characters")]
     LongName {

@@ -50,7 +50,7 @@ async fn run_and_record(
     let _lease = LeaseGuard { pool: &pool, lease: &job.lease };
     let job_types = pool.job_types.load_full();
     let type_options = job_types.of(job.job_type.as_str());
-    if job.is_expired(type_options.start_within, Timestamp::now()) {
+    if job.is_expired(type_options.start_within) {
         drop(slot);
         return record::expire(&pool, &job).await;
     }

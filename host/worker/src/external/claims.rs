@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Claim, Claimed, Claims, HeldJob, JobType, Lease, LeaseState, StoreError, Timestamp, Want};
+use jobq_queue::{Claim, Claimed, Claims, HeldJob, JobType, Lease, LeaseState, StoreError, Want};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
@@ -164,7 +164,7 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
         // Otherwise it was cancelled at once.
         let LeaseState::Held(held) = state else { continue };
         let type_options = job_types.of(claimed.job_type.as_str());
-        if claimed.is_expired(type_options.start_within, Timestamp::now()) {
+        if claimed.is_expired(type_options.start_within) {
             record::expire(&pool, &claimed).await;
             continue;
         }

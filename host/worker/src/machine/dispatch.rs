@@ -596,6 +596,7 @@ mod tests {
                 timeout: None,
                 created_at: Timestamp::from_millis(0),
                 scheduled_at: Timestamp::from_millis(0),
+                claimed_at: Timestamp::from_millis(0),
                 has_steps: false,
                 has_started: false,
                 start_by: None,

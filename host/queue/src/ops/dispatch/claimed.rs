@@ -3,7 +3,7 @@
 use crate::ops::lifecycle::dependencies;
 use crate::ops::query::job_row::trace_parent;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Claimed, JobRef, JobType, Lease, WorkerName};
+use crate::{Claimed, JobRef, JobType, Lease, Timestamp, WorkerName};
 
 /// The columns of the table `job` that [`read`] needs. It also needs `token`, the new lease, and `has_started`.
 macro_rules! claimed_columns {
@@ -20,7 +20,7 @@ const CANCEL_UNLEASABLE: Sql = sql!(
     WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807 RETURNING seq"#
 );
 
-pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName) -> Result<Claimed> {
+pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName, now: Timestamp) -> Result<Claimed> {
     Ok(Claimed {
         lease: Lease { job: row.get("seq")?, token: row.get("token")?, worker: worker.clone() },
         id: row.get("id")?,
@@ -31,6 +31,7 @@ pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName) -> Re
         timeout: row.get("timeout_ms")?,
         created_at: row.get("created_at")?,
         scheduled_at: row.get("scheduled_at")?,
+        claimed_at: now,
         has_steps: row.get("has_steps")?,
         has_started: row.get("has_started")?,
         start_by: row.get("start_by")?,

@@ -165,7 +165,7 @@ impl Wanted {
         let (priorities, times, seqs) = claim_position::columns(&first);
         let params: Params<'_> = &[&until, &worker, &now, &names, &priorities, &times, &seqs, &counts];
         let read = |row: &dyn Row| {
-            let (job, priority) = (read_leased(row, claim)?, row.get("priority")?);
+            let (job, priority) = (read_leased(row, claim, now)?, row.get("priority")?);
             Ok((ClaimPosition::of(Head { priority, scheduled_at: job.scheduled_at, job: job.lease.job }), job))
         };
         let mut leased = <dyn Tx>::all(db, LEASE, params, read).await?;
@@ -270,9 +270,10 @@ impl TypeClaim {
         let Some(round_robin) = &mut self.round_robin else { return Ok(None) };
         let Some((head, usage)) = round_robin.take() else { return Ok(None) };
         let (until, now) = (db.now().after(claim.lease), db.now());
-        let job =
-            <dyn Tx>::first(db, LEASE_ONE, &[&until, &claim.worker, &now, &head.job], |row| read_leased(row, claim))
-                .await?;
+        let job = <dyn Tx>::first(db, LEASE_ONE, &[&until, &claim.worker, &now, &head.job], |row| {
+            read_leased(row, claim, now)
+        })
+        .await?;
         if job.is_some() {
             self.want.take_one(free);
             if let Some(limited) = &mut self.limited {
@@ -304,9 +305,9 @@ impl TypeClaim {
     }
 }
 
-fn read_leased(row: &dyn Row, claim: &Claim) -> sql::Result<Claimed> {
+fn read_leased(row: &dyn Row, claim: &Claim, now: Timestamp) -> sql::Result<Claimed> {
     let name: String = row.get("type")?;
     let want = claim.wants.iter().find(|want| want.job_type.as_str() == name);
     let want = want.ok_or_else(|| sql::Error::Refused(format!("`{name}` was not wanted")))?;
-    claimed::read(row, &want.job_type, &claim.worker)
+    claimed::read(row, &want.job_type, &claim.worker, now)
 }

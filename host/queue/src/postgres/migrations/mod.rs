@@ -61,7 +61,10 @@ END IF; END $notice$;
 "#;
 
 /// The owner runs the script, so it must not pick up functions of other roles.
-const BEGIN_SCRIPT: &str = "BEGIN;\nSET LOCAL search_path = pg_catalog, pg_temp;";
+const BEGIN_SCRIPT: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL search_path = pg_catalog, pg_temp;";
+
+/// `SQL_ASCII` stores bytes as they are.
+const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')";
 
 const CREATE_SCHEMA: &str = r#"CREATE SCHEMA IF NOT EXISTS "{schema}""#;
 
@@ -87,7 +90,10 @@ pub fn schema(options: &PostgresOptions) -> String {
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
 pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
-    db.begin("BEGIN").await?;
+    if let Some(encoding) = db.text(LOSSY_ENCODING).await? {
+        return Err(OpenError::Encoding(encoding));
+    }
+    db.begin("BEGIN ISOLATION LEVEL READ COMMITTED").await?;
     let migrated = run_missing(db, mode).await;
     db.batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
     NOTICE.log_if_upgraded_from(MIGRATIONS.len() - migrated?);

@@ -427,7 +427,9 @@ impl TypeScan {
 }
 
 fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Option<Claimed>> {
-    let job = block_on(<dyn Tx>::first(db, READ, &[&seq], |row| claimed::read(row, &want.job_type, &claim.worker)))?;
+    let job = block_on(<dyn Tx>::first(db, READ, &[&seq], |row| {
+        claimed::read(row, &want.job_type, &claim.worker, db.now())
+    }))?;
     let Some(job) = job else { return Ok(None) };
     let now = db.now();
     let until = now.after(claim.lease).as_millis();

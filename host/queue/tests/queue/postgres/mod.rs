@@ -1,5 +1,6 @@
 //! Tests that only concern the queue in PostgreSQL.
 
+mod environment;
 mod external;
 mod faults;
 mod import;

@@ -80,23 +80,25 @@ async fn the_rule_of_a_type_holds_for_jobs_without_their_own() {
 
 #[test]
 async fn a_job_that_has_started_never_expires() {
-    let queue = Queue::fresh();
+    let (queue, clock) = Queue::with_clock();
     queue.add(overdue("work", Some(Duration::ZERO))).await;
+    clock.set(clock.now().after(HOUR));
     let claimed = queue.claim(1).await.remove(0);
-    assert!(claimed.is_expired(None, Timestamp::now().after(HOUR)) && !claimed.has_started);
+    assert!(claimed.is_expired(None) && !claimed.has_started);
     assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, [], "it is running");
     queue.store.requeue(receipt(&claimed)).await.unwrap();
     assert_eq!(expired(&queue, rule("work", Duration::ZERO)).await, []);
     let again = queue.claim(1).await.remove(0);
-    assert!(again.has_started && !again.is_expired(Some(Duration::ZERO), Timestamp::now().after(DAY)));
+    assert!(again.has_started && !again.is_expired(Some(Duration::ZERO)));
 }
 
 #[test]
 async fn a_claimed_job_that_is_too_late_is_cancelled_by_its_lease_only() {
-    let queue = Queue::fresh();
+    let (queue, clock) = Queue::with_clock();
     let id = queue.add(job("work")).await;
-    let (first, later) = (queue.claim(1).await.remove(0), Timestamp::now().after(HOUR));
-    assert!(first.is_expired(Some(HOUR / 2), later) && !first.is_expired(None, later));
+    clock.set(clock.now().after(HOUR));
+    let first = queue.claim(1).await.remove(0);
+    assert!(first.is_expired(Some(HOUR / 2)) && !first.is_expired(Some(2 * HOUR)) && !first.is_expired(None));
     queue.store.unclaim(vec![first.lease.clone()]).await.unwrap();
     let second = queue.claim(1).await.remove(0);
     assert_eq!(queue.store.expire_claimed(first.lease).await.unwrap(), AttemptWrite::LeaseLost);
@@ -116,7 +118,7 @@ async fn an_expired_job_can_be_retried() {
     while expired(&queue, none()).await.is_empty() {}
     queue.store.retry(&id, policies(), jobq_queue::DropSteps::None).await.unwrap();
     assert_eq!(expired(&queue, rule("work", HOUR)).await, []);
-    assert!(!queue.claim(1).await.remove(0).is_expired(Some(HOUR), Timestamp::now()));
+    assert!(!queue.claim(1).await.remove(0).is_expired(Some(HOUR)));
 }
 
 #[test]
