@@ -69,6 +69,7 @@ impl<'h> Transcript<'h> {
         settings.add_filter(r"remaining_ms\W+\d+", "remaining_ms: 1");
         settings.add_filter(r"in \d+\.\dms, (compiled|from the cache)", "in [time], [compiled]");
         settings.add_filter("\"(duration_ms|load_ms|fuel|peak_memory_bytes)\": [0-9.]+", "\"$1\": 1");
+        settings.add_filter(r#"("lease": ?)\d{13}"#, "${1}1");
         settings.bind(|| insta::assert_snapshot!(name, self.text));
     }
 }

@@ -97,7 +97,7 @@ impl Table {
             let job = &mut row.job;
             let has_started = job.started_at.is_some();
             job.status = Status::Running;
-            job.lease += 1;
+            job.lease = now.as_millis().max(job.lease + 1);
             job.lease_until = Some(now.after(claim.lease));
             job.worker = Some(claim.worker.as_str().to_owned());
             job.started_at = Some(now);

@@ -36,7 +36,8 @@ impl fmt::Display for WorkerName {
 pub struct Lease {
     /// The job.
     pub job: JobRef,
-    /// The fencing token.
+    /// The fencing token. It is at least the time of the claim in milliseconds, so it differs even if the table was reset
+    /// and another job now has the same [`JobRef`].
     pub token: i64,
     /// The worker that holds it.
     pub worker: WorkerName,

@@ -35,8 +35,8 @@ macro_rules! lease {
             $taken,
             r#")
 UPDATE "jobs" AS job
-SET status = 'running', lease = job.lease + 1, lease_until = $1, worker = $2, started_at = $3,
-    progress_percent = NULL, progress_message = NULL
+SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
+    lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
 FROM taken WHERE job.seq = taken.seq
 RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
             claimed_columns!()

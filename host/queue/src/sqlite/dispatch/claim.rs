@@ -72,7 +72,7 @@ const MAX_MOVED: usize = 1000;
 const TOLERATED: usize = 16;
 
 const READ: Sql = sql!(
-    "SELECT lease + 1 AS token, started_at IS NOT NULL AS has_started, ",
+    "SELECT max(lease + 1, $now) AS token, started_at IS NOT NULL AS has_started, ",
     claimed_columns!(),
     r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
 );

@@ -42,7 +42,7 @@ CREATE TABLE "jobs" (
   created_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)),
   unique_key TEXT CONSTRAINT "unique_key must have 1 to 1024 bytes without NUL, or be NULL"
     CHECK (unique_key IS NULL OR length(CAST(unique_key AS BLOB)) BETWEEN 1 AND 1024 AND instr(unique_key, char(0)) = 0),
-  -- The fencing token, which only grows.
+  -- The fencing token, which only grows. It is at least the time of the claim, so it is unique even if seq is reset.
   lease INTEGER NOT NULL DEFAULT 0,
   -- Set exactly while the job is running.
   lease_until INTEGER,

@@ -1,14 +1,15 @@
 //! Programs that use the tables without jobq.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::prelude::*;
-use jobq_queue::{OpenMode, Retention, Status};
+use jobq_queue::{AttemptWrite, ManualClock, OpenMode, Retention, Status, Timestamp};
 use tokio_postgres::{Client, NoTls};
 
 use super::{options, url};
-use crate::store::{claim, receipt};
+use crate::store::{Queue, claim, receipt};
 
 /// A connection of another program, as the role `user`.
 pub(super) async fn connect(url: &str, user: &str) -> Client {
@@ -137,4 +138,19 @@ async fn jobs_that_form_a_cycle_are_cancelled() {
     }
     assert!(store.claim(claim("work", 9)).await.unwrap().jobs.is_empty());
     assert_eq!(store.counts().await.unwrap()[&Status::Cancelled], 5);
+}
+
+#[test]
+async fn a_lease_from_before_a_reset_of_the_table_is_stale() {
+    let clock = ManualClock::new(Timestamp::now());
+    let options = PostgresOptions { clock: Some(clock.clone()), ..options() };
+    let queue = Queue::of(Arc::new(PostgresStore::open(options.clone(), OpenMode::Create).unwrap()));
+    let old = queue.running().await;
+    let reset = sql(&options, "TRUNCATE queue.jobs RESTART IDENTITY CASCADE");
+    connect(url(), "jobq").await.batch_execute(&reset).await.unwrap();
+    clock.set(clock.now().after(Duration::from_millis(1)));
+    let new = queue.running().await;
+    assert_eq!(new.lease.job, old.lease.job);
+    assert_eq!(queue.store.complete(receipt(&old), "old".into(), vec![]).await.unwrap(), AttemptWrite::LeaseLost);
+    assert_eq!(queue.job(&new.id).await.status, Status::Running);
 }

@@ -27,7 +27,7 @@ async fn a_claimed_job_is_running_under_a_lease() {
     assert_eq!((claimed.max_attempts, claimed.timeout), (Some(4), Some(DAY)));
     let stored = queue.job(&id).await;
     assert_eq!((stored.status, stored.lease, stored.attempts), (Status::Running, 1, 0));
-    assert_eq!(claimed.lease.token, 1);
+    assert_eq!(claimed.lease.token, claimed.claimed_at.as_millis());
     assert!(is_since(stored.started_at.unwrap(), start));
     assert_eq!(stored.lease_until, Some(stored.started_at.unwrap().after(HOUR)));
     assert_eq!((stored.worker.as_deref(), stored.completed_at), (Some("tester"), None));

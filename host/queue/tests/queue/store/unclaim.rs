@@ -14,7 +14,7 @@ async fn an_unclaimed_job_has_no_trace_of_the_claim_but_its_token() {
     let before = queue.job(&id).await;
     let claimed = queue.claim(1).await.remove(0);
     queue.store.unclaim(vec![claimed.lease.clone()]).await.unwrap();
-    assert_eq!(queue.job(&id).await, Job { lease: 1, ..before });
+    assert_eq!(queue.job(&id).await, Job { lease: claimed.lease.token, ..before });
     assert_eq!(queue.outcomes(&id).await, []);
     watch.are_unchanged(&queue).await;
 }
