@@ -81,6 +81,18 @@ pub enum OpenError {
         /// The daemon's name.
         worker: String,
     },
+    /// The file has several names. Each would get a write-ahead log of its own, and they would overwrite each other's jobs.
+    #[error(
+        "`{}` has {links} hard links, and SQLite loses data if it is used through more than one\n\
+         hint: remove the others (`find / -xdev -samefile FILE` lists them), or make them symbolic links",
+        .database.display()
+    )]
+    HardLinks {
+        /// The database.
+        database: PathBuf,
+        /// How many names it has.
+        links: u64,
+    },
     /// It is a directory or a device.
     #[error("`{}` is not a file\nhint: `queue.database` names the file itself", .database.display())]
     NotAFile {

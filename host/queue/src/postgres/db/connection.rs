@@ -227,7 +227,7 @@ impl Connection {
     pub(crate) async fn columns(&self, table: &str) -> Result<Vec<(String, ColumnKind)>> {
         let statement = self.client.prepare(&self.names.put_into(&format!(r#"SELECT * FROM "{table}""#))).await?;
         let columns = statement.columns().iter();
-        Ok(columns.map(|column| (column.name().to_owned(), ColumnKind::of(column.type_()))).collect())
+        Ok(columns.map(|column| (column.name().to_owned(), ColumnKind::of(column.name(), column.type_()))).collect())
     }
 
     /// The number of rows of a table.

@@ -14,13 +14,20 @@ pub(crate) enum ColumnKind {
     Boolean,
     /// Milliseconds since 1970 in SQLite.
     Time,
+    /// Text that may contain NUL, and is stored escaped.
+    AnyText,
 }
 
+/// The columns that are written as [`AnyText`](crate::sql::AnyText).
+const ANY_TEXT: [&str; 8] =
+    ["detail", "error", "first_error", "message", "name", "progress_message", "reason", "result"];
+
 impl ColumnKind {
-    pub(crate) fn of(column: &Type) -> Self {
+    pub(crate) fn of(name: &str, column: &Type) -> Self {
         match *column {
             Type::BOOL => Self::Boolean,
             Type::TIMESTAMPTZ => Self::Time,
+            _ if ANY_TEXT.contains(&name) => Self::AnyText,
             _ => Self::Plain,
         }
     }
@@ -43,7 +50,8 @@ pub(crate) fn append(row: &[Value], kinds: &[ColumnKind], text: &mut Vec<u8>) {
             (Value::Integer(number), _) => write!(text, "{number}"),
             (Value::Bytes(bytes), _) => write!(text, "\\\\x{}", hex::encode(bytes)),
             (Value::Text(value), _) => {
-                let value = escape(value).replace('\\', "\\\\");
+                let value = if *kind == ColumnKind::AnyText { escape(value) } else { value.into() };
+                let value = value.replace('\\', "\\\\");
                 write!(text, "{}", value.replace('\t', "\\t").replace('\n', "\\n").replace('\r', "\\r"))
             }
         };
@@ -71,7 +79,7 @@ mod tests {
             ColumnKind::Time,
             ColumnKind::Plain,
             ColumnKind::Plain,
-            ColumnKind::Plain,
+            ColumnKind::AnyText,
         ];
         let mut text = Vec::new();
         append(&row, &kinds, &mut text);

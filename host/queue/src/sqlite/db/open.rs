@@ -3,7 +3,7 @@
 //! Only SQLite ever opens an existing file. Closing any other descriptor on it would drop SQLite's locks.
 
 use std::fs::File;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
@@ -102,6 +102,7 @@ fn check_path(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
     let database = database.to_owned();
     match database.metadata() {
         Ok(found) if !found.is_file() => Err(OpenError::NotAFile { database }),
+        Ok(found) if found.nlink() > 1 => Err(OpenError::HardLinks { database, links: found.nlink() }),
         Ok(_) => Ok(()),
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             Err(OpenError::NoAccess { directory: closed_directory(&database) })

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jobq_queue::postgres::{ImportError, PostgresStore, import};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{Dependency, Filter, Job, PauseScope, Status, Store};
+use jobq_queue::{Dependency, Filter, Job, PauseScope, Payload, Status, Store};
 use tempfile::TempDir;
 
 use super::external::connect;
@@ -38,7 +38,8 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     let (_directory, from, queue) = sqlite();
     queue.other_jobs().await;
     let parent = queue.add(due_in(HOUR)).await;
-    let mut child = keyed("key");
+    let mut child = keyed("key \u{fdd0}");
+    child.payload = Payload::parse("\"\u{fdd0}\"".to_owned(), 99).unwrap();
     child.after = vec![Dependency { parent: parent.clone(), any_end: false }];
     let child = queue.add(child).await;
     queue.store.pause(PauseScope::Type(job_type("other")), None, Some("a\tb\\n\n\0".to_owned())).await.unwrap();
