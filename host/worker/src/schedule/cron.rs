@@ -1,6 +1,7 @@
 //! Cron expressions: five fields as in Vixie cron, or six with seconds in front.
 
 use croner::Cron;
+use croner::errors::CronError;
 use croner::parser::{CronParser, Seconds, Year};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -57,7 +58,7 @@ impl CronExpression {
     /// # Errors
     /// See [`ExpressionError`].
     pub fn parse(text: &str) -> Result<Self, ExpressionError> {
-        let cron = Box::new(parser().parse(text).map_err(|_| explain(text))?);
+        let cron = Box::new(parse(text).map_err(|_| explain(text))?);
         let hours = &cron.pattern.hours;
         let has_fixed_hours = !hours.from_wildcard && hours.step == 1;
         match cron.find_next_occurrence(&DateTime::constant(2000, 1, 1, 0, 0, 0, 0), true) {
@@ -86,8 +87,14 @@ impl CronExpression {
     }
 }
 
-fn parser() -> CronParser {
-    CronParser::builder().seconds(Seconds::Optional).year(Year::Disallowed).build()
+/// Accepts `0/5` for `0-59/5`, as Quartz and Kubernetes do.
+///
+/// In Vixie cron, one of the two day fields is enough only if neither begins with `*`. So `*/2` and `MON` must both match.
+fn parse(text: &str) -> Result<Cron, CronError> {
+    let fields: Vec<&str> = text.split_whitespace().collect();
+    let both_days = matches!(fields[..], [.., day, _, weekday] if day.starts_with('*') || weekday.starts_with('*'));
+    let parser = CronParser::builder().seconds(Seconds::Optional).year(Year::Disallowed).sloppy_ranges(true);
+    parser.dom_and_dow(both_days).build().parse(text)
 }
 
 /// When clocks first show `civil` or, if they skip it, when they do.
@@ -112,7 +119,7 @@ fn explain(text: &str) -> ExpressionError {
     let is_wrong = |at: usize| {
         let mut alone = vec!["*"; fields.len()];
         alone[at] = fields[at];
-        parser().parse(&alone.join(" ")).is_err()
+        parse(&alone.join(" ")).is_err()
     };
     match (fields.len(), (0..fields.len()).find(|at| is_wrong(*at))) {
         (5 | 6, Some(at)) => {
@@ -142,6 +149,24 @@ mod tests {
             "0 0 1 * +MON",
         ] {
             assert!(CronExpression::parse(good).is_ok(), "{good}");
+        }
+    }
+
+    #[test]
+    fn steps_mean_what_they_do_in_other_crons() {
+        // 2026-06-01 is a Monday.
+        for (expression, expected) in [
+            ("0/5 * * * *", ["06-01T00:05", "06-01T00:10"]),
+            ("50/5 * * * *", ["06-01T00:50", "06-01T00:55"]),
+            ("0 0 */2 * MON", ["06-15T00:00", "06-29T00:00"]),
+            ("0 0 0 2,3,4 * */2", ["06-02T00:00", "06-04T00:00"]),
+            ("0 0 1-31/10 * MON", ["06-08T00:00", "06-11T00:00"]),
+        ] {
+            let (cron, mut time) = (CronExpression::parse(expression).unwrap(), "2026-06-01T00:00Z".parse().unwrap());
+            for expected in expected {
+                time = cron.next_after(time, &TimeZone::UTC).unwrap();
+                assert_eq!(time.to_string(), format!("2026-{expected}:00Z"), "{expression}");
+            }
         }
     }
 
