@@ -63,6 +63,8 @@ fn parents_that_cannot_complete_are_refused() {
     let output = project.jobq(&["enqueue", "echo", "2", "--after", &cancelled]);
     assert_eq!(output.code, 4, "{output:?}");
     assert!(output.stderr.contains("is cancelled") && output.stderr.contains("--after-settled"), "{output:?}");
+    let in_bulk = bulk(&project, &json!({ "type": "echo", "after": [cancelled] }).to_string());
+    assert_eq!((in_bulk.code, in_bulk.stderr), (output.code, output.stderr));
     let output = project.jobq(&["enqueue", "echo", "2", "--after", "nothing"]);
     assert_eq!(output.code, 3, "{output:?}");
     assert!(output.stderr.contains("nothing"), "{output:?}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
-use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
+use jobq_daemon::api::jobs::new_job::{self, EnqueuedObject, JobFields, ManyJobs};
 use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, OpenMode, Priority, Quota, TraceParent};
 
@@ -217,7 +217,10 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
             .into());
     }
     let store = context.open(settings, OpenMode::Create)?;
-    let results = context.block_on(async { Ok(store.enqueue(jobs).await?) })?;
+    let results = context.block_on(async {
+        new_job::check_parents(&jobs, &*store).await?;
+        Ok(store.enqueue(jobs).await?)
+    })?;
     let held = results.iter().filter(|result| matches!(result, Enqueued::Held(_))).count();
     let objects: Vec<_> = results.iter().map(EnqueuedObject::from).collect();
     let ids = || results.iter().map(|result| result.id().as_str()).collect::<Vec<_>>().join("\n");

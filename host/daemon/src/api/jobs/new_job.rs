@@ -1,6 +1,6 @@
 //! A new job as users describe it: the flags of `enqueue`, a line of a bulk file, or the body of `POST /v1/jobs`.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -143,14 +143,37 @@ impl JobFields {
         for (typed, any_end) in self.parents() {
             let parent = job_id(store, &Id::parse(typed).map_err(usage)?).await?;
             let status = store.find(&parent).await?.ok_or_else(|| no_such_job(&parent))?.status;
-            if !any_end && matches!(status, Status::Dead | Status::Cancelled) {
-                let failure = Failure::new(Code::Conflict, format!("job {parent} is {status} and won't complete"));
-                return Err(failure.hint("retry it first, or use `--after-settled`").into());
+            if !any_end {
+                require_completable(&parent, status)?;
             }
             found.push(Dependency { parent, any_end });
         }
         Ok(found)
     }
+}
+
+/// Checks the parents that a batch of jobs has in the queue. One that doesn't exist is left for the store to refuse.
+///
+/// # Errors
+/// When a parent has ended so that its child could never start.
+pub async fn check_parents(jobs: &[NewJob], store: &dyn Inspector) -> Result<(), RequestError> {
+    let mut checked: HashSet<&Id> = jobs.iter().map(|job| &job.id).collect();
+    for Dependency { parent, .. } in jobs.iter().flat_map(|job| &job.after).filter(|after| !after.any_end) {
+        if checked.insert(parent)
+            && let Some(job) = store.find(parent).await?
+        {
+            require_completable(parent, job.status)?;
+        }
+    }
+    Ok(())
+}
+
+fn require_completable(parent: &Id, status: Status) -> Result<(), Failure> {
+    if !matches!(status, Status::Dead | Status::Cancelled) {
+        return Ok(());
+    }
+    let failure = Failure::new(Code::Conflict, format!("job {parent} is {status} and won't complete"));
+    Err(failure.hint("retry it first, or use `--after-settled`"))
 }
 
 /// Makes many jobs that are enqueued together.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::api::fleet::known_types::KnownTypes;
 use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
+use crate::api::jobs::new_job::{self, EnqueuedObject, JobFields};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -100,6 +100,7 @@ pub(crate) async fn add_many(
     if client.is_limited() {
         View::new(&app, &client).check_new(&jobs).await?;
     }
+    new_job::check_parents(&jobs, &*app.reads).await?;
     let (results, is_replay) = enqueue(&app, jobs, key).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
