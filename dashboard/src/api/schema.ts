@@ -217,7 +217,7 @@ export interface components {
             kept: number;
         };
         /** @enum {string} */
-        Dependency: "waiting" | "met" | "broken";
+        Dependency: "waiting" | "broken" | "waived" | "met";
         /** @description What a change would do. */
         DryRun: {
             dry_run: boolean;
