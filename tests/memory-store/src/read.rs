@@ -52,6 +52,7 @@ impl Table {
         let (first, last) = filter.period(now);
         let has_period = filter.since.is_some() || filter.until.is_some();
         is(&filter.job_type, Some(&job.job_type))
+            && filter.id.as_ref().is_none_or(|start| job.id.as_str().starts_with(start))
             && is(&filter.key, job.key.as_deref())
             && is(&filter.group, job.group.as_deref())
             && filter.tags.iter().all(|(name, value)| job.tags.get(name) == Some(value))

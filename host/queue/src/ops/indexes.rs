@@ -61,7 +61,15 @@ macro_rules! by_status {
     ($select:literal, $rest:literal) => {
         by_status!($select, $rest, finished: $select, $rest)
     };
-    ($select:literal, $rest:literal, finished: $select_finished:literal, $rest_finished:literal) => {{
+    ($select:literal, $rest:literal, finished: $select_finished:literal, $rest_finished:literal) => {
+        by_status!($select, $rest, finished = $crate::sql::sql!(
+            $select_finished,
+            $crate::ops::indexes::from_index!(done),
+            "AND status = $1 AND ($2::text IS NULL OR type = $2) ",
+            $rest_finished
+        ))
+    };
+    ($select:literal, $rest:literal, finished = $finished:expr) => {{
         use $crate::ops::indexes::{ByStatus, from_index, of_unblocked};
         ByStatus {
             waiting: of_unblocked!(
@@ -75,12 +83,7 @@ macro_rules! by_status {
                 )
             ),
             running: $crate::sql::sql!($select, from_index!(running), "AND $1 = 'running' AND ($2::text IS NULL OR type = $2) ", $rest),
-            finished: $crate::sql::sql!(
-                $select_finished,
-                from_index!(done),
-                "AND status = $1 AND ($2::text IS NULL OR type = $2) ",
-                $rest_finished
-            ),
+            finished: $finished,
         }
     }};
 }

@@ -32,9 +32,11 @@ const DISORDER: Duration = Duration::from_secs(3600);
 
 const CREATED_FROM: Sql = sql!(r#"SELECT seq, created_at FROM "jobs" WHERE seq >= $1 ORDER BY seq LIMIT 1"#);
 
+/// This order never includes finished jobs.
 static SCHEDULED: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
-    "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5"
+    "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5",
+    finished = sql!("")
 );
 
 const ENDED: Sql = sql!(

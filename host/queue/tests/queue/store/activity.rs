@@ -134,6 +134,8 @@ async fn idle_types_make_room_for_new_ones() {
     queue.store.enqueue((0..Activity::MAX_TYPES).map(|number| job(&format!("old-{number}"))).collect()).await.unwrap();
     upkeep(MINUTE).await;
     upkeep(30 * DAY).await;
+    // PostgreSQL counts new jobs in a trigger, by its own clock.
+    clock.set(Timestamp::now());
     queue.add(job("new")).await;
     upkeep(MINUTE).await;
     assert_eq!(queue.activity("new", DAY).await.enqueued, 1);

@@ -26,7 +26,7 @@ async fn a_claimed_job_is_running_under_a_lease() {
     assert_eq!(claimed.payload.as_deref(), Ok(r#"{"to":"ada"}"#));
     assert_eq!((claimed.max_attempts, claimed.timeout), (Some(4), Some(DAY)));
     let stored = queue.job(&id).await;
-    assert_eq!((stored.status, stored.lease, stored.attempts), (Status::Running, 1, 0));
+    assert_eq!((stored.status, stored.lease, stored.attempts), (Status::Running, claimed.lease.token, 0));
     assert_eq!(claimed.lease.token, claimed.claimed_at.as_millis());
     assert!(is_since(stored.started_at.unwrap(), start));
     assert_eq!(stored.lease_until, Some(stored.started_at.unwrap().after(HOUR)));
@@ -42,7 +42,7 @@ async fn a_claim_keeps_the_last_error_and_resets_the_progress() {
     queue.store.save_progress(vec![super::progress::progress(&claimed, 40, "half")]).await.unwrap();
     queue.store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     let again = queue.claim(1).await.remove(0);
-    assert_eq!((again.lease.token, again.attempt), (2, 2));
+    assert!(again.lease.token > claimed.lease.token && again.attempt == 2);
     let stored = queue.job(&again.id).await;
     assert_eq!((stored.error.as_deref(), stored.progress), (Some("no luck"), None));
 }

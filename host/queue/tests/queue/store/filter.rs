@@ -8,7 +8,7 @@ use jobq_queue::{
     Timestamp,
 };
 
-use super::{DAY, HOUR, Queue, due_in, failure, job, keyed, receipt};
+use super::{DAY, HOUR, Queue, failure, job, keyed, receipt};
 
 fn tags(pairs: &[(&str, &str)]) -> Tags {
     let mut tags = Tags::default();
@@ -178,16 +178,4 @@ async fn jobs_are_found_by_the_beginning_of_their_id() {
     }
     let found = queue.store.list(Filter { id: Some("order-".to_owned()), ..Filter::default() }).await.unwrap().jobs;
     assert_eq!(found.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["order-2", "order-1"]);
-}
-
-#[test]
-async fn finished_jobs_can_be_listed_by_when_they_were_due() {
-    let queue = Queue::fresh();
-    let [later, sooner] = [queue.add(due_in(DAY)).await, queue.add(due_in(HOUR)).await];
-    for id in [&later, &sooner] {
-        queue.store.cancel(id).await.unwrap();
-    }
-    let filter = Filter { states: vec![Status::Cancelled], order: Order::Scheduled, ..Filter::default() };
-    let found = queue.store.list(filter).await.unwrap().jobs;
-    assert_eq!(found.into_iter().map(|job| job.id).collect::<Vec<_>>(), [sooner, later]);
 }

@@ -15,7 +15,7 @@ async fn a_requeued_job_keeps_its_position() {
     assert_eq!(queue.store.requeue(receipt(&claimed)).await.unwrap(), AttemptWrite::Done);
     let stored = queue.job(&id).await;
     assert_eq!((stored.status, stored.attempts, stored.scheduled_at), (Status::Pending, 0, before.scheduled_at));
-    assert_eq!((stored.completed_at, stored.lease_until, stored.lease), (None, None, 1));
+    assert_eq!((stored.completed_at, stored.lease_until, stored.lease), (None, None, claimed.lease.token));
     assert_eq!(queue.outcomes(&id).await, [Outcome::Requeued]);
     assert_eq!(queue.claim(1).await[0].id, id);
     watch.are_unchanged(&queue).await;
