@@ -48,7 +48,8 @@ macro_rules! param {
     )+};
 }
 
-param!(bool, u8, i16, u32, i64 => |number| Value::Integer(i64::from(*number)));
+param!(bool, u8, i16, u32 => |number| Value::Integer(i64::from(*number)));
+param!(i64 => |number| Value::Integer(*number));
 param!(u64, usize => |number| Value::Integer(i64::try_from(*number).unwrap_or(i64::MAX)));
 param!(NonZeroU32 => |number| Value::Integer(number.get().into()));
 param!(JobRef => |job| Value::Integer(job.seq()));

@@ -24,7 +24,7 @@ impl<'c> Statement<'c> {
             return Ok(None);
         }
         let prepared = connection.prepare_cached(&table.put_into(&translated.text))?;
-        let columns = prepared.column_names().into_iter().map(str::to_owned).collect();
+        let columns = prepared.column_names().map(str::to_owned).collect();
         Ok(Some(Self { prepared, columns, params: translated.params, uses_now: translated.uses_now }))
     }
 
