@@ -1,4 +1,6 @@
-//! A panic in a host function ends only its own attempt. The pool runs in this process, so that a service can panic.
+//! A panic in a host function ends only its own attempt, and one in a background task ends the pool.
+//!
+//! The pool runs in this process, so that a service can panic.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -99,5 +101,34 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
         assert_eq!(attempt.outcome, outcome, "{attempt:?}");
         assert!(attempt.error.is_none_or(|error| error.starts_with("the host panicked")));
     }
+    pool.stop(CancellationToken::new()).await;
+}
+
+/// Handlers that make the task which publishes the daemon's status panic.
+struct Unreportable(watch::Sender<u64>);
+
+impl Handlers for Unreportable {
+    fn serving(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn current(&self, _: &str) -> Option<Arc<dyn Handler>> {
+        None
+    }
+
+    fn changes(&self) -> watch::Receiver<u64> {
+        self.0.subscribe()
+    }
+
+    fn report(&self) -> Vec<PluginReport> {
+        panic!("as the test wants");
+    }
+}
+
+#[test]
+async fn a_panic_in_a_background_task_ends_the_pool() {
+    let (store, handlers) = (Arc::new(MemoryStore::new()), Arc::new(Unreportable(watch::Sender::new(0))));
+    let pool = Pool::start(Setup { store, handlers, options: WorkerOptions::default(), tracer: None });
+    tokio::time::timeout(TIMEOUT, pool.gone()).await.unwrap();
     pool.stop(CancellationToken::new()).await;
 }

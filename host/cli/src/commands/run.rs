@@ -117,8 +117,9 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     stopped.await;
     tracing::info!("stopped");
     match end {
-        End::QueueGone(Some(error)) => Err(error.into()),
-        _ => Ok(()),
+        End::Failed(Some(error)) => Err(error.into()),
+        End::Failed(None) => Err(anyhow::anyhow!("a background task panicked; please report this bug")),
+        End::Stopped | End::Drained => Ok(()),
     }
 }
 
@@ -126,7 +127,7 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
 enum End {
     Stopped,
     Drained,
-    QueueGone(Option<jobq_queue::StoreError>),
+    Failed(Option<jobq_queue::StoreError>),
 }
 
 /// Reloads the settings on request until there is a reason to stop.
@@ -140,7 +141,7 @@ async fn run_to_end(
     let mut drained = std::pin::pin!(daemon.drained());
     loop {
         tokio::select! {
-                    error = daemon.supervise() => return End::QueueGone(error),
+                    error = daemon.supervise() => return End::Failed(error),
                     () = &mut drained, if args.drain => return End::Drained,
                     request = signals.next() => match request {
                         Request::Stop => return End::Stopped,

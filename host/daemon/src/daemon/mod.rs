@@ -101,7 +101,8 @@ impl Daemon {
         self.http.url()
     }
 
-    /// Keeps trying to start the HTTP server, and returns when the queue has become unusable, with the error if there is one.
+    /// Keeps trying to start the HTTP server, and returns when the daemon can't go on: with the database's error, or with
+    /// `None` if a background task has panicked.
     ///
     /// This method is cancel safe.
     pub async fn supervise(&mut self) -> Option<StoreError> {

@@ -3,10 +3,12 @@
 pub(crate) mod dispatcher;
 pub(crate) mod final_flush;
 
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
 use jobq_queue::{ChangeCursor, Store, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -71,7 +73,9 @@ impl Pool {
         let (options, current) = watch::channel(Arc::new(options));
         let (stopping, background_stop, background) =
             (CancellationToken::new(), CancellationToken::new(), TaskTracker::new());
-        let spawn = |task: BoxedTask| _ = background.spawn(background_stop.clone().run_until_cancelled_owned(task));
+        let spawn = |task: BoxedTask| {
+            background.spawn(background_stop.clone().run_until_cancelled_owned(fail_on_panic(state.clone(), task)));
+        };
         spawn(Box::pin(heartbeat::run(state.clone(), current.clone())));
         spawn(Box::pin(cleaner::run(state.clone(), current.clone())));
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
@@ -84,7 +88,7 @@ impl Pool {
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
         spawn(Box::pin(type_limits::watch(state.clone(), current.clone())));
         let dispatcher = Dispatcher::new(state.clone(), current);
-        let dispatcher = tokio::spawn(dispatcher.run(inbox, stopping.clone()));
+        let dispatcher = tokio::spawn(fail_on_panic(state.clone(), dispatcher.run(inbox, stopping.clone())));
         Self { state, options, stopping, dispatcher, background, background_stop }
     }
 
@@ -103,12 +107,13 @@ impl Pool {
         ExternalWorkers::new(self.state.clone(), self.options.subscribe())
     }
 
-    /// Waits until the database was deleted, replaced or damaged: nothing that this pool writes is kept any more.
+    /// Waits until the pool can't go on, and should be stopped: the database was deleted, replaced or damaged, or one of the
+    /// pool's background tasks has panicked.
     pub async fn gone(&self) {
-        self.state.queue_lost.cancelled().await;
+        self.state.failed.cancelled().await;
     }
 
-    /// The error that [`gone`](Self::gone) waits for.
+    /// The error of the database that ended [`gone`](Self::gone). `None` after a panic.
     pub fn fatal_error(&self) -> Option<StoreError> {
         self.state.fatal.get().cloned()
     }
@@ -208,6 +213,13 @@ impl Pool {
 }
 
 type BoxedTask = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
+
+/// Runs a task without which the pool would silently stop claiming jobs, renewing leases or the like.
+async fn fail_on_panic(state: Arc<PoolState>, task: impl Future<Output = ()>) {
+    if AssertUnwindSafe(task).catch_unwind().await.is_err() {
+        state.failed.cancel();
+    }
+}
 
 /// Wakes the pool after each write to the queue by any process.
 async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {

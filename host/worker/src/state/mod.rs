@@ -52,8 +52,8 @@ pub(crate) struct PoolState {
     pub(crate) recorded_changed: Notify,
     /// The first error after which nothing that the pool writes is kept.
     pub(crate) fatal: OnceLock<StoreError>,
-    /// Cancelled when there is such an error.
-    pub(crate) queue_lost: CancellationToken,
+    /// Cancelled when there is such an error, or a background task has panicked.
+    pub(crate) failed: CancellationToken,
     /// Cancelled to ask the dispatcher to check whether any work is left.
     pub(crate) drain_requested: CancellationToken,
     /// Cancelled when no work is left.
@@ -114,7 +114,7 @@ impl PoolState {
             recorded: AtomicU64::new(0),
             recorded_changed: Notify::new(),
             fatal: OnceLock::new(),
-            queue_lost: CancellationToken::new(),
+            failed: CancellationToken::new(),
             drain_requested: CancellationToken::new(),
             drained: CancellationToken::new(),
             is_quiet: watch::Sender::default(),
@@ -150,7 +150,7 @@ impl PoolState {
     pub(crate) fn stop_if_fatal(&self, error: &StoreError) {
         if error.is_fatal() && self.fatal.set(error.clone()).is_ok() {
             tracing::error!("{error}");
-            self.queue_lost.cancel();
+            self.failed.cancel();
         }
     }
 }
