@@ -1,4 +1,4 @@
-//! What a database has to provide.
+//! The interface that each database backend implements.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,27 +12,27 @@ use crate::{
     Pruned, Receipt, Retention, Status, Storage, StoreError,
 };
 
-/// Where a write goes in a transaction that it shares with others.
+/// The position of a write within a batch of writes that share a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum BatchOrder {
-    /// It adds jobs. A parked claim runs in the same transaction.
+    /// Inserts jobs. A parked claim runs in the same transaction.
     Enqueue,
-    /// It may concern any rows.
+    /// May touch any row.
     First,
-    /// It completes a job, in one statement with others.
+    /// Completes a job. Multiple completions are combined into one statement.
     #[cfg(feature = "postgres")]
     Complete,
-    /// It concerns only this job. SQLite sorts such writes by page, and PostgreSQL pipelines them.
+    /// Touches only this job. SQLite sorts such writes by page, and PostgreSQL pipelines them.
     Row(JobRef),
-    /// After everything that may add to its result.
+    /// Runs after all writes that could add to its result.
     Last,
-    /// It may take long, and gets a transaction of its own.
+    /// May be slow, so it runs in its own transaction.
     #[cfg(feature = "postgres")]
     Alone,
 }
 
 impl BatchOrder {
-    /// The end of an attempt concerns only its job, unless it counts towards the trial of a version.
+    /// Ending an attempt touches only its job, unless the attempt counts towards a plugin version's trial.
     pub(crate) fn of(receipt: &Receipt) -> Self {
         if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }
     }
@@ -43,15 +43,15 @@ pub(crate) trait Operation<T>: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'stat
 
 impl<T, F: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static> Operation<T> for F {}
 
-/// Returns the job that an item concerns.
+/// Returns the job that an item refers to.
 pub(crate) type JobOf<I> = fn(&I) -> JobRef;
 
-/// An operation on some of a list of items, each of which concerns one job.
+/// An operation that can run on any subset of a list of items, each of which refers to one job.
 pub(crate) trait ListOperation<I, T>: AsyncFn(&dyn Tx, &[I]) -> sql::Result<T> + Copy + Send + 'static {}
 
 impl<I, T, F: AsyncFn(&dyn Tx, &[I]) -> sql::Result<T> + Copy + Send + 'static> ListOperation<I, T> for F {}
 
-/// Runs transactions, and the operations whose SQL depends on how the database works.
+/// Runs transactions, and implements the operations that need backend-specific SQL.
 #[async_trait]
 pub(crate) trait Engine: Send + Sync + 'static {
     /// Runs `operation` on a read-only snapshot.
@@ -60,8 +60,8 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// Runs `operation` in the next write transaction, and returns after the commit.
     async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError>;
 
-    /// Like [`write`](Self::write), but doesn't wait for jobs that another transaction has locked. Their items are written in
-    /// the background, and aren't part of the result.
+    /// Like [`write`](Self::write), but doesn't wait for jobs that another transaction has locked. The items for those
+    /// jobs are written in the background, and aren't part of the result.
     async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
         &self,
         items: Vec<I>,

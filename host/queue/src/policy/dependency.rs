@@ -1,17 +1,17 @@
-//! Jobs that wait for other jobs: what the state of a parent means for its children. Pure.
+//! Pure rules for job dependencies: how the state of a parent affects its children.
 
 use crate::{CancelledBy, Id, Status};
 
-/// What a dependency means for the job that has it.
+/// The state of a job's dependency on one parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DependencyState {
     /// The parent has not ended.
     Waiting,
     /// The parent has ended as required.
     Met,
-    /// The parent did not complete, so the job was cancelled. A retry of the parent brings it back.
+    /// The parent did not complete, so the job was cancelled. Retrying the parent revives the job.
     Broken,
-    /// The parent did not complete, but the job was retried by hand and runs without it.
+    /// The parent did not complete, but the job was retried manually and runs without it.
     Waived,
 }
 
@@ -19,7 +19,7 @@ impl DependencyState {
     /// Every state, in the order in which a job's children are listed.
     pub const ALL: [Self; 4] = [Self::Waiting, Self::Broken, Self::Waived, Self::Met];
 
-    /// The word in the table and in the output of the commands.
+    /// The name used in the database and in command output.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
@@ -29,7 +29,7 @@ impl DependencyState {
         }
     }
 
-    /// Parses the word in the table.
+    /// Parses the name stored in the database.
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.as_str() == word)
     }
@@ -44,7 +44,7 @@ impl DependencyState {
         }
     }
 
-    /// The states that are out of date for a parent with this status, and have to become [`of`](Self::of).
+    /// The states that are out of date for a parent with this status, and must be recomputed with [`of`](Self::of).
     pub const fn outdated(parent: Option<Status>) -> &'static [Self] {
         match parent {
             Some(Status::Pending | Status::Running | Status::Failed) => &[Self::Broken, Self::Waived, Self::Met],
@@ -53,8 +53,8 @@ impl DependencyState {
         }
     }
 
-    /// The state after the child was retried. It runs without a parent that didn't complete, and waits for one that is
-    /// being retried too.
+    /// The state after the child was retried. The child ignores a parent that ended without completing, but waits
+    /// for one that is also being retried.
     #[must_use]
     pub const fn after_retry(self, parent: Option<Status>, any_end: bool) -> Self {
         match (self, Self::of(parent, any_end)) {
@@ -90,7 +90,7 @@ impl Consequence {
     }
 }
 
-/// The error of a job that was cancelled because of its parent.
+/// The error message for a job that was cancelled because of its parent.
 pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
     match parent {
         Some((id, status)) => format!("parent {id} is {status}"),
@@ -98,13 +98,13 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
     }
 }
 
-/// The error of a job that was cancelled because its dependencies form a cycle.
+/// The error message for a job that was cancelled because its dependencies form a cycle.
 pub const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
 
 /// Why a job is not deleted.
 pub const CHILDREN_WAIT: &str = "other jobs wait for them";
 
-/// Why retention keeps a job that a parent has cancelled.
+/// Why retention keeps a job that was cancelled because of a parent.
 pub const PARENT_REMAINS: &str = "retrying a parent would revive them";
 
 /// A parent or a child of a job.
@@ -128,7 +128,7 @@ pub struct Relatives {
 }
 
 impl Relatives {
-    /// The most parents and children that are returned.
+    /// The maximum number of jobs in each list.
     pub const LISTED: usize = 100;
 }
 

@@ -1,10 +1,12 @@
-//! Start deadlines. One counts from when its job could first run: once it exists, is due, and has no unfinished parent.
+//! Start deadlines.
+//!
+//! A deadline counts from when the job could first run: once it exists, is due, and has no unfinished parent.
 
 use std::time::Duration;
 
 use crate::Timestamp;
 
-/// Returns the deadline of a job that has to start `within` this time.
+/// Returns the deadline of a job that has to start `within` the given duration.
 pub fn deadline(scheduled_at: Timestamp, created_at: Timestamp, within: Duration) -> Timestamp {
     scheduled_at.max(created_at).after(within).min(Timestamp::LATEST_DUE)
 }
@@ -16,19 +18,19 @@ pub struct Timing {
     pub created_at: Timestamp,
     /// When it is due.
     pub scheduled_at: Timestamp,
-    /// Its own deadline.
+    /// The job's own start deadline, if it has one.
     pub start_by: Option<Timestamp>,
 }
 
 impl Timing {
-    /// Makes the job due at another time. It keeps as much time to start as it had.
+    /// Reschedules the job, and moves its deadline so that the start window keeps its length.
     #[must_use]
     pub fn rescheduled(self, due: Timestamp, now: Timestamp) -> Self {
         let within = |start_by: Timestamp| start_by.since(self.scheduled_at.max(self.created_at));
         Self { scheduled_at: due, start_by: self.start_by.map(|start_by| deadline(due, now, within(start_by))), ..self }
     }
 
-    /// Makes the job due when its last parent has finished, or later if it was to be.
+    /// Releases the job after its last parent has finished. It becomes due now, unless it was scheduled for later.
     #[must_use]
     pub fn released(self, now: Timestamp) -> Self {
         self.rescheduled(self.scheduled_at.max(now), now)

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{Id, NewJob, Status, Timestamp};
 
-/// How a new job takes the place of the holder of its key.
+/// How a new job replaces the job that holds its key (the holder).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replacement {
     /// The holder gets the new payload and options, and keeps its id.
@@ -16,8 +16,8 @@ pub enum Replacement {
 }
 
 impl Replacement {
-    /// Handlers use a job's id as an idempotency key, so an id that has run never gets another payload. A holder with steps
-    /// is halfway through its work, and has to finish it.
+    /// Handlers use a job's id as an idempotency key, so a job's payload never changes once it has started. A holder
+    /// with steps is partway through its work, and has to finish it.
     pub const fn of(holder: Status, has_started: bool, has_steps: bool) -> Self {
         match holder {
             Status::Pending if !has_started => Self::Overwrite,
@@ -27,17 +27,17 @@ impl Replacement {
     }
 }
 
-/// Returns when a holder is due once `job` overwrites it: no more than `max_wait` after it was first enqueued.
+/// Returns the holder's due time after `job` overwrites it: at most `max_wait` after the holder was first enqueued.
 pub fn due(job: &NewJob, created_at: Timestamp, max_wait: Option<Duration>, now: Timestamp) -> Timestamp {
     job.due.instant(now).min(max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait)))
 }
 
-/// The error of a job that was cancelled because `holder` has taken its key.
+/// The error message for a job that was cancelled because `holder` has taken its key.
 pub fn superseded_error(holder: &Id) -> String {
     format!("superseded by job {holder}, which has the same unique key")
 }
 
-/// Why a job is refused whose parents wait for the `holder` that it would replace.
+/// The error message for a job that is rejected because one of its parents waits for the `holder` it would replace.
 pub fn cycle_refusal(holder: &Id) -> String {
     format!(
         "it would replace job {holder}, which one of its own parents waits for: the dependencies would form a cycle"

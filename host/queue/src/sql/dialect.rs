@@ -1,13 +1,13 @@
-//! Translates a shared statement for one database.
+//! Translates a shared statement into one database's dialect.
 //!
 //! Statements are written for PostgreSQL and a queue named `"jobs"`, with two additions:
 //!
-//! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock. A statement
-//!   that ends up empty is skipped.
-//! - `$now` is the time of the transaction.
+//! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock.
+//!   A statement that ends up empty is skipped.
+//! - `$now` is the transaction's timestamp.
 //!
-//! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a statement
-//! with a [list](super::Value::List) runs once per element.
+//! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a
+//! statement with a [list](super::Value::List) runs once per element.
 
 use std::fmt::Write;
 
@@ -28,7 +28,7 @@ pub(crate) struct Translated {
     pub(crate) text: String,
     /// How many of the caller's parameters it uses. The rest are for the other database.
     pub(crate) params: usize,
-    /// Whether it takes the time as one more parameter.
+    /// Whether it takes the transaction's timestamp as an extra parameter.
     pub(crate) uses_now: bool,
 }
 

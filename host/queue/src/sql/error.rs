@@ -7,10 +7,10 @@ pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 /// Each backend converts this back into its own error, which decides whether to retry.
 #[derive(Debug, Error)]
 pub(crate) enum Error {
-    /// The request, or a row that it concerns, is invalid. Other requests in the transaction may still succeed.
+    /// The request, or a row that it touches, is invalid. Other requests in the transaction may still succeed.
     #[error("{0}")]
     Refused(String),
-    /// An error of the backend that ran the statement.
+    /// An error from the backend that ran the statement.
     #[error(transparent)]
     Database(Box<dyn std::error::Error + Send + Sync>),
 }

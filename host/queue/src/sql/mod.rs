@@ -1,7 +1,7 @@
 //! The interface through which an operation runs SQL on either database.
 //!
-//! An operation is an `async fn` that takes a [`Tx`]. Its statements are written once, in the notation that [`dialect`]
-//! describes, and its rows are read by column name.
+//! An operation is an `async fn` that takes a [`Tx`]. Its statements are written once, in the notation that
+//! [`dialect`] describes, and its rows are read by column name.
 
 pub(crate) mod dialect;
 mod error;

@@ -1,4 +1,4 @@
-//! Reads columns by name. A value that another program has stored out of range is read as the nearest valid one.
+//! Reads columns by name. Out-of-range values written by other programs are clamped.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A SQL statement, and in debug builds a registry with which tests check that each one is valid and gets executed.
+//! SQL statements. Debug builds register each one, so that tests can check that it is valid and gets executed.
 
 /// The text of a statement for a queue named `jobs`. Create one with [`sql!`].
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +16,7 @@ macro_rules! sql {
 pub(crate) use sql;
 
 impl Sql {
-    /// Identifies the statement in a cache. An address is cheaper to hash than the text.
+    /// Returns the statement's cache key. The address of the text is cheaper to hash than its contents.
     pub(crate) fn key(self) -> (usize, usize) {
         (self.0.as_ptr().addr(), self.0.len())
     }

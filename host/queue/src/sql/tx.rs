@@ -11,7 +11,7 @@ use super::value::Params;
 use crate::model::stats::activity::Tally;
 use crate::{JobRef, Tags, Timestamp};
 
-/// A future that stays on the thread of its connection.
+/// A boxed future that isn't `Send`, and stays on its connection's thread.
 pub(crate) type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 
 /// Receives each row of a query.
@@ -19,22 +19,22 @@ pub(crate) type OnRow<'a> = &'a mut dyn FnMut(&dyn Row) -> Result<()>;
 
 /// A transaction on either database.
 ///
-/// On SQLite it is the only writer, and its futures are always ready. On PostgreSQL other daemons write concurrently, so
-/// an operation must lock the rows that it depends on, or repeat its condition in the `UPDATE`.
+/// On SQLite it is the only writer, and its futures are always ready. On PostgreSQL other daemons write concurrently,
+/// so an operation must lock the rows that it depends on, or repeat its condition in the `UPDATE`.
 pub(crate) trait Tx {
-    /// The time of the transaction, by the database's clock. Statements refer to it as `$now`.
+    /// The transaction's timestamp, from the database's clock. Statements refer to it as `$now`.
     fn now(&self) -> Timestamp;
 
     /// Who requested the operation.
     fn author(&self) -> Arc<str>;
 
-    /// The attempts that end in this transaction. Don't hold this across an `await`.
+    /// Statistics for the attempts that end in this transaction. Don't hold this across an `await`.
     fn tally(&self) -> RefMut<'_, Tally>;
 
     /// Runs a statement, and returns how many rows it changed or returned.
     fn run<'a>(&'a self, sql: Sql, params: Params<'a>, on_row: Option<OnRow<'a>>) -> LocalFuture<'a, Result<usize>>;
 
-    /// Returns jobs that include all those with `tags`, or `None` if no index narrows them down to `limit`.
+    /// Returns a superset of the jobs that have `tags`, or `None` if no index narrows it down to at most `limit` jobs.
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>>;
 }
 
@@ -49,7 +49,7 @@ impl dyn Tx + '_ {
         Ok(self.run(sql, params, Some(&mut |_| Ok(()))).await? > 0)
     }
 
-    /// Reads the row of a query that has at most one.
+    /// Runs a query that returns at most one row, and reads that row.
     pub(crate) async fn first<T>(
         &self,
         sql: Sql,

@@ -13,13 +13,13 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) enum Value<'a> {
     Null,
-    /// Also a boolean, or milliseconds since the epoch. The backend converts it to the type of the column.
+    /// An integer, a boolean, or milliseconds since the epoch. The backend converts it to the column's type.
     Integer(i64),
-    /// Text or JSON. What another program has stored in SQLite may not be UTF-8.
+    /// Text or JSON. Text written to SQLite by another program might not be valid UTF-8.
     Text(&'a [u8]),
     AnyText(&'a str),
     Blob(&'a [u8]),
-    /// PostgreSQL receives an array. SQLite runs the statement once for each element, stepping through all lists together.
+    /// PostgreSQL receives an array. SQLite runs the statement once per element, iterating over all lists in lockstep.
     List(Vec<Value<'a>>),
 }
 
@@ -30,7 +30,8 @@ pub(crate) trait Param {
     fn value(&self) -> Value<'_>;
 }
 
-/// Text that may contain NUL, which PostgreSQL can only store escaped. Read it with [`Row::any_text`](super::Row::any_text).
+/// Text that may contain NUL, which PostgreSQL can only store escaped.
+/// Read it with [`Row::any_text`](super::Row::any_text).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AnyText<'a>(pub(crate) &'a str);
 
@@ -86,7 +87,7 @@ impl<T: Param> Param for Vec<T> {
     }
 }
 
-/// One value of each item, as a list parameter.
+/// Builds a list parameter by extracting one value from each item.
 pub(crate) fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {
     items.iter().map(value).collect()
 }

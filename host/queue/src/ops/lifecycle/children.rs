@@ -1,6 +1,6 @@
 //! Releases, cancels and revives the children of parents that have changed.
 //!
-//! Each claim does a bounded part of this. The result depends only on stored state, so nothing is lost in a crash.
+//! Each claim does a bounded amount of this work. The result depends only on stored state, so a crash loses nothing.
 
 use super::{dependencies, holders};
 use crate::ops::locks;
@@ -11,12 +11,13 @@ use crate::policy::replace::superseded_error;
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
 use crate::{CancelledBy, DependencyState, Id, JobRef, Status};
 
-/// The most parents and children that one claim handles.
+/// The maximum number of parents and children, combined, that one claim processes.
 const BUDGET: usize = 500;
 
 const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
 
-/// With the lock, a change of the parent either is visible here, or sees the dependencies that are visible here.
+/// The lock orders this transaction against any that changes the parent: either this one sees the change, or the other
+/// sees every dependency that this one sees.
 const LOCK_PARENT: Sql =
     sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
 
@@ -79,7 +80,7 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
             (left, skipped) = (left - 1, job);
             continue;
         }
-        // Before the update, which may cancel the parent itself.
+        // Delete the record first: the update may cancel the parent itself, which records it again.
         tx.execute(CHANGE_DONE, &[&job]).await?;
         let (updated, locked) = update_children(tx, job, parent.as_ref(), left).await?;
         if updated == left || locked > 0 {
@@ -97,8 +98,8 @@ struct Parent {
     is_blocked: bool,
 }
 
-/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many it has updated, and how many
-/// it has skipped because another transaction has locked them.
+/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many were updated, and how
+/// many were skipped because another transaction has locked them.
 async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<(usize, usize)> {
     let status = parent.map(|parent| parent.status);
     let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
@@ -106,7 +107,7 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     for state in DependencyState::outdated(status) {
         let mut outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
-        // Whoever changes a job's dependencies locks the job, so `reconcile` sees all changes but later ones.
+        // Every transaction that changes a job's dependencies locks the job, so `reconcile` sees all earlier changes.
         let locked = locks::try_lock_jobs(tx, &outdated).await?;
         outdated.retain(|child| !locked.contains(child));
         tx.execute(UPDATE_STATES, &[&outdated, &job, state, &if_any_end, &otherwise]).await?;
@@ -132,7 +133,7 @@ struct Child {
     timing: Timing,
 }
 
-/// Brings jobs in line with the states of their dependencies. `error` is for those that are cancelled.
+/// Updates jobs to match the states of their dependencies. `error` is stored on any that get cancelled.
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
@@ -164,7 +165,8 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     dependencies::parents_reopened(tx, &revived).await
 }
 
-/// Revives a job at once, so that a sibling with the same key sees it. If the key is taken, the job stays cancelled for good.
+/// Revives a job immediately, so that a sibling with the same key sees the key as taken. If another job already holds
+/// the key, this job stays cancelled and is never revived automatically.
 async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     match holders::rival(tx, job).await? {
         Some(holder) => cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await.map(|()| false),

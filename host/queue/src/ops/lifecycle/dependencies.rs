@@ -1,8 +1,8 @@
 //! The dependencies between jobs.
 //!
-//! A job is `blocked` while one of its dependencies is waiting, and claims skip it. Blocking takes effect at once, in the
-//! transaction that adds a dependency or makes a parent unfinished again. Everything else can wait: [`parents_changed`]
-//! records the parent, and the next claim updates its [`children`](super::children).
+//! A job is `blocked` while one of its dependencies is waiting, and claims skip it. Blocking takes effect immediately,
+//! in the transaction that adds a dependency or makes a parent unfinished again. Everything else is deferred:
+//! [`parents_changed`] records the parent, and the next claim updates its [`children`](super::children).
 
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
@@ -42,7 +42,7 @@ const OF_CHILD: Sql = sql!(
 
 const SET_STATE: Sql = sql!(r#"UPDATE "jobs__after" SET state = $3 WHERE seq = $1 AND parent = $2"#);
 
-/// A cycle through a job has a dependency that leads from before it, or from itself, to a later job or itself.
+/// A cheap precheck: any cycle through a job must contain a dependency with `child <= job <= parent`, in `seq` order.
 const MAY_BE_IN_CYCLE: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs__after" {sqlite: INDEXED BY "jobs__backward"}
@@ -112,7 +112,7 @@ pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     parents_reopened(tx, &[job]).await
 }
 
-/// Returns whether a job waits for itself. Looks at its nearest 10,000 ancestors.
+/// Returns whether a job waits for itself. Checks only its nearest 10,000 ancestors.
 pub(super) async fn is_in_cycle(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     Ok(tx.exists(MAY_BE_IN_CYCLE, &[&job]).await? && tx.exists(IS_OWN_ANCESTOR, &[&job]).await?)
 }

@@ -10,7 +10,7 @@ use crate::{Enqueued, Id, Key, NewJob, OnHeldKey};
 
 const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
 
-/// How often the holder of a key may finish, in another transaction, while a job is looking for it.
+/// The maximum number of tries to enqueue a job with a key. A try fails if the key's holder finishes concurrently.
 const MAX_ROUNDS: usize = 10;
 
 /// Adds the jobs of one caller.
@@ -40,7 +40,7 @@ pub(crate) fn is_plain(job: &NewJob) -> bool {
     job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
 }
 
-/// Leaves the last [plain](is_plain) jobs in `plain`, for the caller to insert together.
+/// Leaves any trailing [plain](is_plain) jobs in `plain`, for the caller to insert in one batch.
 async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob>) -> Result<Vec<Enqueued>> {
     let mut aliases = Aliases::default();
     let mut results = Vec::with_capacity(jobs.len());
@@ -56,7 +56,7 @@ async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob
         if !matches!(outcome, Outcome::Held(_)) {
             add_parents(tx, job, result.id(), &aliases).await?;
         }
-        // Only a job that takes the place of another already has children.
+        // Only a job that replaces another can already have children, and so form a cycle.
         if let Outcome::Replaced(replaced) = outcome
             && !job.after.is_empty()
             && dependencies::is_in_cycle(tx, replaced.job).await?
@@ -84,12 +84,12 @@ enum Outcome {
     Replaced(Replaced),
 }
 
-/// The jobs that stand in for others as parents, for the rest of one call.
+/// Maps a job's id to the job that stands in for it as a parent, for the rest of the call.
 #[derive(Default)]
 struct Aliases(HashMap<Id, Id>);
 
 impl Aliases {
-    /// Returns what the caller is told about `job`.
+    /// Records any aliases that `outcome` creates, and returns the result to report for `job`.
     fn record(&mut self, job: &NewJob, outcome: &Outcome) -> Enqueued {
         let result = match outcome {
             Outcome::Held(holder) => Enqueued::Held(holder.clone()),
@@ -106,7 +106,8 @@ impl Aliases {
         result
     }
 
-    /// A job may stand for a holder that was superseded afterwards. Its successor is new, and so is never superseded.
+    /// Follows up to two aliases, because an id may map to a holder that was later superseded. The job that superseded
+    /// it is new, so it can't be superseded in turn.
     fn resolve<'a>(&'a self, id: &'a Id) -> &'a Id {
         let follow = |id| self.0.get(id).unwrap_or(id);
         follow(follow(id))
@@ -128,7 +129,7 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
     Err(Error::Refused("the holder of its key changes all the time".to_owned()))
 }
 
-/// Returns `None` if the key's holder has finished meanwhile, in another transaction.
+/// Returns `None` if a concurrent transaction has finished the key's holder.
 async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Outcome>> {
     if let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? {
         return Ok(Some(Outcome::Held(completed)));

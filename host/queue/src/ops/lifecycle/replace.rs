@@ -43,7 +43,7 @@ pub(super) struct Replaced {
     pub(super) job: JobRef,
 }
 
-/// Returns `None` if the holder has finished meanwhile, in another transaction.
+/// Returns `None` if a concurrent transaction has finished the holder.
 pub(super) async fn replace(
     tx: &dyn Tx,
     new: &NewJob,

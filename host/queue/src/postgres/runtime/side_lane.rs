@@ -1,7 +1,7 @@
 //! Runs commands that would hold up the writer: those that wait for a lock, and very large ones.
 //!
-//! Each gets a transaction of its own on one of a few extra connections. A command that is still blocked gives its
-//! connection back before it tries again, so any number of them can wait without blocking one another.
+//! Each runs in its own transaction on one of a few extra connections. A command that is still blocked releases its
+//! connection before it retries, so any number of them can wait without blocking one another.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -18,16 +18,16 @@ use super::watch::Changes;
 use crate::StoreError;
 use crate::postgres::db::link::Link;
 
-/// The most extra connections. They are opened on first use.
+/// The maximum number of extra connections. They are opened on first use.
 const CONNECTIONS: usize = 3;
 
 /// How long one try waits for a lock.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// How long a command stays blocked before it fails with [`StoreError::Busy`].
+/// How long a command can stay blocked before it fails with [`StoreError::Busy`].
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The longest pause between tries. It is random, so that two commands don't deadlock again.
+/// The maximum delay between retries. The delay is randomized, so that two commands don't deadlock again.
 const MAX_PAUSE: Duration = Duration::from_millis(20);
 
 pub(crate) struct SideLane {
@@ -56,7 +56,7 @@ impl SideLane {
         });
     }
 
-    /// Waits for the running commands. Those that are blocked don't try again.
+    /// Waits for the running commands to finish. Blocked commands aren't retried.
     pub(super) async fn close(&self) {
         self.is_closing.set(true);
         self.tasks.take().join_all().await;

@@ -26,7 +26,8 @@ pub(super) struct Transaction<'a> {
 impl Transaction<'_> {
     /// Commits what `run` does, or rolls it back on any error. Returns whether anything was written.
     pub(super) async fn run(self, run: impl AsyncFnOnce(&Session) -> Result<()>) -> Result<bool> {
-        // Operations rely on each statement seeing what was committed before it began, whatever the server's default is.
+        // Operations rely on each statement seeing what was committed before it began, so override the server's
+        // default isolation level.
         let access = if self.is_read_only { "READ ONLY" } else { "" };
         let millis = self.lock_timeout.as_millis();
         let begin = format!("BEGIN ISOLATION LEVEL READ COMMITTED {access}; SET LOCAL lock_timeout = {millis}");
@@ -46,7 +47,7 @@ impl Transaction<'_> {
     }
 }
 
-/// Fails if any command fails. Commands about different jobs are pipelined.
+/// Fails if any command fails. Commands for different jobs are pipelined.
 pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
     let mut steps = batch.iter_mut().peekable();
     while let Some(step) = steps.next() {
@@ -72,8 +73,8 @@ pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> 
     Ok(())
 }
 
-/// Runs each command on a savepoint. One whose rows the table refuses fails alone. One that meets a lock is taken out of
-/// the batch and passed to `blocked`.
+/// Runs each command in its own savepoint. If the table rejects a command's rows, only that command fails. A command
+/// that is blocked by a lock is removed from the batch and passed to `blocked`.
 pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl Fn(Box<dyn Step>)) -> Result<()> {
     let mut next = 0;
     while let Some(step) = batch.get_mut(next) {
