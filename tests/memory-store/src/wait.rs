@@ -90,7 +90,11 @@ impl Table {
             self.dependencies.parents_of(job).map(|(parent, entry)| (parent, *entry)).collect::<Vec<_>>()
         {
             let status = self.rows.get(&parent).map(|row| row.job.status);
-            self.dependencies.set_state(job, parent, entry.state.after_retry(status, entry.any_end));
+            let state = entry.state.after_retry(status, entry.any_end);
+            if state != entry.state {
+                self.dependencies.set_state(job, parent, state);
+                self.dependencies.parent_changed(parent);
+            }
         }
         self.update_blocked(job);
         self.block_children(job);

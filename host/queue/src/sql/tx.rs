@@ -36,6 +36,9 @@ pub(crate) trait Tx {
 
     /// Returns a superset of the jobs that have `tags`, or `None` if no index narrows it down to at most `limit` jobs.
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>>;
+
+    /// Runs `work` unless it would have to wait for another transaction. In that case, undoes what it has done.
+    fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;
 }
 
 impl dyn Tx + '_ {

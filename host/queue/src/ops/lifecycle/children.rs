@@ -77,17 +77,20 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
         };
         let parent = tx.first(LOCK_PARENT, &[&job], read).await?;
         if parent.is_none() && tx.exists(IS_LOCKED, &[&job]).await? {
-            (left, skipped) = (left - 1, job);
+            skipped = job;
             continue;
         }
-        // Delete the record first: the update may cancel the parent itself, which records it again.
-        tx.execute(CHANGE_DONE, &[&job]).await?;
-        let (updated, locked) = update_children(tx, job, parent.as_ref(), left).await?;
-        if updated == left || locked > 0 {
-            dependencies::parents_changed(tx, &[job]).await?;
+        let mut progress = Progress { updated: 0, has_locked: true };
+        let update = async { update_children(tx, job, parent.as_ref(), left).await.map(|made| progress = made) };
+        // A revived child may have to wait for its key, or for the locks of its own children.
+        if may_revive(tx, job, parent.as_ref()).await? {
+            tx.unless_blocked(Box::pin(update)).await?;
+        } else {
+            update.await?;
         }
-        skipped = if locked > 0 { job } else { skipped };
-        left = left.saturating_sub(updated + 1);
+        // What is skipped is free, or many locked jobs would use up every claim's budget.
+        skipped = if progress.has_locked { job } else { skipped };
+        left = left.saturating_sub(progress.updated + usize::from(!progress.has_locked));
     }
     Ok(true)
 }
@@ -98,12 +101,26 @@ struct Parent {
     is_blocked: bool,
 }
 
-/// Updates up to `limit` children of a parent, which may have been deleted. Returns how many were updated, and how
-/// many were skipped because another transaction has locked them.
-async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<(usize, usize)> {
+async fn may_revive(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>) -> Result<bool> {
+    let broken = DependencyState::Broken;
+    let is_outdated = DependencyState::outdated(parent.map(|parent| parent.status)).contains(&broken);
+    Ok(is_outdated && tx.exists(OUTDATED, &[&job, &broken, &1_usize]).await?)
+}
+
+struct Progress {
+    /// How many children were updated.
+    updated: usize,
+    /// Whether any were skipped because of another transaction's lock.
+    has_locked: bool,
+}
+
+/// Updates up to `limit` children of a parent, which may have been deleted. If any are left, the parent stays recorded.
+async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<Progress> {
+    // First, because the update may cancel the parent itself.
+    tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
     let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
-    let (mut children, mut skipped) = (Vec::new(), 0);
+    let (mut children, mut has_locked) = (Vec::new(), false);
     for state in DependencyState::outdated(status) {
         let mut outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
@@ -112,14 +129,17 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
         outdated.retain(|child| !locked.contains(child));
         tx.execute(UPDATE_STATES, &[&outdated, &job, state, &if_any_end, &otherwise]).await?;
         children.extend(outdated);
-        skipped += locked.len();
+        has_locked |= !locked.is_empty();
     }
     reconcile(tx, &children, &broken_error(parent.map(|parent| (&parent.id, parent.status)))).await?;
     let waits = |parent: &Parent| parent.is_blocked && matches!(parent.status, Status::Pending | Status::Failed);
     if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
         cancel(tx, &[job], CancelledBy::Queue, CYCLE).await?;
     }
-    Ok((children.len(), skipped))
+    if has_locked || children.len() == limit {
+        dependencies::parents_changed(tx, &[job]).await?;
+    }
+    Ok(Progress { updated: children.len(), has_locked })
 }
 
 struct Child {

@@ -104,6 +104,8 @@ pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     let dependencies = tx.all(OF_CHILD, &[&job], read).await?;
     for (parent, _, new) in dependencies.iter().filter(|(_, old, new)| old != new) {
         tx.execute(SET_STATE, &[&job, parent, new]).await?;
+        // The parent isn't locked, and may change before this commits. The next claim checks it again.
+        parents_changed(tx, &[*parent]).await?;
     }
     if !dependencies.is_empty() {
         let is_blocked = dependencies.iter().any(|(.., new)| *new == DependencyState::Waiting);

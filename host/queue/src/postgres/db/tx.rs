@@ -13,6 +13,8 @@ use crate::{JobRef, Tags, Timestamp};
 
 const TAGGED: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE tags @> $1 AND tags IS NOT NULL LIMIT $2"#);
 
+const LOCK_TIMEOUT: Sql = sql!("SELECT current_setting('lock_timeout')");
+
 impl Tx for Session {
     fn now(&self) -> Timestamp {
         self.now()
@@ -41,6 +43,20 @@ impl Tx for Session {
             let rows = connection.query_prepared(&statement, &values).await?;
             rows.iter().try_for_each(|row| on_row(row))?;
             Ok(rows.len())
+        })
+    }
+
+    fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async {
+            let connection = self.connection();
+            let timeout = self.first(LOCK_TIMEOUT, &[], |row| Ok(row.try_get::<_, String>(0)?)).await?;
+            connection.batch("SAVEPOINT unless_blocked; SET LOCAL lock_timeout = 1").await?;
+            let end = match work.await.map_err(Error::from) {
+                Ok(()) => format!("SET LOCAL lock_timeout = '{}'", timeout.unwrap_or_default()),
+                Err(error) if error.is_conflict() => "ROLLBACK TO unless_blocked".to_owned(),
+                Err(error) => return Err(error.into()),
+            };
+            Ok(connection.batch(&format!("{end}; RELEASE unless_blocked")).await?)
         })
     }
 

@@ -61,7 +61,8 @@ const LEASE: Sql = sql!(lease!(
 const LEASE_ONE: Sql = sql!(lease!(
     r#"
   SELECT seq, started_at FROM "jobs"
-  WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807 FOR NO KEY UPDATE"#
+  WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807
+  FOR NO KEY UPDATE SKIP LOCKED"#
 ));
 
 pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {

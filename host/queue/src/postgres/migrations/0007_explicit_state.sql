@@ -61,11 +61,12 @@ CREATE INDEX "{jobs}__backward" ON "jobs__after" (parent, seq) WHERE seq <= pare
 
 CREATE INDEX "{jobs}__changed" ON "jobs__changed_parents" (parent);
 
--- The lock only keeps the parent from being deleted. It can still be claimed, renewed and completed.
+-- The first lock only keeps the parent from being deleted. The second keeps another parent from releasing the child meanwhile.
 CREATE OR REPLACE FUNCTION "jobs__wait"() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF tg_relid <> '"jobs__after"'::regclass THEN RAISE insufficient_privilege; END IF;
   PERFORM 1 FROM "jobs" WHERE seq = new.parent FOR KEY SHARE;
+  PERFORM 1 FROM "jobs" WHERE seq = new.seq FOR NO KEY UPDATE;
   UPDATE "jobs" SET blocked = true WHERE seq = new.seq AND NOT blocked;
   INSERT INTO "jobs__changed_parents" (parent) VALUES (new.parent);
   RETURN new;

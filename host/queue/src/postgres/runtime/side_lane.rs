@@ -1,7 +1,7 @@
 //! Runs commands that would hold up the writer: those that wait for a lock, and very large ones.
 //!
-//! Each runs in its own transaction on one of a few extra connections. A command that is still blocked releases its
-//! connection before it retries, so any number of them can wait without blocking one another.
+//! Each gets its own transaction on one of a few extra connections. A command that is still blocked gives its connection
+//! back before it tries again, so the commands take turns.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -24,16 +24,27 @@ const CONNECTIONS: usize = 3;
 /// How long one try waits for a lock.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
+/// The same while other commands wait for a connection.
+const CROWDED_LOCK_TIMEOUT: Duration = Duration::from_millis(10);
+
 /// How long a command can stay blocked before it fails with [`StoreError::Busy`].
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The maximum delay between retries. The delay is randomized, so that two commands don't deadlock again.
 const MAX_PAUSE: Duration = Duration::from_millis(20);
 
+/// The most commands that keep trying. Each holds a caller's resources, such as one of the HTTP server's permits, so any
+/// others fail as busy after their first try.
+const MAX_BLOCKED: usize = 32;
+
 pub(crate) struct SideLane {
     /// One permit for each idle link.
     permits: Semaphore,
     idle: RefCell<Vec<Link>>,
+    /// One permit for each further command that may keep trying.
+    blocked: Semaphore,
+    /// How many commands wait for a link.
+    queued: Cell<usize>,
     changes: Rc<Changes>,
     is_read_only: bool,
     is_closing: Cell<bool>,
@@ -43,7 +54,16 @@ pub(crate) struct SideLane {
 impl SideLane {
     pub(crate) fn new(link: impl Fn() -> Link, changes: Rc<Changes>, is_read_only: bool) -> Rc<Self> {
         let (permits, idle) = (Semaphore::new(CONNECTIONS), RefCell::new((0..CONNECTIONS).map(|_| link()).collect()));
-        Rc::new(Self { permits, idle, changes, is_read_only, is_closing: Cell::new(false), tasks: RefCell::default() })
+        Rc::new(Self {
+            permits,
+            idle,
+            blocked: Semaphore::new(MAX_BLOCKED),
+            queued: Cell::new(0),
+            changes,
+            is_read_only,
+            is_closing: Cell::new(false),
+            tasks: RefCell::default(),
+        })
     }
 
     /// Runs `step` in the background, and replies to its caller.
@@ -63,10 +83,12 @@ impl SideLane {
     }
 
     async fn write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
-        let deadline = Instant::now() + PATIENCE;
+        let (deadline, mut place) = (Instant::now() + PATIENCE, None);
         loop {
             let written = self.try_to_write(step).await;
-            let gives_up = self.is_closing.get() || step.is_abandoned() || Instant::now() >= deadline;
+            place = place.or_else(|| self.blocked.try_acquire().ok());
+            let gives_up =
+                place.is_none() || self.is_closing.get() || step.is_abandoned() || Instant::now() >= deadline;
             if gives_up || !matches!(written, Err(StoreError::Busy)) {
                 return written;
             }
@@ -75,11 +97,14 @@ impl SideLane {
     }
 
     async fn try_to_write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
+        self.queued.update(|queued| queued + 1);
         let _permit = self.permits.acquire().await.map_err(|_| StoreError::Closed)?;
+        self.queued.update(|queued| queued - 1);
+        let lock_timeout = if self.queued.get() == 0 { LOCK_TIMEOUT } else { CROWDED_LOCK_TIMEOUT };
         let mut link = self.idle.borrow_mut().pop().ok_or(StoreError::Closed)?;
         let (shared, is_read_only, mut retries) = (&Rc::default(), self.is_read_only, Retries::default());
         let written = loop {
-            let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout: LOCK_TIMEOUT };
+            let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout };
             let error = match transaction.run(async |db| step.write(db).await).await {
                 Err(error) if error.is_connection_lost() => error,
                 written => break written,

@@ -29,6 +29,10 @@ impl Tx for Session<'_> {
         Box::pin(ready(self.run_shared(sql, params, on_row)))
     }
 
+    fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>> {
+        work
+    }
+
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {
         Box::pin(async move {
             for (name, value) in tags.iter() {

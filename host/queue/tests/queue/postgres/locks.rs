@@ -7,19 +7,24 @@ use jobq_harness::TIMEOUT;
 use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
-    AttemptWrite, Dependency, Enqueued, Id, NewJob, OnHeldKey, OpenMode, Progress, Status, Store, Timestamp,
+    AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, NewJob, OnHeldKey, OpenMode, Progress, Status, Store,
+    StoreError, Timestamp,
 };
 use rustix::process::{Pid, Signal, kill_process};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_postgres::Client;
 
 use super::external::connect;
 use super::{options, options_at, sharing, url};
-use crate::store::{DAY, Queue, claim, job, keyed, line, receipt};
+use crate::store::{DAY, Queue, claim, job, keyed, line, policies, receipt};
 
 /// A queue, and the connection of an application that finds its tables.
 async fn with_application() -> (Queue, Client) {
-    let options = options();
+    open(options()).await
+}
+
+async fn open(options: PostgresOptions) -> (Queue, Client) {
     let application = connect(url(), "jobq").await;
     application.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
     (Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap())), application)
@@ -42,6 +47,43 @@ async fn until_it_blocks(application: &Client) {
 
 async fn lock(application: &Client, id: &Id) {
     application.batch_execute(&format!("BEGIN; SELECT FROM jobs WHERE id = '{id}' FOR UPDATE")).await.unwrap();
+}
+
+/// Pauses any transaction that inserts a matching row into `table`, without making it wait for a lock.
+async fn close_gate(application: &Client, table: &str, condition: &str) {
+    let gate = format!(
+        "CREATE TABLE gate (is_open boolean);
+         CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
+             PERFORM pg_advisory_xact_lock('gate'::regclass::oid::bigint);
+             WHILE NOT EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.01); END LOOP;
+             RETURN new;
+         END $$;
+         CREATE TRIGGER gate BEFORE INSERT ON {table} FOR EACH ROW WHEN ({condition}) EXECUTE FUNCTION pass_gate()"
+    );
+    application.batch_execute(&gate).await.unwrap();
+}
+
+async fn until_at_gate(application: &Client) {
+    let at_gate = "SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid = 'gate'::regclass";
+    until(async || !application.query(at_gate, &[]).await.unwrap().is_empty()).await;
+}
+
+async fn open_gate(application: &Client) {
+    application.batch_execute("INSERT INTO gate VALUES (true)").await.unwrap();
+}
+
+fn child_of(parent: &Id) -> NewJob {
+    NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job("work") }
+}
+
+/// Returns a parent that is pending again, and `child`, which it had cancelled and no claim has revived yet.
+async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
+    let parent = queue.add(job("parent")).await;
+    let child = queue.add(NewJob { after: child_of(&parent).after, ..child }).await;
+    queue.store.cancel(&parent).await.unwrap();
+    queue.claim(1).await;
+    queue.store.retry(&parent, policies(), DropSteps::None).await.unwrap();
+    (parent, child)
 }
 
 async fn run_another_job(queue: &Queue) {
@@ -92,7 +134,7 @@ async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
 async fn a_locked_child_delays_neither_claims_nor_its_siblings() {
     let (queue, application) = with_application().await;
     let parent = queue.running().await;
-    let child = || NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job("work") };
+    let child = || child_of(&parent.id);
     let (locked, free) = (queue.add(child()).await, queue.add(child()).await);
     lock(&application, &locked).await;
     queue.store.complete(receipt(&parent), "1".into(), vec![]).await.unwrap();
@@ -116,21 +158,13 @@ async fn an_uncommitted_child_does_not_delay_its_parent() {
 #[test]
 async fn a_large_call_with_keys_does_not_delay_the_writer() {
     let (queue, application) = with_application().await;
-    let gate = "CREATE TABLE gate (is_open boolean);
-        CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
-            PERFORM pg_advisory_xact_lock('gate'::regclass::oid::bigint);
-            WHILE NOT EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.01); END LOOP;
-            RETURN new;
-        END $$;
-        CREATE TRIGGER slow BEFORE INSERT ON jobs FOR EACH ROW WHEN (new.unique_key = '0') EXECUTE FUNCTION pass_gate()";
-    application.batch_execute(gate).await.unwrap();
+    close_gate(&application, "jobs", "new.unique_key = '0'").await;
     let (store, jobs) = (queue.store.clone(), (0..600).map(|key| keyed(&key.to_string())).collect());
     let large = tokio::spawn(async move { store.enqueue(jobs).await });
-    let at_gate = "SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid = 'gate'::regclass";
-    until(async || !application.query(at_gate, &[]).await.unwrap().is_empty()).await;
+    until_at_gate(&application).await;
     run_another_job(&queue).await;
     assert!(!large.is_finished());
-    application.batch_execute("INSERT INTO gate VALUES (true)").await.unwrap();
+    open_gate(&application).await;
     assert_eq!(large.await.unwrap().unwrap().len(), 600);
 }
 
@@ -188,8 +222,7 @@ async fn a_server_process_that_stops_answering_is_replaced() {
 async fn a_locked_parent_delays_only_its_children() {
     let (queue, application) = with_application().await;
     let parent = queue.in_state(Status::Completed).await.id;
-    let child =
-        queue.add(NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job("work") }).await;
+    let child = queue.add(child_of(&parent)).await;
     lock(&application, &parent).await;
     run_another_job(&queue).await;
     assert_eq!(queue.job(&child).await.status, Status::Pending, "the parent is not mistaken for deleted");
@@ -208,4 +241,82 @@ async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
     application.batch_execute(complete).await.unwrap();
     assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Held(holder)]);
     assert_eq!(queue.all().await.len(), 1);
+}
+
+#[test]
+async fn a_child_whose_parent_ends_during_its_retry_is_not_left_blocked() {
+    let options = options();
+    let ((queue, application), other) = (open(options.clone()).await, sharing::open(&options, 1).remove(0));
+    let (parent, child) = retried_parent(&queue, job("work")).await;
+    close_gate(&application, "jobs__changes", "new.action = 'retried'").await;
+    let id = child.clone();
+    let retry = tokio::spawn(async move { other.retry(&id, policies(), DropSteps::None).await });
+    until_at_gate(&application).await;
+    queue.store.cancel(&parent).await.unwrap();
+    queue.claim(1).await;
+    open_gate(&application).await;
+    retry.await.unwrap().unwrap();
+    queue.claim(1).await;
+    assert_eq!(queue.job(&child).await.status, Status::Cancelled);
+}
+
+#[test]
+async fn a_child_that_waits_for_its_key_to_be_revived_delays_no_claim() {
+    let (queue, application) = with_application().await;
+    let (_, child) = retried_parent(&queue, keyed("k")).await;
+    application.batch_execute("BEGIN; INSERT INTO jobs (type, unique_key) VALUES ('work', 'k')").await.unwrap();
+    run_another_job(&queue).await;
+    application.batch_execute("ROLLBACK").await.unwrap();
+    queue.claim(1).await;
+    assert_eq!(queue.job(&child).await.status, Status::Pending);
+}
+
+#[test]
+async fn a_locked_job_of_one_group_delays_no_other_group() {
+    let (queue, application) = with_application().await;
+    let of_group = |name| NewJob { group: Group::parse(name).ok(), ..job("work") };
+    let (locked, free) = (queue.add(of_group("a")).await, queue.add(of_group("b")).await);
+    lock(&application, &locked).await;
+    assert_eq!(queue.claim(1).await[0].id, free);
+    application.batch_execute("COMMIT").await.unwrap();
+    assert_eq!(queue.claim(1).await[0].id, locked);
+}
+
+#[test]
+async fn a_child_that_is_getting_a_second_parent_is_not_released_by_the_first() {
+    let (queue, application) = with_application().await;
+    let first = queue.running().await;
+    queue.add(job("second")).await;
+    queue.add(child_of(&first.id)).await;
+    application.batch_execute("BEGIN; INSERT INTO jobs__after VALUES (3, 2)").await.unwrap();
+    queue.store.complete(receipt(&first), "1".into(), vec![]).await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+    application.batch_execute("COMMIT").await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+}
+
+#[test]
+async fn many_locked_parents_do_not_use_up_a_claim() {
+    let (queue, application) = with_application().await;
+    let families = "INSERT INTO jobs (type) SELECT 'old' FROM generate_series(1, 1200);
+        INSERT INTO jobs__after SELECT seq + 600, seq FROM generate_series(1, 600) AS seq";
+    application.batch_execute(families).await.unwrap();
+    application.batch_execute("BEGIN; SELECT FROM jobs WHERE seq <= 600 FOR UPDATE").await.unwrap();
+    let parent = queue.running().await;
+    let child = queue.add(child_of(&parent.id)).await;
+    queue.store.complete(receipt(&parent), "1".into(), vec![]).await.unwrap();
+    assert_eq!(queue.claim(1).await[0].id, child);
+}
+
+#[test]
+async fn only_a_few_blocked_calls_keep_waiting() {
+    let (queue, application) = with_application().await;
+    application.batch_execute("BEGIN; INSERT INTO jobs (type, unique_key) VALUES ('work', 'k')").await.unwrap();
+    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(vec![keyed("k")]).await };
+    let mut calls: JoinSet<_> = (0..50).map(|_| enqueue(queue.store.clone())).collect();
+    while calls.len() > 32 {
+        assert!(matches!(calls.join_next().await.unwrap().unwrap(), Err(StoreError::Busy)));
+    }
+    application.batch_execute("COMMIT").await.unwrap();
+    assert!(calls.join_all().await.iter().all(Result::is_ok));
 }
