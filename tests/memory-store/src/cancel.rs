@@ -38,6 +38,7 @@ impl Table {
             }
             row.history.changed("cancelled", format!("was {status}"), now);
             (row.job.status, row.job.cancelled_by) = (Status::Cancelled, Some(CancelledBy::Operator));
+            row.job.error.take_if(|_| status == Status::Cancelled);
             row.job.completed_at.get_or_insert(now);
             row.job.lease_until = None;
         });

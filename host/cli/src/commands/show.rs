@@ -68,7 +68,7 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     for (name, at) in [
         ("created_at", Some(job.created_at)),
         ("scheduled_at", Some(job.scheduled_at).filter(|_| !job.waits_for_parents())),
-        ("start_by", job.start_by.filter(|_| job.started_at.is_none())),
+        ("start_by", job.start_by.filter(|_| job.started_at.is_none() && !job.waits_for_parents())),
         ("started_at", job.started_at),
         ("completed_at", job.completed_at),
         ("lease_until", job.lease_until),

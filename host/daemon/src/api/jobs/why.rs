@@ -3,7 +3,8 @@
 use std::num::NonZeroU32;
 
 use jobq_queue::{
-    Daemon, DependencyState, Filter, Id, Job, Obstacle, PluginReport, Quota, Relative, Status, Store, Timestamp,
+    CancelledBy, Daemon, DependencyState, Filter, Id, Job, Obstacle, PluginReport, Quota, Relative, Status, Store,
+    Timestamp,
 };
 use jobq_worker::default_share;
 use schemars::JsonSchema;
@@ -139,7 +140,12 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
         Status::Completed => Reason::new("completed", format!("it completed{ended}")),
         Status::Dead => Reason::new("dead", format!("it died{ended}{error}: `jobq retry {id}` runs it again")),
         Status::Cancelled => {
-            Reason::new("cancelled", format!("it was cancelled{ended}{error}: `jobq retry {id}` runs it again"))
+            let remedy = match job.cancelled_by {
+                Some(CancelledBy::Parent) => format!(": retry that parent, or run it without: `jobq retry {id}`"),
+                Some(CancelledBy::Replacement | CancelledBy::Queue) => String::new(),
+                _ => format!(": `jobq retry {id}` runs it again"),
+            };
+            Reason::new("cancelled", format!("it was cancelled{ended}{error}{remedy}"))
         }
         Status::Running if daemons.is_empty() => {
             let message = "the daemon that ran it has ended: start one with `jobq run`, and the job runs again";
@@ -432,6 +438,18 @@ mod tests {
             change(&mut facts);
             assert_eq!(decide(&facts).word, word, "{facts:?}");
         }
+    }
+
+    #[test]
+    fn the_remedy_for_a_cancelled_job_depends_on_who_cancelled_it() {
+        let message = |by| {
+            let mut facts = facts();
+            (facts.job.status, facts.job.cancelled_by) = (Status::Cancelled, Some(by));
+            decide(&facts).message
+        };
+        assert!(message(CancelledBy::Operator).ends_with("runs it again"));
+        assert!(message(CancelledBy::Parent).contains("retry that parent"));
+        assert!(!message(CancelledBy::Replacement).contains("retry"));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Stat
 
 const CANCEL: Sql = sql!(
     r#"UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'operator', completed_at = coalesce(completed_at, $now),
-           lease_until = NULL
+           lease_until = NULL, error = CASE WHEN status <> 'cancelled' THEN error END
        WHERE seq = $1"#
 );
 

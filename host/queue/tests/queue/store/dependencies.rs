@@ -267,7 +267,8 @@ async fn cancelling_a_job_that_its_parent_has_cancelled_keeps_it_from_being_revi
     retry(&queue, &parent).await;
     end_parent(&queue, None).await;
     assert!(due_children(&queue).await.is_empty());
-    assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Operator));
+    let child = queue.job(&child).await;
+    assert_eq!((child.cancelled_by, child.error), (Some(CancelledBy::Operator), None));
 }
 
 #[test]
