@@ -123,7 +123,7 @@ pub struct Relative {
 pub struct Relatives {
     /// The first [`Relatives::LISTED`] jobs that it waits for, in order of insertion.
     pub parents: Vec<Relative>,
-    /// The first [`Relatives::LISTED`] jobs that wait for it, in order of insertion.
+    /// The first [`Relatives::LISTED`] jobs that wait for it, by dependency state and then oldest first.
     pub children: Vec<Relative>,
 }
 
