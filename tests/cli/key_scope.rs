@@ -48,7 +48,8 @@ fn no_key_stops_or_replaces_the_job_of_a_schedule() {
     let project = project();
     let take_key = || project.enqueue("echo", "1", &["--key", "schedule:nightly", "--replace", "--in", "1h"]);
     let intruder = take_key();
-    project.daemon().stop();
+    // A daemon is ready before it has stored its schedules, but doesn't finish draining until then.
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
     let scheduled = run_nightly(&project);
     assert_ne!(scheduled, intruder);
     assert_eq!((take_key(), run_nightly(&project)), (intruder, scheduled));

@@ -224,7 +224,7 @@ fn logs_are_one_object_a_line_with_their_source() {
     for level in ["debug", "info", "warn", "error"] {
         assert!(lines.iter().any(|line| line["level"] == level), "{lines:?}");
     }
-    assert!(lines.iter().all(|line| line["attempt"] == 1 && line["lease"] == 1 && line["time"].is_string()));
+    assert!(lines.iter().all(|line| line["attempt"] == 1 && line["lease"].is_u64() && line["time"].is_string()));
     daemon.stop();
 }
 

@@ -155,10 +155,10 @@ fn a_job_that_kills_every_daemon_is_dead_after_its_attempts() {
     let project = TestProject::new(LONG_LEASE);
     project.plugin("sleep", "sleep").plugin("echo", "echo");
     let job_id = project.enqueue("sleep", r#"{"ms": 60000}"#, &["--max-attempts", "2"]);
-    for lease in 1..=2 {
+    for attempts in 0..2 {
         let daemon = project.daemon();
         eventually("the next attempt", || {
-            Some(project.show(&job_id)).filter(|job| job["status"] == "running" && job["lease"] == lease)
+            Some(project.show(&job_id)).filter(|job| job["status"] == "running" && job["attempts"] == attempts)
         });
         daemon.kill();
     }

@@ -11,7 +11,8 @@ fn jobs_that_are_overdue_when_the_daemon_starts_never_run() {
     let unserved = project.enqueue("nobody", "3", &["--force", "--start-within", "1s"]);
     let sql = project.sql();
     sql.execute("UPDATE jobs SET start_by = start_by - 600000", []).unwrap();
-    let insert = "INSERT INTO jobs (id, type, scheduled_at) VALUES ('by-sql', 'echo', (unixepoch() - 3600) * 1000)";
+    let insert = "INSERT INTO jobs (id, type, created_at, scheduled_at)
+                  SELECT 'by-sql', 'echo', time, time FROM (SELECT (unixepoch() - 3600) * 1000 AS time)";
     sql.execute(insert, []).unwrap();
     let daemon = project.daemon();
     for id in [&own, &unserved, "by-sql"] {

@@ -84,7 +84,7 @@ fn a_job_whose_token_was_set_back_does_not_block_others() {
     let daemon = project.daemon();
     project.await_status(&healthy, "dead");
     let job = project.await_status(&set_back, "dead");
-    assert_eq!(job["attempts_log"].as_array().unwrap().len(), 1, "its token's entry was replaced");
+    assert_eq!(job["attempts_log"].as_array().unwrap().len(), 2, "the new token differs from the old one");
     daemon.stop();
 }
 
