@@ -58,8 +58,9 @@ impl History {
     }
 
     fn add(&mut self, entry: AttemptRecord) {
+        let is_completion = entry.outcome == Outcome::Completed;
         self.attempts.push(entry);
-        if self.attempts.len() > AttemptRecord::KEPT {
+        if !is_completion && self.attempts.len() > AttemptRecord::KEPT {
             self.attempts.remove(0);
             let oldest = self.attempts.first().map_or(i64::MIN, |entry| entry.lease);
             self.lines.retain(|line| line.lease >= oldest);

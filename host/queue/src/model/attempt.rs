@@ -30,7 +30,7 @@ pub struct AttemptRecord {
 }
 
 impl AttemptRecord {
-    /// How many of a job are kept: the latest ones.
+    /// How many of a job's latest attempts are kept, besides the one that completes it.
     pub const KEPT: usize = OutcomePolicy::MAX_ATTEMPTS as usize;
 }
 

@@ -28,6 +28,16 @@ pub(crate) type Params<'a> = &'a [&'a dyn Param];
 
 pub(crate) trait Param {
     fn value(&self) -> Value<'_>;
+
+    /// Returns the length of a list, or `None` for a single value.
+    fn list_len(&self) -> Option<usize> {
+        None
+    }
+
+    /// Returns one element of a list without converting the others. A single value stands for all its elements.
+    fn element(&self, _index: usize) -> Value<'_> {
+        self.value()
+    }
 }
 
 /// Text that may contain NUL, which PostgreSQL can only store escaped.
@@ -67,6 +77,14 @@ impl<T: Param + ?Sized> Param for &T {
     fn value(&self) -> Value<'_> {
         T::value(self)
     }
+
+    fn list_len(&self) -> Option<usize> {
+        T::list_len(self)
+    }
+
+    fn element(&self, index: usize) -> Value<'_> {
+        T::element(self, index)
+    }
 }
 
 impl<T: Param> Param for Option<T> {
@@ -79,11 +97,27 @@ impl<T: Param> Param for [T] {
     fn value(&self) -> Value<'_> {
         Value::List(self.iter().map(Param::value).collect())
     }
+
+    fn list_len(&self) -> Option<usize> {
+        Some(self.len())
+    }
+
+    fn element(&self, index: usize) -> Value<'_> {
+        self[index].value()
+    }
 }
 
 impl<T: Param> Param for Vec<T> {
     fn value(&self) -> Value<'_> {
         self[..].value()
+    }
+
+    fn list_len(&self) -> Option<usize> {
+        Some(self.len())
+    }
+
+    fn element(&self, index: usize) -> Value<'_> {
+        self[index].value()
     }
 }
 

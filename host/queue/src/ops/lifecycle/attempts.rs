@@ -50,7 +50,8 @@ pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome
 pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> Result<()> {
     logs::append(tx, &receipt.lease, receipt.attempt, &receipt.lines).await?;
     tx.tally().end(receipt, outcome, tx.now());
-    trim(tx, receipt.lease.job, receipt.lease.token).await
+    // A job completes only once, so the most common outcome can do without this statement.
+    if outcome == Outcome::Completed { Ok(()) } else { trim(tx, receipt.lease.job).await }
 }
 
 /// A running attempt that ends without a receipt, because its worker was lost or its job was cancelled.
@@ -75,7 +76,7 @@ impl Interrupted<'_> {
         )
         .await?;
         tx.tally().end_without_receipt(job_type, outcome, tx.now());
-        trim(tx, *job, *token).await
+        trim(tx, *job).await
     }
 }
 
@@ -96,9 +97,8 @@ pub(crate) fn started_at(tx: &dyn Tx, receipt: &Receipt) -> Timestamp {
     tx.now().before(receipt.duration)
 }
 
-async fn trim(tx: &dyn Tx, job: JobRef, token: i64) -> Result<()> {
-    let may_have_more = usize::try_from(token).is_ok_and(|token| token > AttemptRecord::KEPT);
-    if may_have_more && tx.execute(TRIM, &[&job, &AttemptRecord::KEPT]).await? > 0 {
+async fn trim(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    if tx.execute(TRIM, &[&job, &AttemptRecord::KEPT]).await? > 0 {
         logs::trim(tx, job).await?;
     }
     Ok(())

@@ -35,19 +35,13 @@ impl<'c> Statement<'c> {
         now: Timestamp,
         mut on_row: Option<OnRow<'_>>,
     ) -> sql::Result<usize> {
-        let mut lists = Vec::new();
-        for (index, param) in (1..).zip(params.iter().take(self.params)) {
-            match param.value() {
-                Value::List(values) => lists.push((index, values)),
-                value => self.bind(index, &value)?,
-            }
-        }
+        let params = &params[..self.params.min(params.len())];
         if self.uses_now {
             self.bind(self.params + 1, &Value::Integer(now.as_millis()))?;
         }
         let mut count = 0;
-        for run in 0..lists.first().map_or(1, |(_, values)| values.len()) {
-            lists.iter().try_for_each(|(index, values)| self.bind(*index, &values[run]))?;
+        for run in 0..params.iter().find_map(|param| param.list_len()).unwrap_or(1) {
+            (1..).zip(params).try_for_each(|(index, param)| self.bind(index, &param.element(run)))?;
             let Some(on_row) = &mut on_row else {
                 count += self.prepared.raw_execute()?;
                 continue;
