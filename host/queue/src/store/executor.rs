@@ -55,6 +55,8 @@ pub trait Executor: Send + Sync + 'static {
     }
 
     /// Extends leases and returns those that are no longer valid, with the reason.
+    ///
+    /// If another transaction has locked a job, its lease counts as valid and is extended in the background.
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError>;
 
     /// Returns those of `leases` that are no longer valid, without writing.
