@@ -14,4 +14,6 @@ pub(crate) use self::error::{Error, Result};
 pub(crate) use self::row::Row;
 pub(crate) use self::statement::{Sql, sql};
 pub(crate) use self::tx::{LocalFuture, OnRow, Tx};
-pub(crate) use self::value::{AnyText, Blob, Param, Params, Value, column};
+#[cfg(feature = "postgres")]
+pub(crate) use self::value::Param;
+pub(crate) use self::value::{AnyText, Blob, Params, Value, column};

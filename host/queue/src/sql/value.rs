@@ -20,6 +20,7 @@ pub(crate) enum Value<'a> {
     AnyText(&'a str),
     Blob(&'a [u8]),
     /// PostgreSQL receives an array. SQLite runs the statement once per element, iterating over all lists in lockstep.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code, reason = "SQLite binds one element at a time"))]
     List(Vec<Value<'a>>),
 }
 
