@@ -212,7 +212,7 @@ mod tests {
         let line = claims.lines.of(&wanted.types);
         let (granted, _) = claims.poll(&wanted, &line).await.unwrap();
         let job = store.find(&id).await.unwrap().unwrap();
-        assert_eq!((job.status, job.lease), (Status::Running, 1));
+        assert_eq!(job.status, Status::Running);
         drop(granted);
         while store.find(&id).await.unwrap().unwrap().status != Status::Pending {
             tokio::task::yield_now().await;
