@@ -184,13 +184,17 @@ fn a_long_list_takes_little_memory() {
         assert_eq!(count, 19_000);
         // It waits for its reader: the last lines do not fit into a pipe.
         let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap().trim().replace(" kB", "");
+        let mebibytes = |name| {
+            let value = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
+            value.trim().replace(" kB", "").parse::<u64>().unwrap() / 1024
+        };
         lines.count();
         assert!(child.wait().unwrap().success());
-        peak.parse::<u64>().unwrap() / 1024
+        // How much of the executable is resident depends on the page cache.
+        mebibytes("VmHWM:") - mebibytes("RssFile:")
     };
     let few = peak(&["list", "--limit", "19100", "-o", "ndjson"]);
-    assert!(few < 64, "{few} MiB");
+    assert!(few < 40, "{few} MiB");
 }
 
 #[test]
