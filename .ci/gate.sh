@@ -42,6 +42,7 @@ install_test_tools() {
     apt_install --no-install-recommends postgresql pgbouncer
   fi
   command -v sqlite3 >/dev/null || apt_install sqlite3
+  command -v openssl >/dev/null || apt_install openssl
   command -v ps >/dev/null || apt_install procps
 }
 

@@ -79,13 +79,18 @@ cd "$1" || exit
 $as initdb -D data -E UTF8 --locale=C.UTF-8 -A trust -U jobq --no-sync >log 2>&1 || exit
 start "$1"
 echo ready
-while read -r command port; do
+while read -r command argument; do
   case $command in
     tls)
       kill -QUIT $server; wait $server
+      port=$argument
       [ -z "$as" ] || chown postgres key
       chmod 600 key
       tls="-c ssl=on -c ssl_cert_file=$1/certificate -c ssl_key_file=$1/key -c listen_addresses=127.0.0.1 -c port=$port"
+      start "$1" ;;
+    standby)
+      kill -TERM $server; wait $server
+      $as touch data/standby.signal
       start "$1" ;;
     start) start "$1" ;;
     crash) kill -QUIT $server; wait $server ;;
@@ -145,6 +150,11 @@ impl Server {
         port
     }
 
+    /// Returns the path of a file in the server's data directory, such as `pg_hba.conf`.
+    pub fn data_file(&self, name: &str) -> PathBuf {
+        self.directory.join("data").join(name)
+    }
+
     /// What the server has logged.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.directory.join("log")).unwrap_or_default()
@@ -155,7 +165,7 @@ impl Server {
         &self.url
     }
 
-    /// Carries out `start`, `crash` (as if its processes were killed), `freeze`, `thaw` or `pool`, and waits for it.
+    /// Carries out `start`, `crash` (as if its processes were killed), `freeze`, `thaw`, `standby` (restarts it as one) or `pool`, and waits for it.
     pub fn command(&self, command: &str) {
         let mut process = self.process.as_ref().unwrap().lock().unwrap();
         writeln!(process.shell.stdin.as_mut().unwrap(), "{command}").unwrap();

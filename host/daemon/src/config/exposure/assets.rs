@@ -39,6 +39,9 @@ pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset>
         Database::File(database) => add("the database", database, Access::None, Some("queue.database")),
         Database::Postgres(url) => {
             add("the database credentials in", file, Access::None, Some("--config"));
+            for credentials in url.credential_files() {
+                add("the database credentials in", credentials, Access::None, None);
+            }
             if let Some(roots) = url.root_certificates() {
                 add("the trusted certificates in", roots, Access::Read, Some("sslrootcert"));
             }

@@ -1,4 +1,4 @@
-//! Encryption of the connections, with the meaning that `sslmode` has for other clients of PostgreSQL.
+//! TLS for connections to the server, with the meaning that libpq gives to `sslmode`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,76 +7,126 @@ use std::sync::Arc;
 use tokio_postgres::config::SslMode;
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::crypto::{self, CryptoProvider, ring};
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use tokio_rustls::rustls::crypto::{self, CryptoProvider, WebPkiSupportedAlgorithms, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use tokio_rustls::rustls::{self, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
+use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::{
+    self, CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
+};
+use x509_cert::Certificate;
+use x509_cert::der::{Decode, Encode};
 
-/// What a connection demands of the server.
+/// What a connection demands of the server, and how the client proves who it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tls {
     pub(crate) mode: SslMode,
-    /// Whether the certificate must be valid for the host.
-    pub(crate) is_verified: bool,
-    /// A file with the authorities that may have signed it; `None`: those of the system.
+    pub(crate) verify: Verify,
+    /// A file with the authorities that may have signed the server's certificate; `None`: those of the system.
     pub(crate) roots: Option<PathBuf>,
+    pub(crate) client: Option<ClientCertificate>,
+}
+
+/// What is checked about the server's certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verify {
+    Nothing,
+    /// That a trusted authority has signed it.
+    Authority,
+    /// Also that it is valid for the host.
+    HostName,
+}
+
+/// The PEM files of `sslcert` and `sslkey`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ClientCertificate {
+    pub(crate) certificate: PathBuf,
+    pub(crate) key: PathBuf,
 }
 
 impl Tls {
-    /// Parses `sslmode` and `sslrootcert`. Setting roots enables verification. Returns `None` for an unknown mode.
-    pub(crate) fn of(mode: Option<&str>, roots: Option<PathBuf>) -> Option<Self> {
-        let (mode, is_verified) = match mode {
-            Some("disable") => (SslMode::Disable, false),
-            None if roots.is_some() => (SslMode::Require, true),
-            Some("allow" | "prefer") | None => (SslMode::Prefer, roots.is_some()),
-            Some("require") => (SslMode::Require, roots.is_some()),
-            Some("verify-ca" | "verify-full") => (SslMode::Require, true),
-            Some(_) => return None,
-        };
-        Some(Self { mode, is_verified, roots: roots.filter(|file| file != Path::new("system")) })
-    }
-
+    /// Reads the files, so that a new connection gets renewed certificates.
     pub(crate) fn connector(&self) -> io::Result<MakeRustlsConnect> {
         let provider = Arc::new(ring::default_provider());
-        let builder = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
-        let builder = builder.map_err(io::Error::other)?;
-        let config = if self.is_verified {
-            builder.with_root_certificates(self.roots()?).with_no_client_auth()
-        } else {
-            let any = Arc::new(AnyCertificate(provider));
-            builder.dangerous().with_custom_certificate_verifier(any).with_no_client_auth()
+        let trusted = match (&self.roots, self.verify) {
+            (_, Verify::Nothing) => Vec::new(),
+            (Some(file), _) => read(file, "sslrootcert")?,
+            (None, _) => rustls_native_certs::load_native_certs().certs,
         };
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(trusted.iter().cloned());
+        let verifier =
+            Verifier { verify: self.verify, trusted, roots, algorithms: provider.signature_verification_algorithms };
+        let builder = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
+        let builder =
+            builder.map_err(io::Error::other)?.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match &self.client {
+            Some(client) => builder.with_client_cert_resolver(Arc::new(client.load(&provider)?)),
+            None => builder.with_no_client_auth(),
+        };
+        // `sslnegotiation=direct` requires it.
+        config.alpn_protocols = vec![b"postgresql".to_vec()];
         Ok(MakeRustlsConnect::new(config))
     }
+}
 
-    fn roots(&self) -> io::Result<RootCertStore> {
-        let mut roots = RootCertStore::empty();
-        match &self.roots {
-            Some(file) => roots.add_parsable_certificates(read(file)?),
-            None => roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs),
+impl ClientCertificate {
+    /// Leaves checking the certificate to the server, because rustls can't parse X.509 version 1.
+    fn load(&self, provider: &CryptoProvider) -> io::Result<SingleCertAndKey> {
+        let chain = read(&self.certificate, "sslcert")?;
+        let unusable = |error: &dyn std::fmt::Display| {
+            io::Error::other(format!(
+                "cannot use `{}` as `sslkey`, an unencrypted PEM key: {error}",
+                self.key.display()
+            ))
         };
-        Ok(roots)
+        let key = PrivateKeyDer::from_pem_file(&self.key).map_err(|error| unusable(&error))?;
+        let key = provider.key_provider.load_private_key(key).map_err(|error| unusable(&error))?;
+        Ok(CertifiedKey::new(chain, key).into())
     }
 }
 
-fn read(file: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+fn read(file: &Path, option: &str) -> io::Result<Vec<CertificateDer<'static>>> {
     let certificates = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
-    certificates.map_err(|error| io::Error::other(format!("cannot read `{}`: {error}", file.display())))
+    certificates.map_err(|error| io::Error::other(format!("cannot read `{}` for `{option}`: {error}", file.display())))
 }
 
-/// Encrypts without asking who the server is, as `sslmode=require` does everywhere.
+/// Checks as much as `sslmode` asks for. The handshake's signature is always checked, which channel binding relies on.
 #[derive(Debug)]
-struct AnyCertificate(Arc<CryptoProvider>);
+struct Verifier {
+    verify: Verify,
+    trusted: Vec<CertificateDer<'static>>,
+    roots: RootCertStore,
+    algorithms: WebPkiSupportedAlgorithms,
+}
 
-impl ServerCertVerifier for AnyCertificate {
+impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
-        _certificate: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        server_name: &ServerName<'_>,
         _ocsp_response: &[u8],
-        _now: UnixTime,
+        now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
+        let parsed = || ParsedCertificate::try_from(certificate);
+        match self.verify {
+            Verify::Nothing => {}
+            // `openssl req -x509` marks a self-signed certificate as an authority, which rustls refuses for a server.
+            _ if self.trusted.iter().any(|trusted| trusted == certificate) => check_validity(certificate, now)?,
+            _ => verify_server_cert_signed_by_trust_anchor(
+                &parsed()?,
+                &self.roots,
+                intermediates,
+                now,
+                self.algorithms.all,
+            )?,
+        }
+        if self.verify == Verify::HostName {
+            verify_server_name(&parsed()?, server_name)?;
+        }
         Ok(ServerCertVerified::assertion())
     }
 
@@ -86,7 +136,16 @@ impl ServerCertVerifier for AnyCertificate {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls12_signature(message, certificate, signature, &self.0.signature_verification_algorithms)
+        if self.verify == Verify::HostName {
+            return crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms);
+        }
+        let certificate = parse(certificate)?;
+        let key = certificate.tbs_certificate().subject_public_key_info().subject_public_key.raw_bytes();
+        let of_scheme = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signature.scheme);
+        let mut algorithms = of_scheme.flat_map(|(_, algorithms)| *algorithms);
+        let is_valid =
+            algorithms.any(|algorithm| algorithm.verify_signature(key, message, signature.signature()).is_ok());
+        is_valid.then(HandshakeSignatureValid::assertion).ok_or(CertificateError::BadSignature.into())
     }
 
     fn verify_tls13_signature(
@@ -95,10 +154,30 @@ impl ServerCertVerifier for AnyCertificate {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls13_signature(message, certificate, signature, &self.0.signature_verification_algorithms)
+        if self.verify == Verify::HostName {
+            return crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms);
+        }
+        let key = parse(certificate)?.tbs_certificate().subject_public_key_info().to_der();
+        let key = SubjectPublicKeyInfoDer::from(key.map_err(|_| CertificateError::BadEncoding)?);
+        crypto::verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
+        self.algorithms.supported_schemes()
+    }
+}
+
+/// Unlike rustls, this accepts X.509 version 1, which `openssl x509 -req` writes by default.
+fn parse(certificate: &CertificateDer<'_>) -> Result<Certificate, CertificateError> {
+    Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)
+}
+
+fn check_validity(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
+    let certificate = parse(certificate)?;
+    let validity = certificate.tbs_certificate().validity();
+    match now.as_secs() {
+        now if now < validity.not_before.to_unix_duration().as_secs() => Err(CertificateError::NotValidYet),
+        now if now > validity.not_after.to_unix_duration().as_secs() => Err(CertificateError::Expired),
+        _ => Ok(()),
     }
 }

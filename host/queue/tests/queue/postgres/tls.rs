@@ -35,8 +35,10 @@ async fn the_certificate_of_the_server_is_checked_where_the_url_asks_for_it() {
     let trusted = open("localhost", &format!("verify-full&sslrootcert={own_file}")).unwrap();
     trusted.enqueue(vec![job("work")]).await.unwrap();
     open("127.0.0.1", "require").unwrap();
+    open("127.0.0.1", &format!("verify-ca&sslrootcert={own_file}")).unwrap();
     for (host, mode) in [
         ("localhost", "verify-full".to_owned()),
+        ("localhost", format!("verify-ca&sslrootcert={other_file}")),
         ("localhost", format!("verify-full&sslrootcert={other_file}")),
         ("127.0.0.1", format!("verify-full&sslrootcert={own_file}")),
     ] {

@@ -1,0 +1,68 @@
+//! Looks up a password in `~/.pgpass`. The rules are from "The Password File" in the PostgreSQL manual.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+/// A host, port, database and user.
+pub(super) type Login<'a> = [&'a str; 4];
+
+/// Returns the password for the first of `logins` that has one. Like libpq, ignores a file that others can access.
+pub(super) fn find(file: &Path, logins: &[Login<'_>]) -> Option<String> {
+    let metadata = fs::metadata(file).ok().filter(fs::Metadata::is_file)?;
+    if metadata.permissions().mode() & 0o077 != 0 {
+        tracing::warn!(
+            "the password file `{}` is ignored, because others can access it: run `chmod 600` on it",
+            file.display()
+        );
+        return None;
+    }
+    let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
+    logins.iter().find_map(|login| text.lines().find_map(|line| password(line, login)))
+}
+
+fn password(mut line: &str, login: &Login<'_>) -> Option<String> {
+    if line.starts_with('#') {
+        return None;
+    }
+    for wanted in login {
+        let (value, rest) = field(line);
+        if value != *wanted && !line.starts_with("*:") {
+            return None;
+        }
+        line = rest?;
+    }
+    Some(field(line).0)
+}
+
+/// Returns the first field without its escapes, and what follows its colon.
+fn field(line: &str) -> (String, Option<&str>) {
+    let (mut value, mut rest) = (String::new(), line.chars());
+    while let Some(character) = rest.next() {
+        match character {
+            ':' => return (value, Some(rest.as_str())),
+            '\\' => value.push(rest.next().unwrap_or(character)),
+            _ => value.push(character),
+        }
+    }
+    (value, None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_matches_by_value_or_wildcard() {
+        for (line, expected) in [
+            (r"\:\:1:5432:app:ana:se\:cr\\et", Some(r"se:cr\et")),
+            ("*:*:*:ana:secret:ignored", Some("secret")),
+            ("*:5433:*:*:secret", None),
+            (r"\*:*:*:*:secret", None),
+            ("*:*:*:ana", None),
+            ("#*:*:*:*:secret", None),
+        ] {
+            assert_eq!(password(line, &["::1", "5432", "app", "ana"]).as_deref(), expected, "{line}");
+        }
+    }
+}

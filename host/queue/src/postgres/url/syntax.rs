@@ -1,0 +1,63 @@
+//! Splits a connection URL into options, as libpq does.
+//!
+//! The `url` crate refuses libpq's `host:port,host:port`, and reads `+` as a space.
+
+use std::collections::BTreeMap;
+
+use percent_encoding::percent_decode_str;
+
+use super::error::PostgresUrlError;
+
+pub(super) struct Parts {
+    /// The URL without its password and options.
+    pub(super) shown: String,
+    /// Decoded and by libpq's names, including `host`, `port`, `user`, `password` and `dbname`.
+    pub(super) options: BTreeMap<String, String>,
+}
+
+impl Parts {
+    pub(super) fn of(url: &str) -> Result<Self, PostgresUrlError> {
+        let Some((scheme @ ("postgres" | "postgresql"), rest)) = url.split_once("://") else {
+            return Err(PostgresUrlError::Scheme);
+        };
+        let (login, at, rest) = rest.split_once('@').map_or(("", "", rest), |(login, rest)| (login, "@", rest));
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let query = query.split('&').filter(|option| !option.is_empty());
+        let query = query.map(|option| option.split_once('=').unwrap_or((option, "")));
+        let has_password = |text: &str| decode(text).to_ascii_lowercase().contains("password=");
+        // In each of these cases, part of a password could be taken for a name, and the server's errors repeat names.
+        if user.contains(['/', '?', '='])
+            || password.split_once('?').is_some_and(|(_, query)| query.contains('='))
+            || (password.is_empty() && user.to_ascii_uppercase().contains("%3A"))
+            || location.contains(['@', '='])
+            || decode(location).split_once('@').is_some_and(|(before, _)| at.is_empty() && before.contains(':'))
+            || has_password(location)
+            || query.clone().any(|(_, value)| has_password(value))
+        {
+            return Err(PostgresUrlError::Syntax("the URL is ambiguous".to_owned()));
+        }
+        let (servers, database) = location.split_once('/').unwrap_or((location, ""));
+        let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.split(',').map(host_and_port).unzip();
+        let (hosts, ports) = (hosts.join(","), ports.join(","));
+        let given = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
+        let given = given.into_iter().filter(|(name, value)| match *name {
+            "port" => !value.trim_matches(',').is_empty(),
+            _ => !value.is_empty(),
+        });
+        let options = given.chain(query).map(|(name, value)| (decode(name), decode(value))).collect();
+        Ok(Self { shown: format!("{scheme}://{user}{at}{location}"), options })
+    }
+}
+
+/// Splits `host:port` or `[address]:port`. Either part may be empty.
+fn host_and_port(server: &str) -> (&str, &str) {
+    match server.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((address, port)) => (address, port.strip_prefix(':').unwrap_or(port)),
+        None => server.split_once(':').unwrap_or((server, "")),
+    }
+}
+
+fn decode(text: &str) -> String {
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
+}
