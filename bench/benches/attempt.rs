@@ -10,7 +10,8 @@ use criterion::{Criterion, criterion_group, criterion_main};
 use jobq::plugins::{Cache, Compiler, load_file};
 use jobq::queue::Tries;
 use jobq::sandbox::{
-    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Sandbox, SandboxOptions, Services,
+    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Owner, Sandbox, SandboxOptions,
+    Services,
 };
 use jobq::worker::{JobTypeOptions, decide};
 
@@ -75,7 +76,7 @@ struct DenyFollowUps;
 
 #[async_trait]
 impl FollowUps for DenyFollowUps {
-    async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
+    async fn enqueue(&self, job: FollowUp, _: Owner) -> Result<String, FollowUpError> {
         Err(FollowUpError::Denied(format!("no queue for `{}`", job.job_type)))
     }
 }

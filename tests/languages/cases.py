@@ -131,10 +131,13 @@ class Cases:
 
     def steps_outlive_attempts(self):
         """A step, a sleep, and a failure in the first attempt: the last one gets the value that the first has stored."""
-        job = self.daemon.ended(self.daemon.enqueue(self.hostile, {"do": "steps"}))
+        job = self.daemon.ended(self.daemon.enqueue(self.hostile, {"do": "steps", "type": self.good}))
         outcomes = [attempt["outcome"] for attempt in job["attempts_log"]]
         expect(outcomes == ["snoozed", "failed", "completed"], job)
         expect(json.loads(job["result"]) == {"at": 1, "key": f"{job['id']}:at"}, job)
+        listed = self.daemon.command("list", "--type", self.good, "-o", "ndjson").splitlines()
+        payloads = [json.loads(self.daemon.show(json.loads(line)["id"])["payload"]) for line in listed]
+        expect(payloads.count({"n": 1234}) == 1, f"the job that a step enqueued must exist once: {payloads}")
 
     def panic(self):
         job, outcome, output = self.misbehave("panic")

@@ -108,7 +108,7 @@ class HostContext(jobq.Context):
         unique_key = None if job.unique_key is None else unicode(job.unique_key)
         new = queue.NewJob(unicode(job.job_type), payload, job.priority, delay_ms, job.max_attempts, unique_key)
         try:
-            return queue.enqueue_with(new, to_json(job.options, "the options of a follow-up job"))
+            return queue.enqueue_in(self._current_step, new, to_json(job.options, "the options of a follow-up job"))
         except Err as error:
             raise jobq.Refused(error.value.value) from None
 

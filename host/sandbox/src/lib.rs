@@ -41,5 +41,5 @@ pub use self::load::instrument::instrument;
 pub use self::load::metadata::{Form, Metadata, Tool};
 pub use self::load::plugin::{Interface, Plugin};
 pub use self::services::Services;
-pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps};
+pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
 pub use self::services::steps::{MemorySteps, StartedStep, StepError, StepGate, StepLimits, Steps};

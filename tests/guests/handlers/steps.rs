@@ -6,6 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use guests::http::{self, Request};
+use guests::queue::{self, NewJob};
 use guests::steps::{self, StepError};
 use guests::{Job, JobError};
 
@@ -15,22 +16,62 @@ guests::handler!(operate);
 #[serde(tag = "op", rename_all = "lowercase")]
 enum Operation {
     /// Begins a step: `new`, `interrupted N` or the stored value.
-    Begin { name: Text },
+    Begin {
+        name: Text,
+    },
     /// Stores a value.
-    Finish { name: Text, value: Text },
+    Finish {
+        name: Text,
+        value: Text,
+    },
     /// Deletes a step.
-    Forget { name: Text },
+    Forget {
+        name: Text,
+    },
     /// Begins `count` steps, until one is refused.
-    Many { count: u32 },
+    Many {
+        count: u32,
+    },
     /// A whole step: if no value is stored, it adds a line to a file or sends it to a URL, sleeps and stores its name.
-    Run { name: String, to: String, ms: u64 },
-    Sleep { ms: u64 },
+    Run {
+        name: String,
+        to: String,
+        ms: u64,
+    },
+    Sleep {
+        ms: u64,
+    },
     /// Fails the attempt if it has this number.
-    Fail { attempt: u32 },
+    Fail {
+        attempt: u32,
+    },
     /// The same, by a trap.
-    Trap { attempt: u32 },
+    Trap {
+        attempt: u32,
+    },
     /// Snoozes the job if this step is not stored, and stores it.
-    Snooze { name: String },
+    Snooze {
+        name: String,
+    },
+    /// A whole step: if no value is stored, it performs the operations and stores the last result.
+    Step {
+        name: String,
+        ops: Vec<Operation>,
+    },
+    /// Enqueues a job and gives its id. `after` names the job that the previous operation gave.
+    Enqueue {
+        r#type: String,
+        payload: serde_json::Value,
+        key: Option<String>,
+        owner: Option<Owner>,
+        after: Option<bool>,
+    },
+}
+
+/// What `enqueue-in` is told: `{"step": "name"}` or `{"step": null}`. Without it, `enqueue-with` is called.
+#[derive(serde::Deserialize)]
+struct Owner {
+    step: Option<String>,
 }
 
 /// A text, or so many bytes.
@@ -53,13 +94,18 @@ impl Text {
 fn operate(job: Job) -> Result<String, JobError> {
     let operations: Vec<Operation> = guests::payload(&job)?;
     let mut results = Vec::new();
-    for operation in &operations {
-        results.push(perform(&job, operation)?);
-    }
+    perform_all(&job, &operations, &mut results)?;
     guests::result(&results)
 }
 
-fn perform(job: &Job, operation: &Operation) -> Result<String, JobError> {
+fn perform_all(job: &Job, operations: &[Operation], results: &mut Vec<String>) -> Result<(), JobError> {
+    for operation in operations {
+        results.push(perform(job, operation, results.last().map_or("", String::as_str))?);
+    }
+    Ok(())
+}
+
+fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, JobError> {
     let ok = |done: Result<(), StepError>| done.map_or_else(text, |()| "ok".to_owned());
     Ok(match operation {
         Operation::Begin { name } => begin(&name.get()),
@@ -83,7 +129,30 @@ fn perform(job: &Job, operation: &Operation) -> Result<String, JobError> {
             }
             _ => "awake".to_owned(),
         },
+        Operation::Step { name, ops } => step(job, name, ops, previous)?,
+        Operation::Enqueue { r#type, payload, key, owner, after } => {
+            let (job_type, payload, unique_key) = (r#type.clone(), payload.to_string(), key.clone());
+            let new = NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key };
+            let options =
+                if *after == Some(true) { format!(r#"{{"after": ["{previous}"]}}"#) } else { "{}".to_owned() };
+            let enqueued = match owner {
+                Some(Owner { step }) => queue::enqueue_in(step.as_deref(), &new, &options),
+                None => queue::enqueue_with(&new, &options),
+            };
+            enqueued.unwrap_or_else(|error| format!("{error:?}"))
+        }
     })
+}
+
+fn step(job: &Job, name: &str, operations: &[Operation], previous: &str) -> Result<String, JobError> {
+    if let Some(value) = steps::begin(name).map_err(retry)?.value {
+        return Ok(String::from_utf8_lossy(&value).into_owned());
+    }
+    let mut results = vec![previous.to_owned()];
+    perform_all(job, operations, &mut results)?;
+    let value = results.pop().unwrap_or_default();
+    steps::finish(name, value.as_bytes()).map_err(retry)?;
+    Ok(value)
 }
 
 fn begin(name: &str) -> String {

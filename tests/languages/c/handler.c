@@ -28,12 +28,15 @@ static struct jobq_answer fetch(const char *url) {
                      jobq_http_header(&response, "content-type"));
 }
 
-static struct jobq_answer steps(const struct jobq_job *job) {
+static struct jobq_answer steps(const struct jobq_job *job, const char *job_type) {
     struct jobq_answer failure;
     struct jobq_step at;
     if (!jobq_step_begin("at", &at, &failure))
         return failure;
     if (!at.value) {
+        char *error;
+        if (!jobq_enqueue(&(struct jobq_new_job){.job_type = job_type, .payload = "{\"n\":1234}"}, &error))
+            return jobq_fatal("%s", error);
         at.value = jobq_print("%u", job->attempt);
         if (!jobq_step_finish("at", at.value, &failure))
             return failure;
@@ -71,6 +74,6 @@ struct jobq_answer handle(const struct jobq_job *job) {
     if (strcmp(what, "fetch") == 0)
         return fetch(url);
     if (strcmp(what, "steps") == 0)
-        return steps(job);
+        return steps(job, type);
     return jobq_fatal("no such deed");
 }

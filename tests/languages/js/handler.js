@@ -22,6 +22,7 @@ export function handle(payload, ctx) {
       return { status: response.status, body: response.json(), type: response.headers.get('content-type') }
     }
     case 'steps': {
+      ctx.step('mail', () => ctx.enqueue({ jobType: payload.type, payload: { n: 1234 } }))
       const at = ctx.step('at', () => ctx.attempt)
       ctx.sleep('nap', '100ms')
       if (ctx.attempt === 1) throw retryAfter('once more', '0s')

@@ -52,6 +52,7 @@ def handle(payload: Payload, ctx: Context) -> dict:
             response = ctx.http.post(payload.url, json={"from": os.environ["SENDER"]}).raise_for_status()
             return {"status": response.status_code, "body": response.json(), "type": response.headers["content-type"]}
         case "steps":
+            ctx.step("mail", lambda: ctx.enqueue(FollowUp(payload.type, {"n": 1234})))
             at = ctx.step("at", lambda: ctx.attempt)
             ctx.sleep("nap", 0.1)
             if ctx.attempt == 1:

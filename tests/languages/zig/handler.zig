@@ -55,7 +55,7 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
             } });
         },
         .steps => {
-            const at = try ctx.step(u32, "at", attemptOf, .{ctx});
+            const at = try ctx.step(u32, "at", attemptOf, .{ ctx, payload.type });
             try ctx.sleep("nap", 100);
             if (ctx.attempt == 1) return .retryAfter(0, "once more", .{});
             return .done(.{ .stepped = .{ .at = at, .key = ctx.stepKey("at") } });
@@ -63,6 +63,7 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
     }
 }
 
-fn attemptOf(ctx: jobq.Context) !u32 {
+fn attemptOf(ctx: jobq.Context, job_type: []const u8) !u32 {
+    _ = ctx.enqueue(.{ .job_type = job_type, .payload = jobq.json(.{ .n = 1234 }), .priority = 0, .max_attempts = 2 });
     return ctx.attempt;
 }

@@ -45,6 +45,9 @@ extern void __wasm_import_jobq_handler_queue_enqueue(uint8_t *, size_t, uint8_t 
 __attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue-with")))
 extern void __wasm_import_jobq_handler_queue_enqueue_with(uint8_t *, size_t, uint8_t *, size_t, int32_t, int32_t, int32_t, int64_t, int32_t, int32_t, int32_t, uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue-in")))
+extern void __wasm_import_jobq_handler_queue_enqueue_in(uint8_t *, uint8_t *);
+
 // Imported Functions from `jobq:handler/http@0.1.1`
 
 __attribute__((__import_module__("jobq:handler/http@0.1.1"), __import_name__("send")))
@@ -571,6 +574,94 @@ bool jobq_handler_queue_enqueue_with(jobq_handler_queue_new_job_t *job, job_hand
         }
         case 1: {
           variant.val.denied = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_queue_enqueue_in(job_handler_string_t *maybe_step, jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(48+10*sizeof(void*))];
+  job_handler_option_string_t step;
+  step.is_some = maybe_step != NULL;if (maybe_step) {
+    step.val = *maybe_step;
+  }
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  if ((step).is_some) {
+    const job_handler_string_t *payload0 = &(step).val;
+    *((int8_t*)(ptr + 0)) = 1;
+    *((size_t*)(ptr + (2*sizeof(void*)))) = (*payload0).len;
+    *((uint8_t **)(ptr + sizeof(void*))) = (uint8_t *) (*payload0).ptr;
+  } else {
+    *((int8_t*)(ptr + 0)) = 0;
+  }
+  *((size_t*)(ptr + (8+3*sizeof(void*)))) = ((*job).job_type).len;
+  *((uint8_t **)(ptr + (8+2*sizeof(void*)))) = (uint8_t *) ((*job).job_type).ptr;
+  *((size_t*)(ptr + (8+5*sizeof(void*)))) = ((*job).payload).len;
+  *((uint8_t **)(ptr + (8+4*sizeof(void*)))) = (uint8_t *) ((*job).payload).ptr;
+  if (((*job).priority).is_some) {
+    const int32_t *payload2 = &((*job).priority).val;
+    *((int8_t*)(ptr + (8+6*sizeof(void*)))) = 1;
+    *((int32_t*)(ptr + (12+6*sizeof(void*)))) = *payload2;
+  } else {
+    *((int8_t*)(ptr + (8+6*sizeof(void*)))) = 0;
+  }
+  if (((*job).delay_ms).is_some) {
+    const uint64_t *payload4 = &((*job).delay_ms).val;
+    *((int8_t*)(ptr + (16+6*sizeof(void*)))) = 1;
+    *((int64_t*)(ptr + (24+6*sizeof(void*)))) = (int64_t) (*payload4);
+  } else {
+    *((int8_t*)(ptr + (16+6*sizeof(void*)))) = 0;
+  }
+  if (((*job).max_attempts).is_some) {
+    const uint32_t *payload6 = &((*job).max_attempts).val;
+    *((int8_t*)(ptr + (32+6*sizeof(void*)))) = 1;
+    *((int32_t*)(ptr + (36+6*sizeof(void*)))) = (int32_t) (*payload6);
+  } else {
+    *((int8_t*)(ptr + (32+6*sizeof(void*)))) = 0;
+  }
+  if (((*job).unique_key).is_some) {
+    const job_handler_string_t *payload8 = &((*job).unique_key).val;
+    *((int8_t*)(ptr + (40+6*sizeof(void*)))) = 1;
+    *((size_t*)(ptr + (40+8*sizeof(void*)))) = (*payload8).len;
+    *((uint8_t **)(ptr + (40+7*sizeof(void*)))) = (uint8_t *) (*payload8).ptr;
+  } else {
+    *((int8_t*)(ptr + (40+6*sizeof(void*)))) = 0;
+  }
+  *((size_t*)(ptr + (48+9*sizeof(void*)))) = (*options).len;
+  *((uint8_t **)(ptr + (48+8*sizeof(void*)))) = (uint8_t *) (*options).ptr;
+  uint8_t *ptr9 = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_queue_enqueue_in(ptr, ptr9);
+  jobq_handler_queue_result_string_enqueue_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr9 + 0))) {
+    case 0: {
+      result.is_err = false;
+      result.val.ok = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr9 + sizeof(void*)))), (*((size_t*) (ptr9 + (2*sizeof(void*))))) };
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_queue_enqueue_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr9 + sizeof(void*)));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr9 + (2*sizeof(void*))))), (*((size_t*) (ptr9 + (3*sizeof(void*))))) };
+          break;
+        }
+        case 1: {
+          variant.val.denied = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr9 + (2*sizeof(void*))))), (*((size_t*) (ptr9 + (3*sizeof(void*))))) };
           break;
         }
       }

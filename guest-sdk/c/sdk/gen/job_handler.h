@@ -47,7 +47,7 @@ typedef struct jobq_handler_queue_new_job_t {
   job_handler_string_t   payload;
   // Defaults to the priority of the job type.
   job_handler_option_s32_t   priority;
-  // Milliseconds from the completion of this attempt. Defaults to 0.
+  // Milliseconds from when the job is committed. Defaults to 0.
   job_handler_option_u64_t   delay_ms;
   job_handler_option_u32_t   max_attempts;
   // At most one unfinished job of its type may have this key.
@@ -170,7 +170,8 @@ typedef struct jobq_handler_steps_step_error_t {
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_DUPLICATE 2
 // The attempt no longer owns its job; nothing was stored.
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_LEASE_LOST 3
-// The name is empty or too long, the step was not begun, or the value contains a secret.
+// The name is empty or too long, the step was not begun, the value contains a secret, or a job of the step
+// can't be committed.
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_INVALID 4
 
 typedef struct jobq_handler_steps_started_t {
@@ -273,12 +274,16 @@ extern uint64_t jobq_handler_context_memory_limit(void);
 extern bool jobq_handler_context_fuel_limit(uint64_t *ret);
 
 // Imported Functions from `jobq:handler/queue@0.1.1`
-// Enqueues a job in the transaction that completes this attempt. If the attempt doesn't complete, nothing is enqueued.
-// Returns the id of the job.
+// Enqueues a job and returns its id. The job is committed by the first to finish of the steps that are open now,
+// normally the innermost one. If none does, it is committed when the attempt completes, or not at all.
 extern bool jobq_handler_queue_enqueue(jobq_handler_queue_new_job_t *job, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
 // Like `enqueue`, with options that `new-job` has no field for: a JSON object such as `{"timeout": "10m"}`. Names and
 // values are those of a line of `jobq enqueue --bulk`. An option that the host doesn't know is `invalid`. Since 0.1.1.
 extern bool jobq_handler_queue_enqueue_with(jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
+// Like `enqueue-with`, but names the step that owns the job, because steps can overlap or fail. The job exists if
+// and only if that step finishes; without a step, if and only if the attempt completes. It is `invalid` to name a
+// step that isn't open. Since 0.1.1.
+extern bool jobq_handler_queue_enqueue_in(job_handler_string_t *maybe_step, jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
 
 // Imported Functions from `jobq:handler/http@0.1.1`
 // Sends a request and waits for the whole response. Any status is a response, not an error.
@@ -287,9 +292,10 @@ extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_ha
 // Imported Functions from `jobq:handler/steps@0.1.1`
 // Begins a step. Names are unique within an attempt and have 1 to 128 bytes.
 extern bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_steps_started_t *ret, jobq_handler_steps_step_error_t *err);
-// Stores the value of a step that was begun. It is durable when this returns.
+// Stores the value of a step that was begun, and commits the jobs that were enqueued in it. Both are durable when
+// this returns.
 extern bool jobq_handler_steps_finish(job_handler_string_t *name, job_handler_list_u8_t *value, jobq_handler_steps_step_error_t *err);
-// Deletes a step, so that it can begin again, in this attempt or a later one.
+// Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed stay.
 extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`

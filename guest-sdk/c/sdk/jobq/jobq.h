@@ -64,7 +64,8 @@ struct jobq_new_job {
     const char *options;
 };
 
-// Enqueues a job when this attempt completes; if it doesn't, nothing is enqueued. Returns the id and sets *error to NULL,
+// Enqueues a job when a step that is open now finishes, or else when this attempt completes.
+// Returns the id and sets *error to NULL,
 // or returns NULL and sets *error to the reason. The caller frees either string.
 char *jobq_enqueue(const struct jobq_new_job *job, char **error);
 

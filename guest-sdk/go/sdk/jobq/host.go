@@ -26,7 +26,7 @@ type Host interface {
 	// FuelLimit is the fuel limit of this attempt, or false if fuel isn't limited.
 	FuelLimit() (uint64, bool)
 
-	// Enqueue enqueues a job when this attempt completes; if it doesn't, nothing is enqueued. It returns the id.
+	// Enqueue enqueues a job when a step that is open now finishes, or else when this attempt completes. It returns the id.
 	Enqueue(FollowUp) (string, error)
 
 	// RoundTrip sends a request. Handlers call Context.Send or use jobqhttp.

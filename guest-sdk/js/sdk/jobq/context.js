@@ -20,15 +20,16 @@ export function logger(write) {
  * `startContext` gives it its job.
  */
 export function createContext(host, log = logger(host.write)) {
+  const { currentStep, ...steps } = stepFunctions(host)
   const context = {
     log,
     remainingMs: () => host.remainingMs(),
     isCancelled: () => host.isCancelled(),
     progress: (percent, message) => host.progress(percentage(percent), format([message])),
-    enqueue: (followUp) => enqueue(host, followUp),
+    enqueue: (followUp) => enqueue(host, currentStep(), followUp),
     http: httpClient(host.send),
     ...fileFunctions(host.getDirectories),
-    ...stepFunctions(host),
+    ...steps,
     stepKey: (name) => `${context.jobId}:${name}`,
   }
   for (const [name, read] of Object.entries({
@@ -57,12 +58,12 @@ export function startContext(context, { id, jobType, attempt, maxAttempts }) {
 // A value of another type than the contract's would end the attempt with a panic of QuickJS.
 const percentage = (value) => Math.round(Math.min(Math.max(Number(value) || 0, 0), 100))
 
-function enqueue(host, job) {
+function enqueue(host, step, job) {
   if (typeof job.jobType !== 'string') throw new TypeError('`jobType` of a follow-up job is not a string')
   const payload = JSON.stringify(job.payload)
   if (payload === undefined) throw new TypeError('`payload` of a follow-up job cannot be written as JSON')
   try {
-    return host.enqueueWith({
+    return host.enqueueIn(step, {
       jobType: job.jobType,
       payload: payload.toWellFormed(),
       priority: integer(job, 'priority'),

@@ -51,7 +51,7 @@ export interface Context {
   /** Reports the progress: a percentage from 0 to 100 and a short message. */
   progress(percent: number, message: string): void
   /**
-   * Enqueues a job when this attempt completes; if it doesn't, nothing is enqueued.
+   * Enqueues a job when the current step finishes or, outside steps, when this attempt completes.
    * Returns the id. Throws an error with `tag: 'denied' | 'invalid'` if the job isn't accepted.
    */
   enqueue(job: FollowUp): string

@@ -22,8 +22,21 @@ export class StepError extends Error {
 export function stepFunctions(host) {
   const begin = (name) => call(name, () => host.begin(name))
 
+  // The step whose work is running, which owns the jobs that are enqueued.
+  let current = null
+
+  function within(name, act) {
+    const outer = current
+    current = name
+    try {
+      return act()
+    } finally {
+      current = outer
+    }
+  }
+
   function finish(name, act) {
-    const value = act()
+    const value = within(name, act)
     if (typeof value?.then === 'function') throw new StepError('invalid', `step \`${name}\` returned a promise, but handlers must be synchronous`)
     // `undefined` has no JSON. What the first attempt sees is what later ones see.
     const stored = JSON.stringify(value) ?? 'null'
@@ -50,6 +63,7 @@ export function stepFunctions(host) {
   }
 
   return {
+    currentStep: () => current,
     step,
     stepOnce,
     stepN: (name, index, act) => step(`${name}:${index}`, act),

@@ -28,7 +28,7 @@ export function fake(options = {}) {
     timeoutMs: () => options.timeoutMs ?? 30_000,
     memoryLimit: () => options.memoryLimit ?? 128 * 1024 * 1024,
     fuelLimit: () => options.fuelLimit ?? null,
-    enqueueWith: ({ payload, ...job }, json) => {
+    enqueueIn: (_step, { payload, ...job }, json) => {
       const options = json === '{}' ? null : JSON.parse(json)
       const given = Object.fromEntries(Object.entries({ ...job, options }).filter(([, value]) => value !== null))
       return `follow-up ${followUps.push({ ...given, payload: JSON.parse(payload) })}`

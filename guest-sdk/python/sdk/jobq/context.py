@@ -83,6 +83,8 @@ class Context(ABC):
         # The first is 1.
         self.attempt = attempt
         self.max_attempts = max_attempts
+        # The step whose work is running, which owns the jobs that are enqueued.
+        self._current_step: str | None = None
 
     @property
     @abstractmethod
@@ -128,7 +130,7 @@ class Context(ABC):
 
     @abstractmethod
     def enqueue(self, job: FollowUp) -> str:
-        """Enqueues a job when this attempt completes; if it doesn't, nothing is enqueued.
+        """Enqueues a job when the current step finishes or, outside steps, when this attempt completes.
 
         Returns the id. Raises Refused if the job isn't accepted.
         """
@@ -178,7 +180,7 @@ class Context(ABC):
 
         The time is text such as `"1d"` or `"1h 30m"`, seconds, or a timedelta. It counts from the first attempt that gets here,
         whose step stores the instant. The attempt ends and isn't counted, and the next one starts from the top: put what comes
-        before in steps, and enqueue follow-up jobs after it.
+        before in steps, including any follow-up jobs.
         """
         until: int = self.step(name, lambda: self._now_ms() + duration.milliseconds(duration.seconds(time)))
         if (left := until - self._now_ms()) > 0:
@@ -190,7 +192,11 @@ class Context(ABC):
         if stored is None:
             if once and started.interrupted > 0:
                 raise steps.Interrupted(name)
-            value = work()
+            outer, self._current_step = self._current_step, name
+            try:
+                value = work()
+            finally:
+                self._current_step = outer
             try:
                 stored = to_json(value, f"the value of step `{name}`").encode()
             except TypeError as error:

@@ -1,5 +1,6 @@
 //! The running attempt: its job, its limits, and the functions of the host.
 
+use std::cell::RefCell;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::dir::Dir;
@@ -14,11 +15,13 @@ use crate::step;
 pub struct Context {
     job: Job,
     host: Host,
+    /// The step whose work is running, which owns the jobs that are enqueued.
+    step: RefCell<Option<String>>,
 }
 
 impl Context {
     pub(crate) fn new(job: Job, host: Host) -> Context {
-        Context { job, host }
+        Context { job, host, step: RefCell::default() }
     }
 
     pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
@@ -136,7 +139,8 @@ impl Context {
         Dir::open(guest, self.host.directory(guest), &self.job)
     }
 
-    /// Starts building a follow-up job. It is enqueued when this attempt completes; if it doesn't, nothing is enqueued.
+    /// Starts building a follow-up job. Inside a [step](Self::step), it is enqueued when that step finishes. Otherwise it
+    /// is enqueued when this attempt completes. If neither happens, nothing is enqueued.
     ///
     /// jobq.toml must allow it: `enqueue = ["send_email"]` under the handler's own type.
     ///
@@ -158,7 +162,7 @@ impl Context {
     /// assert_eq!(fake.follow_ups()[0].key.as_deref(), Some("welcome ana@example.com"));
     /// ```
     pub fn enqueue(&self, job_type: &str) -> Enqueue<'_> {
-        Enqueue::new(&self.host, job_type)
+        Enqueue::new(&self.host, &self.step, job_type)
     }
 
     /// Runs a part of the job once: returns what the step of this name stored in an earlier attempt, or runs `work` and stores
@@ -205,7 +209,7 @@ impl Context {
     /// # Errors
     /// The error of `work`. Fatal if the host refuses the name or the value, or if the stored value isn't a `T`.
     pub fn step<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, name, step::Repeat::Allowed, work)
+        step::run(&self.host, &self.step, name, step::Repeat::Allowed, work)
     }
 
     /// Like [`step`](Context::step), for effects that must not be repeated: if an earlier attempt began this step and didn't
@@ -229,7 +233,7 @@ impl Context {
     /// # Errors
     /// Those of [`step`](Context::step). Fatal if the step was interrupted.
     pub fn step_once<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, name, step::Repeat::Refused, work)
+        step::run(&self.host, &self.step, name, step::Repeat::Refused, work)
     }
 
     /// A step of a loop: `ctx.step_n("page", number, || …)` is the step `page:7`.

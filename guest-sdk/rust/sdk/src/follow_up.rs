@@ -1,5 +1,6 @@
-//! Follow-up jobs, enqueued when this attempt completes.
+//! Follow-up jobs, enqueued when their step finishes or this attempt completes.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::json::ToJson;
 
-/// A follow-up job. It is enqueued when this attempt completes.
+/// A follow-up job. It is enqueued when its step finishes or, outside steps, when this attempt completes.
 ///
 /// Fields that are `None` take the defaults of the job's type.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub struct FollowUp {
     pub payload: String,
     /// Jobs with a higher priority are claimed first.
     pub priority: Option<i32>,
-    /// Delay from the completion of this attempt.
+    /// Delay from when it is enqueued.
     pub delay: Option<Duration>,
     /// The number of attempts after which it is dead.
     pub max_attempts: Option<u32>,
@@ -33,6 +34,7 @@ pub struct FollowUp {
 #[must_use = "call `send` to enqueue the follow-up job"]
 pub struct Enqueue<'a> {
     host: &'a Host,
+    step: &'a RefCell<Option<String>>,
     job: FollowUp,
     tags: BTreeMap<String, String>,
     after: Vec<String>,
@@ -42,12 +44,12 @@ pub struct Enqueue<'a> {
 }
 
 impl<'a> Enqueue<'a> {
-    pub(crate) fn new(host: &'a Host, job_type: &str) -> Enqueue<'a> {
+    pub(crate) fn new(host: &'a Host, step: &'a RefCell<Option<String>>, job_type: &str) -> Enqueue<'a> {
         let (job_type, payload) = (job_type.into(), "{}".into());
         let options = BTreeMap::new();
         let job = FollowUp { job_type, payload, priority: None, delay: None, max_attempts: None, key: None, options };
         let (tags, after, after_settled) = Default::default();
-        Enqueue { host, job, tags, after, after_settled, json_error: None }
+        Enqueue { host, step, job, tags, after, after_settled, json_error: None }
     }
 
     /// Sets the payload. Defaults to `{}`.
@@ -75,7 +77,7 @@ impl<'a> Enqueue<'a> {
         self
     }
 
-    /// Sets how long after the completion of this attempt it may start.
+    /// Sets how long after it is enqueued it may start.
     pub fn delay(mut self, delay: Duration) -> Self {
         self.job.delay = Some(delay);
         self
@@ -198,7 +200,7 @@ impl<'a> Enqueue<'a> {
         }
         match self.json_error {
             Some(why) => Err(EnqueueError::Invalid(why)),
-            None => self.host.enqueue(self.job),
+            None => self.host.enqueue(self.step.borrow().as_deref(), self.job),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Steps: parts of a job whose results outlive the attempt.
 
+use std::cell::RefCell;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::error::{Error, Result, snooze};
@@ -34,6 +35,7 @@ pub(crate) enum Repeat {
 /// Returns the value of a finished step; runs and stores any other.
 pub(crate) fn run<T: FromJson + ToJson>(
     host: &Host,
+    current: &RefCell<Option<String>>,
     name: &str,
     repeat: Repeat,
     work: impl FnOnce() -> Result<T>,
@@ -43,7 +45,10 @@ pub(crate) fn run<T: FromJson + ToJson>(
         Some(stored) => stored,
         None if started.interrupted > 0 && repeat == Repeat::Refused => return Err(interrupted(name)),
         None => {
-            let json = work()?.to_json().map_err(|error| {
+            let outer = current.replace(Some(name.to_owned()));
+            let value = work();
+            current.replace(outer);
+            let json = value?.to_json().map_err(|error| {
                 Error::Fatal(format!("failed to serialize the value of step `{name}` as JSON: {error}"))
             })?;
             // An empty result is the JSON text `null`.
@@ -62,7 +67,8 @@ pub(crate) fn forget(host: &Host, name: &str) -> Result<()> {
 
 /// A step whose value is the instant when the time is over, in milliseconds since the Unix epoch.
 pub(crate) fn sleep(host: &Host, name: &str, time: Duration) -> Result<()> {
-    let until: u64 = run(host, name, Repeat::Allowed, || Ok(unix(host.now()).saturating_add(milliseconds(time))))?;
+    let end = || Ok(unix(host.now()).saturating_add(milliseconds(time)));
+    let until: u64 = run(host, &RefCell::default(), name, Repeat::Allowed, end)?;
     match Duration::from_millis(until.saturating_sub(unix(host.now()))) {
         Duration::ZERO => Ok(()),
         left => Err(snooze(left)),

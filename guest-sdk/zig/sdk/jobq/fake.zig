@@ -90,7 +90,7 @@ pub fn isCancelled() bool {
 
 pub fn progress(_: u8, _: []const u8) void {}
 
-pub fn enqueue(_: types.FollowUp) types.Enqueued {
+pub fn enqueue(_: ?[]const u8, _: types.FollowUp) types.Enqueued {
     follow_ups += 1;
     return .{ .id = types.print("follow-up {d}", .{follow_ups}) };
 }

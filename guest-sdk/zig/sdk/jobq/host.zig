@@ -64,25 +64,23 @@ pub fn progress(percent: u8, message: []const u8) void {
     import(Progress, context, "progress")(percent, message.ptr, message.len);
 }
 
-/// The fields of `new-job`, with each option as a flag and a value, the further options, and the address of the result.
-const Enqueue = fn (
-    [*]const u8,
-    usize,
-    [*]const u8,
-    usize,
-    u32,
-    i32,
-    u32,
-    u64,
-    u32,
-    u32,
-    u32,
-    [*]const u8,
-    usize,
-    [*]const u8,
-    usize,
-    *Enqueued,
-) callconv(.c) void;
+fn Option(comptime T: type) type {
+    return extern struct { is_some: bool, value: T };
+}
+
+/// The parameters of `enqueue-in`. They are too many to be passed one by one.
+const Enqueue = extern struct {
+    step: Option(String),
+    job: extern struct {
+        job_type: String,
+        payload: String,
+        priority: Option(i32),
+        delay_ms: Option(u64),
+        max_attempts: Option(u32),
+        unique_key: Option(String),
+    },
+    options: String,
+};
 
 /// `result<string, enqueue-error>`.
 const Enqueued = extern struct {
@@ -93,27 +91,22 @@ const Enqueued = extern struct {
     },
 };
 
-pub fn enqueue(job: types.FollowUp) types.Enqueued {
-    const key = job.unique_key orelse "";
+pub fn enqueue(step: ?[]const u8, job: types.FollowUp) types.Enqueued {
+    const parameters: Enqueue = .{
+        .step = .{ .is_some = step != null, .value = .of(step orelse "") },
+        .job = .{
+            .job_type = .of(job.job_type),
+            .payload = .of(job.payload),
+            .priority = .{ .is_some = job.priority != null, .value = job.priority orelse 0 },
+            .delay_ms = .{ .is_some = job.delay_ms != null, .value = job.delay_ms orelse 0 },
+            .max_attempts = .{ .is_some = job.max_attempts != null, .value = job.max_attempts orelse 0 },
+            .unique_key = .{ .is_some = job.unique_key != null, .value = .of(job.unique_key orelse "") },
+        },
+        .options = .of(job.options),
+    };
     var answer: Enqueued = undefined;
-    import(Enqueue, "jobq:handler/queue@0.1.1", "enqueue-with")(
-        job.job_type.ptr,
-        job.job_type.len,
-        job.payload.ptr,
-        job.payload.len,
-        @intFromBool(job.priority != null),
-        job.priority orelse 0,
-        @intFromBool(job.delay_ms != null),
-        job.delay_ms orelse 0,
-        @intFromBool(job.max_attempts != null),
-        job.max_attempts orelse 0,
-        @intFromBool(job.unique_key != null),
-        key.ptr,
-        key.len,
-        job.options.ptr,
-        job.options.len,
-        &answer,
-    );
+    const EnqueueIn = fn (*const Enqueue, *Enqueued) callconv(.c) void;
+    import(EnqueueIn, "jobq:handler/queue@0.1.1", "enqueue-in")(&parameters, &answer);
     if (!answer.failed) return .{ .id = answer.as.id.slice() };
     const why = answer.as.err.why.slice();
     return if (answer.as.err.case == 0) .{ .invalid = why } else .{ .denied = why };

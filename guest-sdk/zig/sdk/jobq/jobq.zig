@@ -79,9 +79,9 @@ pub const Context = struct {
         host.progress(percent, message);
     }
 
-    /// Enqueues a job when this attempt completes; if it doesn't, nothing is enqueued. Returns the id.
+    /// Enqueues a job when the current step finishes or, outside steps, when this attempt completes. Returns the id.
     pub fn enqueue(_: Context, job: FollowUp) Enqueued {
-        return host.enqueue(job);
+        return host.enqueue(steps.current, job);
     }
 
     /// Runs a part of the job once: returns what the step of this name stored in an earlier attempt, or calls the function and

@@ -7,6 +7,9 @@ const fail = @import("failure.zig").fail;
 
 pub const Error = error{ StepRefused, StepInterrupted, LeaseLost };
 
+/// The step whose function is running, which owns the jobs that are enqueued.
+pub var current: ?[]const u8 = null;
+
 /// Returns what the step stored in an earlier attempt, or calls the function and stores what it returns.
 pub fn step(comptime T: type, name: []const u8, may_repeat: bool, comptime function: anytype, args: anytype) !T {
     const started = try begin(name);
@@ -16,7 +19,10 @@ pub fn step(comptime T: type, name: []const u8, may_repeat: bool, comptime funct
                 "if it had none, `jobq retry ID --from {s}` runs it again",
             .{ name, name },
         ) });
+        const outer = current;
+        current = name;
         const returned = @call(.auto, function, args);
+        current = outer;
         const value: T = if (@typeInfo(@TypeOf(returned)) == .error_union) try returned else returned;
         const json = types.json(value);
         if (host.finish(name, json)) |failure| return refused(name, failure);

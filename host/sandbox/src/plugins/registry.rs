@@ -72,6 +72,8 @@ pub struct Registry {
     table: Arc<ArcSwap<Table>>,
     messages: Sender<Message>,
     changes: Arc<watch::Sender<u64>>,
+    /// Closed when the thread ends.
+    thread_alive: watch::Receiver<()>,
     loads: Arc<LoadCounts>,
     hinted: Arc<AtomicBool>,
 }
@@ -124,8 +126,12 @@ impl Registry {
             loads: loads.clone(),
         };
         thread.scan();
-        let registry = Arc::new(Self { table, messages, changes, loads, hinted: hinted.clone() });
-        std::thread::Builder::new().name("plugins".into()).spawn(move || thread.run(&inbox, &hinted))?;
+        let (alive, thread_alive) = watch::channel(());
+        let registry = Arc::new(Self { table, messages, changes, loads, hinted: hinted.clone(), thread_alive });
+        std::thread::Builder::new().name("plugins".into()).spawn(move || {
+            let _alive = alive;
+            thread.run(&inbox, &hinted);
+        })?;
         Ok(registry)
     }
 
@@ -152,6 +158,11 @@ impl Registry {
     /// A receiver that is notified of every change of an entry.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
+    }
+
+    /// Completes if the thread that loads plugins has panicked. No further change would be noticed.
+    pub async fn stopped(&self) {
+        _ = self.thread_alive.clone().changed().await;
     }
 
     /// Applies new settings: the types and the file for each. The directories don't change.

@@ -18,7 +18,7 @@ pub(crate) const MAX_BYTES: usize = 16 << 20;
 /// The maximum length of one follow-up's options, in bytes. Parsing them can't be interrupted.
 const MAX_OPTIONS: usize = 128 << 10;
 
-/// A job that a guest enqueues. It must be created together with the completion of the guest's attempt, or not at all.
+/// A job that a guest enqueues. It must be committed together with its [`Owner`], or not at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FollowUp {
     /// Its type, which has been granted.
@@ -27,7 +27,7 @@ pub struct FollowUp {
     pub payload: String,
     /// `None` means the priority of the type.
     pub priority: Option<i32>,
-    /// Milliseconds after the completion of the attempt; `None` means 0.
+    /// Milliseconds after it is committed; `None` means 0.
     pub delay_ms: Option<u64>,
     /// `None` means the maximum of the type.
     pub max_attempts: Option<u32>,
@@ -36,6 +36,17 @@ pub struct FollowUp {
     /// Further options as a JSON object, not checked yet. Their names and values are those of a line of
     /// `jobq enqueue --bulk`. `{}`: none.
     pub options: String,
+}
+
+/// What commits a follow-up.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Owner {
+    /// The completion of the attempt.
+    Attempt,
+    /// The end of the open step with this name.
+    Step(String),
+    /// The guest didn't say. The first to finish of the steps that are open now, or else the completion of the attempt.
+    Innermost,
 }
 
 /// Why a follow-up is refused. The guest gets this error.
@@ -54,7 +65,7 @@ pub trait FollowUps: Send + Sync {
     ///
     /// # Errors
     /// When the job is invalid; the guest may continue.
-    async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError>;
+    async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError>;
 }
 
 /// Checks the follow-ups of a guest against its grants and limits before its [`FollowUps`] get them.
@@ -78,7 +89,7 @@ impl FollowUpGate {
         &self.job_type
     }
 
-    pub(crate) async fn enqueue(&mut self, job: FollowUp) -> Result<String, FollowUpError> {
+    pub(crate) async fn enqueue(&mut self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
         if !self.granted.contains(&job.job_type) {
             return Err(FollowUpError::Denied(self.not_granted(job.job_type)));
         }
@@ -103,7 +114,7 @@ impl FollowUpGate {
                 job.job_type
             )));
         }
-        let id = self.accepted.enqueue(job).await?;
+        let id = self.accepted.enqueue(job, owner).await?;
         self.jobs += 1;
         self.bytes += bytes;
         Ok(id)

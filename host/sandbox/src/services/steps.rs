@@ -21,6 +21,31 @@ impl StepLimits {
     pub const STEPS: usize = 1_000;
     /// Bytes of all values of one job.
     pub const TOTAL: usize = 16 << 20;
+
+    /// Checks the length of a step's name.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::Invalid`] if it is empty or longer than [`NAME`](Self::NAME).
+    pub fn check_name(name: &str) -> Result<(), StepError> {
+        let limit = Self::NAME;
+        match name.len() {
+            0 => Err(StepError::Invalid("the name of the step is empty".to_owned())),
+            len if len > limit => {
+                Err(StepError::Invalid(format!("the name of the step has {len} bytes, more than {limit}")))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks the size of a step's value.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::TooLarge`] if it exceeds [`VALUE`](Self::VALUE).
+    pub const fn check_value(value: &[u8]) -> Result<(), StepError> {
+        if value.len() > Self::VALUE { Err(StepError::TooLarge(Self::VALUE as u64)) } else { Ok(()) }
+    }
 }
 
 /// A step that an attempt has begun.
@@ -33,17 +58,22 @@ pub struct StartedStep {
 }
 
 /// Why a call about a step failed. The guest gets this error.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
     /// The value, or all values of the job together, exceed this number of bytes.
+    #[error("the value of the step is too large: it, or all values of the job together, exceed {0} bytes")]
     TooLarge(u64),
     /// The job has this number of steps, which is the maximum.
+    #[error("the job has {0} steps, which is the maximum")]
     TooMany(u32),
     /// This attempt has begun a step of this name before.
+    #[error("duplicate step: this attempt has begun a step of this name before; give each step its own name")]
     Duplicate,
     /// The attempt no longer owns its job. Nothing was stored.
+    #[error("this attempt no longer owns its job")]
     LeaseLost,
-    /// The name or the value is invalid.
+    /// The name, the value or one of the step's follow-ups is invalid.
+    #[error("{0}")]
     Invalid(String),
 }
 
@@ -132,7 +162,7 @@ impl StepGate {
     /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
     /// underlying [`Steps`] fails.
     pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
-        check_name(&name)?;
+        StepLimits::check_name(&name)?;
         self.check_text("name", name.as_bytes())?;
         if self.begun.contains(&name) {
             return Err(StepError::Duplicate);
@@ -153,15 +183,13 @@ impl StepGate {
             let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
             return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
         }
-        if value.len() > StepLimits::VALUE {
-            return Err(StepError::TooLarge(StepLimits::VALUE as u64));
-        }
+        StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
         self.steps.finish(name, value).await
     }
 
     pub(crate) async fn forget(&mut self, name: &str) -> Result<(), StepError> {
-        check_name(name)?;
+        StepLimits::check_name(name)?;
         self.steps.forget(name).await?;
         self.begun.remove(name);
         Ok(())
@@ -175,16 +203,5 @@ impl StepGate {
                 "the {what} of the step contains the secret {secret} and would store it"
             ))),
         }
-    }
-}
-
-fn check_name(name: &str) -> Result<(), StepError> {
-    let limit = StepLimits::NAME;
-    match name.len() {
-        0 => Err(StepError::Invalid("the name of the step is empty".to_owned())),
-        len if len > limit => {
-            Err(StepError::Invalid(format!("the name of the step has {len} bytes, more than {limit}")))
-        }
-        _ => Ok(()),
     }
 }

@@ -7,7 +7,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use async_trait::async_trait;
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line,
-    LoadError, MemorySteps, Metering, Plugin, Sandbox, SandboxOptions, Services, Source, componentize, instrument,
+    LoadError, MemorySteps, Metering, Owner, Plugin, Sandbox, SandboxOptions, Services, Source, componentize,
+    instrument,
 };
 use wasmtime::component::Component;
 use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
@@ -111,7 +112,7 @@ pub(super) struct Taken(pub(super) Mutex<Vec<FollowUp>>);
 
 #[async_trait]
 impl FollowUps for Taken {
-    async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
+    async fn enqueue(&self, job: FollowUp, _: Owner) -> Result<String, FollowUpError> {
         let mut taken = self.0.lock().expect("not poisoned");
         taken.push(job);
         Ok(format!("follow-up {}", taken.len()))

@@ -40,7 +40,7 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 	case "fetch":
 		return fetch(ctx, payload.URL)
 	case "steps":
-		return steps(ctx)
+		return steps(ctx, payload.Type)
 	}
 	return Result{}, jobq.Fatal("no such deed")
 }
@@ -60,7 +60,11 @@ func fetch(ctx *jobq.Context, url string) (Result, error) {
 	return Result{"status": response.Status, "body": body, "type": response.Header.Get("content-type")}, nil
 }
 
-func steps(ctx *jobq.Context) (Result, error) {
+func steps(ctx *jobq.Context, jobType string) (Result, error) {
+	mail := jobq.FollowUp{JobType: jobType, Payload: map[string]int{"n": 1234}}
+	if _, err := jobq.Step(ctx, "mail", func() (string, error) { return ctx.Enqueue(mail) }); err != nil {
+		return nil, err
+	}
 	at, err := jobq.Step(ctx, "at", func() (uint32, error) { return ctx.Job().Attempt, nil })
 	if err != nil {
 		return nil, err

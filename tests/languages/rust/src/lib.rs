@@ -21,7 +21,10 @@ enum Deed {
     Fetch {
         url: String,
     },
-    Steps,
+    Steps {
+        #[serde(rename = "type")]
+        job_type: String,
+    },
     Print,
 }
 
@@ -75,7 +78,8 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
         }
         Deed::Random => Ok(Done::Drew { random: [RandomState::new().hash_one(0)] }),
         Deed::Fetch { url } => fetch(url, ctx),
-        Deed::Steps => {
+        Deed::Steps { job_type } => {
+            ctx.step("mail", || Ok(ctx.enqueue(&job_type).payload(Double { n: 1234 }).send()?))?;
             let at = ctx.step("at", || Ok(ctx.attempt()))?;
             ctx.sleep("nap", Duration::from_millis(100))?;
             if ctx.attempt() == 1 {

@@ -19,7 +19,7 @@ type NewJob struct {
 Payload string
 // Defaults to the priority of the job type.
 Priority witTypes.Option[int32]
-// Milliseconds from the completion of this attempt. Defaults to 0.
+// Milliseconds from when the job is committed. Defaults to 0.
 DelayMs witTypes.Option[uint64]
 MaxAttempts witTypes.Option[uint32]
 // At most one unfinished job of its type may have this key.
@@ -287,5 +287,140 @@ default:
 }
 result13 := result;
 return result13
+
+}
+
+//go:wasmimport jobq:handler/queue@0.1.1 enqueue-in
+func wasm_import_enqueue_in(arg0 uintptr, arg1 uintptr) 
+
+
+func EnqueueIn(step witTypes.Option[string], job NewJob, options string) witTypes.Result[string, EnqueueError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (48+10*4), 8))
+        
+switch step.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), 0)) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := step.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), 0)) = int8(int32(1))
+utf8 := unsafe.Pointer(unsafe.StringData(payload))
+pinner.Pin(utf8)
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (2*4))) = uint32(uint32(len(payload)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 4)) = uint32(uintptr(uintptr(utf8)))
+
+        
+default:
+        panic("unreachable")
+}
+utf80 := unsafe.Pointer(unsafe.StringData((job).JobType))
+pinner.Pin(utf80)
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4))) = uint32(uint32(len((job).JobType)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))) = uint32(uintptr(uintptr(utf80)))
+utf81 := unsafe.Pointer(unsafe.StringData((job).Payload))
+pinner.Pin(utf81)
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+5*4))) = uint32(uint32(len((job).Payload)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+4*4))) = uint32(uintptr(uintptr(utf81)))
+
+switch (job).Priority.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (8+6*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := (job).Priority.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (8+6*4))) = int8(int32(1))
+*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), (12+6*4))) = payload
+
+        
+default:
+        panic("unreachable")
+}
+
+switch (job).DelayMs.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (16+6*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := (job).DelayMs.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (16+6*4))) = int8(int32(1))
+*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), (24+6*4))) = int64(payload)
+
+        
+default:
+        panic("unreachable")
+}
+
+switch (job).MaxAttempts.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (32+6*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := (job).MaxAttempts.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (32+6*4))) = int8(int32(1))
+*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), (36+6*4))) = int32(payload)
+
+        
+default:
+        panic("unreachable")
+}
+
+switch (job).UniqueKey.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (40+6*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := (job).UniqueKey.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(returnArea), (40+6*4))) = int8(int32(1))
+utf82 := unsafe.Pointer(unsafe.StringData(payload))
+pinner.Pin(utf82)
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (40+8*4))) = uint32(uint32(len(payload)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (40+7*4))) = uint32(uintptr(uintptr(utf82)))
+
+        
+default:
+        panic("unreachable")
+}
+utf83 := unsafe.Pointer(unsafe.StringData(options))
+pinner.Pin(utf83)
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (48+9*4))) = uint32(uint32(len(options)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (48+8*4))) = uint32(uintptr(uintptr(utf83)))
+wasm_import_enqueue_in(returnArea, returnArea)
+var result witTypes.Result[string, EnqueueError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 4))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (2*4))))
+
+        result = witTypes.Ok[string, EnqueueError](value)
+case 1:
+        var variant EnqueueError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 4))) {
+case 0:
+        value4 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (2*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (3*4))))
+
+        variant = MakeEnqueueErrorInvalid(value4)
+
+case 1:
+        value5 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (2*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (3*4))))
+
+        variant = MakeEnqueueErrorDenied(value5)
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Err[string, EnqueueError](variant)
+default:
+        panic("unreachable")
+}
+result6 := result;
+return result6
 
 }

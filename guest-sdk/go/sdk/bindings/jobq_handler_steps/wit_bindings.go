@@ -22,7 +22,8 @@ StepError_TooMany uint8 = 1
 StepError_Duplicate uint8 = 2
 // The attempt no longer owns its job; nothing was stored.
 StepError_LeaseLost uint8 = 3
-// The name is empty or too long, the step was not begun, or the value contains a secret.
+// The name is empty or too long, the step was not begun, the value contains a secret, or a job of the step
+// can't be committed.
 StepError_Invalid uint8 = 4
 )
 

@@ -362,7 +362,7 @@ impl Fake {
         self.state.borrow().requests.clone()
     }
 
-    /// The follow-up jobs. A real host discards them unless the attempt completes; the fake keeps them.
+    /// The follow-up jobs. A real host discards them unless their step or attempt completes; the fake keeps them.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
         self.state.borrow().follow_ups.clone()
     }
@@ -508,7 +508,7 @@ impl Recorder {
         self.0.borrow_mut().progress.push((percent, message.into()));
     }
 
-    pub(crate) fn enqueue(&self, job: FollowUp) -> std::result::Result<String, EnqueueError> {
+    pub(crate) fn enqueue(&self, _step: Option<&str>, job: FollowUp) -> std::result::Result<String, EnqueueError> {
         let mut state = self.0.borrow_mut();
         if let Some(reason) = &state.refusal {
             return Err(reason.clone());

@@ -156,13 +156,13 @@ impl Imports {
         Ok(headers.into_iter().fold(response, |response, (name, value)| response.with_header(name, value)))
     }
 
-    pub(crate) fn enqueue(&self, job: FollowUp) -> std::result::Result<String, EnqueueError> {
+    pub(crate) fn enqueue(&self, step: Option<&str>, job: FollowUp) -> std::result::Result<String, EnqueueError> {
         let FollowUp { job_type, payload, priority, delay, max_attempts, key, options } = job;
         let delay_ms = delay.map(milliseconds);
         let job = queue::NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key: key };
         let options: Vec<String> =
             options.iter().map(|(name, value)| format!("{}:{value}", serde_json::Value::from(name.as_str()))).collect();
-        queue::enqueue_with(&job, &format!("{{{}}}", options.join(","))).map_err(|error| match error {
+        queue::enqueue_in(step, &job, &format!("{{{}}}", options.join(","))).map_err(|error| match error {
             queue::EnqueueError::Invalid(why) => EnqueueError::Invalid(why),
             queue::EnqueueError::Denied(why) => EnqueueError::Denied(why),
         })

@@ -9,7 +9,7 @@ use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::context::Host as Context;
 use crate::bindings::jobq::handler::log::{Host as Log, Level};
 use crate::bindings::jobq::handler::queue::{EnqueueError, Host as Queue, NewJob};
-use crate::services::follow_ups::{FollowUp, FollowUpError};
+use crate::services::follow_ups::{FollowUp, FollowUpError, Owner};
 
 impl Log for Host {
     fn write(&mut self, level: Level, message: String) -> wasmtime::Result<()> {
@@ -77,17 +77,29 @@ impl Queue for Host {
     }
 
     async fn enqueue_with(&mut self, job: NewJob, options: String) -> wasmtime::Result<Result<String, EnqueueError>> {
-        let enqueued = self.gate.enqueue(follow_up(job, options)).await;
-        if let Err(FollowUpError::Denied(reason)) = &enqueued {
-            self.denials.deny_follow_up(reason);
-        }
-        Ok(enqueued.map_err(EnqueueError::from))
+        Ok(self.follow_up(job, options, Owner::Innermost).await)
+    }
+
+    async fn enqueue_in(
+        &mut self,
+        step: Option<String>,
+        job: NewJob,
+        options: String,
+    ) -> wasmtime::Result<Result<String, EnqueueError>> {
+        Ok(self.follow_up(job, options, step.map_or(Owner::Attempt, Owner::Step)).await)
     }
 }
 
-fn follow_up(job: NewJob, options: String) -> FollowUp {
-    let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
-    FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options }
+impl Host {
+    async fn follow_up(&mut self, job: NewJob, options: String, owner: Owner) -> Result<String, EnqueueError> {
+        let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
+        let job = FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options };
+        let enqueued = self.gate.enqueue(job, owner).await;
+        if let Err(FollowUpError::Denied(reason)) = &enqueued {
+            self.denials.deny_follow_up(reason);
+        }
+        enqueued.map_err(EnqueueError::from)
+    }
 }
 
 impl From<FollowUpError> for EnqueueError {
