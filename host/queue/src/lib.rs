@@ -34,6 +34,7 @@ pub use self::model::manual_change::{Edit, Edited, ManualChange};
 pub use self::model::new_job::{Dependency, Due, NewJob, OnHeldKey, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
 pub use self::model::pushed_plugin::PushedPlugin;
+pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Pruned, Retention};
 pub use self::model::schedule::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
 pub use self::model::stats::activity::{Activities, Activity, ActivityPeriod};
@@ -50,7 +51,7 @@ pub use self::model::value::table_name::{TableName, TableNameError};
 pub use self::model::value::tags::{TagError, Tags};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
-pub use self::open::{Backend, OpenError, open};
+pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
 pub use self::policy::limits::{Quota, Rate, TypeLimits};
@@ -60,10 +61,11 @@ pub use self::policy::suspicion::Crashes;
 pub use self::policy::trial::{
     AfterTrip, BadAttempt, Refund, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
 };
+pub use self::policy::trial_comparison::EndedAttempt;
 #[cfg(feature = "postgres")]
 pub use self::postgres::PostgresOptions;
 pub use self::sqlite::files::owner::UnownedFile;
-pub use self::sqlite::{BackupError, QueueOptions, backup};
+pub use self::sqlite::{BackupError, ImportError, QueueOptions, backup, import};
 pub use self::store::Store;
 pub use self::store::admin::Admin;
 pub use self::store::error::StoreError;

@@ -82,7 +82,9 @@ impl From<sqlite::OpenError> for OpenError {
         let text = error.to_string();
         match error {
             sqlite::OpenError::NoDatabase { .. } | sqlite::OpenError::NoTable { .. } => Self::Missing(text),
-            sqlite::OpenError::UnrelatedTable { .. } | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
+            sqlite::OpenError::UnrelatedTable { .. }
+            | sqlite::OpenError::ImportableTable { .. }
+            | sqlite::OpenError::Newer { .. } => Self::Conflict(text),
             sqlite::OpenError::ReadOnly { .. } | sqlite::OpenError::WrongOwner { .. } => Self::ReadOnly(text),
             _ => Self::Failed(text),
         }
@@ -95,9 +97,30 @@ impl From<postgres::OpenError> for OpenError {
         let text = error.to_string();
         match error {
             postgres::OpenError::NoTable { .. } => Self::Missing(text),
+            postgres::OpenError::Standby => Self::ReadOnly(text),
             postgres::OpenError::Unreachable(_) => Self::Unreachable(text),
             postgres::OpenError::UnrelatedTable { .. } | postgres::OpenError::Newer { .. } => Self::Conflict(text),
             _ => Self::Failed(text),
         }
+    }
+}
+
+/// Checks that jobq could use, upgrade or create the queue's tables in a SQLite file. Changes nothing. Blocks.
+///
+/// # Errors
+///
+/// Fails if the file holds tables that [`open`] would refuse. Problems with the file itself aren't reported.
+pub fn check_tables(options: QueueOptions) -> Result<(), OpenError> {
+    use sqlite::OpenError::{DroppedTable, HardLinks, ImportableTable, Newer, TooOld, UnrelatedTable};
+    match SqliteStore::open(options, OpenMode::ReadOnly) {
+        Err(
+            error @ (UnrelatedTable { .. }
+            | ImportableTable { .. }
+            | DroppedTable { .. }
+            | TooOld { .. }
+            | Newer { .. }
+            | HardLinks { .. }),
+        ) => Err(error.into()),
+        _ => Ok(()),
     }
 }

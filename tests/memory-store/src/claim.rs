@@ -17,7 +17,7 @@ impl Table {
         self.follow_clock(now);
         self.resolve_dependencies(now);
         let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
-        let mut reply = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
+        let mut reply = Claims::default();
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
             if types.iter().all(|found| found.want.job_type != want.job_type) {
                 types.extend(self.open(want, claim.slots, now, &mut reply));
@@ -42,7 +42,7 @@ impl Table {
     /// Whether a job of `job_type` waits that a claim would take.
     pub fn has_claimable(&self, job_type: &JobType, now: Timestamp) -> bool {
         let want = Want { job_type: job_type.clone(), slots: 1, ahead: 0 };
-        let mut ignored = Claims { jobs: Vec::new(), exhausted: Vec::new(), limited: Vec::new() };
+        let mut ignored = Claims::default();
         self.open(&want, 1, now, &mut ignored).is_some_and(|found| found.first().is_some())
     }
 

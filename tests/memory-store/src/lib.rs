@@ -21,6 +21,7 @@ mod indexes;
 mod lease_state;
 mod prune;
 mod read;
+mod requests;
 mod rescue;
 mod retry;
 mod schedules;

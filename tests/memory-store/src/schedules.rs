@@ -10,10 +10,10 @@ impl Table {
         Schedules { now, all: self.schedules.values().cloned().collect() }
     }
 
-    /// Makes the schedules of the settings exactly these.
-    pub fn set_schedules(&mut self, specs: Vec<ScheduleSpec>) -> ScheduleChanges {
+    /// Makes the schedules of the settings exactly these, apart from those in `keep`.
+    pub fn set_schedules(&mut self, specs: Vec<ScheduleSpec>, keep: &[String]) -> ScheduleChanges {
         let old: Vec<Schedule> = self.schedules.values().cloned().collect();
-        let changes = ScheduleChanges::between(&old, &specs);
+        let changes = ScheduleChanges::between(&old, &specs, keep);
         self.schedules.retain(|name, _| !changes.removed.contains(name));
         for spec in specs.into_iter().filter(|spec| changes.include(&spec.name)) {
             let name = spec.name.clone();

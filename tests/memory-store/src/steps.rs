@@ -1,6 +1,9 @@
 //! Steps: results that outlive their attempt.
 
-use jobq_queue::{DropSteps, Id, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep, Timestamp};
+use jobq_queue::policy::replace;
+use jobq_queue::{
+    DropSteps, Id, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, StoredStep, Timestamp,
+};
 
 use crate::history::{Row, Step};
 use crate::table::Table;
@@ -53,11 +56,21 @@ impl Table {
         StepWrite::Done
     }
 
-    /// Stores the value of a step and extends the lease.
-    pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> StepWrite {
-        let StepFinish { lease, name, value, hold } = finish;
+    /// Stores the value of a step, enqueues its jobs and extends the lease.
+    ///
+    /// # Errors
+    /// [`StoreError::Refused`] if a follow-up is refused. Nothing has changed then.
+    pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
+        let StepFinish { lease, name, value, hold, mut follow_ups } = finish;
+        let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
+        if row.steps.iter().any(|step| step.record.name == name && step.value.is_none()) {
+            if let Some(key) = row.job.key.as_ref().filter(|_| row.job.unique_until <= Some(now)) {
+                replace::succeed_running(&mut follow_ups, &row.job.job_type, key);
+            }
+            self.enqueue(follow_ups, now)?;
+        }
         let mut written = StepWrite::NotBegun;
-        let holds = self.change_held(&lease, |row| {
+        self.change_held(&lease, |row| {
             row.job.lease_until = Some(now.after(hold));
             let Some(step) = row.steps.iter_mut().find(|step| step.record.name == name) else { return };
             written = StepWrite::Done;
@@ -67,7 +80,7 @@ impl Table {
                 step.value = Some(value);
             }
         });
-        if holds { written } else { StepWrite::LeaseLost }
+        Ok(written)
     }
 
     /// Deletes steps of a running job.

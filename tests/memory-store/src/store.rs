@@ -9,17 +9,18 @@ use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,
-    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, Lease, LeaseState, LogLine,
-    Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope, Payload,
-    PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, Rescued, Resolved,
-    Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, StaleLease,
-    Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp,
-    TypeLimits, TypeStates, VersionRecord, WorkerName,
+    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState,
+    LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope,
+    Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, RequestKey,
+    Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules,
+    Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError, StoredStep, Tick,
+    Ticked, Timestamp, TypeLimits, TypeStates, VersionRecord, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use crate::daemons::Daemons;
+use crate::requests::Requests;
 use crate::rescue::LostAttempts;
 use crate::table::Table;
 
@@ -34,6 +35,7 @@ pub struct MemoryStore {
 struct State {
     table: Table,
     daemons: Daemons,
+    requests: Requests,
     plugins: BTreeMap<JobType, (PushedPlugin, Vec<u8>)>,
     parked: Option<ParkedClaim>,
     is_closed: bool,
@@ -132,6 +134,21 @@ impl Producer for MemoryStore {
         self.write(|state, now| state.enqueue(jobs, now))?
     }
 
+    async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+        self.write(|state, now| {
+            if let Some(response) = state.requests.find(request) {
+                return Ok(response);
+            }
+            let results = state.enqueue(jobs, now)?;
+            state.requests.add(request, results.clone(), now);
+            Ok(KeyedResponse::First(results))
+        })?
+    }
+
+    async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError> {
+        self.with_state(|state, _| state.requests.find(request))
+    }
+
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
         self.with_state(|state, now| state.table.holder(job_type.as_str(), key, except.as_ref(), now).cloned())
     }
@@ -184,7 +201,7 @@ impl Executor for MemoryStore {
     }
 
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
-        self.write(|state, now| state.table.finish_step(step, now))
+        self.write(|state, now| state.table.finish_step(step, now))?
     }
 
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
@@ -396,9 +413,9 @@ impl Scheduler for MemoryStore {
         self.with_state(|state, now| state.table.schedules(now))
     }
 
-    async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError> {
+    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
         let changed = |changes: &ScheduleChanges| !changes.is_empty();
-        self.write_if(changed, |state, _| state.table.set_schedules(specs))
+        self.write_if(changed, |state, _| state.table.set_schedules(specs, &keep))
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {
@@ -444,7 +461,13 @@ impl Maintenance for MemoryStore {
     }
 
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        self.write_if(|pruned: &Pruned| pruned.deleted > 0, |state, now| state.table.prune(&retention, limit, now))
+        self.write_if(
+            |pruned: &Pruned| pruned.deleted > 0,
+            |state, now| {
+                state.requests.prune(now);
+                state.table.prune(&retention, limit, now)
+            },
+        )
     }
 
     async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use jobq_queue::policy::trial::{Restore, SpentAttempts};
 use jobq_queue::{
-    Digest, IncidentKind, JobRef, JobType, Lease, Outcome, Refund, Status, Timestamp, Trial, TrialAttempt,
+    Digest, EndedAttempt, IncidentKind, JobType, Lease, Outcome, Refund, Status, Timestamp, Trial, TrialAttempt,
     VersionRecord, VersionState,
 };
 
@@ -64,41 +64,29 @@ impl Table {
     ) {
         let Some(attempt) = attempt else { return };
         let key = (attempt.job_type.as_str().to_owned(), attempt.digest);
-        let is_evidence = !attempt.rules.on.contains(&outcome) || !self.has_crashed_good_version(lease.job, &attempt);
-        let of_type = self.versions.records.values().filter(|record| record.job_type == key.0);
-        let before = VersionRecord::trial_before(attempt.digest, of_type).cloned();
-        let Some(record) = self.versions.records.get_mut(&key) else { return };
+        let Some(record) = self.versions.records.get(&key) else { return };
         if record.state != VersionState::Good && attempt.is_refundable(outcome) {
             let new = SpentAttempts { job: lease.job, token: 0, attempts: 0, scheduled_at: attempt.scheduled_at };
             let spent = self.versions.spent.entry(key.clone()).or_default().entry(lease.job).or_insert(new);
             spent.token = lease.token;
             spent.attempts += 1;
         }
-        if record.state == VersionState::Trial && is_evidence {
-            record.trial.count(&attempt.rules, lease.job, outcome, error, now);
-            record.state = record.trial.verdict(&attempt.rules, before.as_ref());
-            match record.state {
-                VersionState::Trial => return,
-                VersionState::Good => _ = self.versions.spent.remove(&key),
-                VersionState::Quarantined => {
-                    let error = record.trial.first_bad.as_ref().map(|first| first.error.as_str());
-                    self.incidents.note(IncidentKind::Quarantined, now, &key.0, &key.1.to_string(), error);
-                }
+        let attempts = self.rows.get(&lease.job).map_or(&[][..], |row| &row.history.attempts);
+        let bad = attempts.iter().filter(|ended| attempt.rules.on.contains(&ended.outcome));
+        let crashed: Vec<Digest> = bad.filter_map(|ended| ended.digest).collect();
+        let before: Vec<_> =
+            self.versions.records.values().filter(|record| record.job_type == key.0).cloned().collect();
+        let after = attempt.judge(&before, EndedAttempt { job: lease.job, outcome, error, crashed: &crashed }, now);
+        for (old, new) in before.iter().zip(after) {
+            let key = (new.job_type.clone(), new.digest);
+            if new.state == VersionState::Good {
+                self.versions.spent.remove(&key);
+            } else if new.state == VersionState::Quarantined && old.state != new.state {
+                let error = new.trial.first_bad.as_ref().map(|first| first.error.as_str());
+                self.incidents.note(IncidentKind::Quarantined, now, &key.0, &key.1.to_string(), error);
             }
-            record.since = now;
+            self.versions.records.insert(key, new);
         }
-    }
-
-    fn has_crashed_good_version(&self, job: JobRef, attempt: &TrialAttempt) -> bool {
-        let is_good = |digest: Digest| {
-            let record = self.versions.records.get(&(attempt.job_type.as_str().to_owned(), digest));
-            record.is_some_and(|record| record.state == VersionState::Good)
-        };
-        let Some(row) = self.rows.get(&job) else { return false };
-        row.history
-            .attempts
-            .iter()
-            .any(|ended| attempt.rules.on.contains(&ended.outcome) && ended.digest.is_some_and(is_good))
     }
 
     /// Refunds the attempts that a version has spent. Leaves those of jobs that are running for a later call.

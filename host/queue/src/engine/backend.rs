@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::liveness::workers::Workers;
+use crate::ops::lifecycle::enqueue;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, Overview, ParkedClaim,
@@ -26,12 +27,19 @@ pub(crate) enum BatchOrder {
     Row(JobRef),
     /// Runs after all writes that could add to its result.
     Last,
-    /// May be slow, so it runs in its own transaction.
-    #[cfg(feature = "postgres")]
+    /// May be slow, so on PostgreSQL it runs in its own transaction.
     Alone,
 }
 
 impl BatchOrder {
+    /// Jobs with keys or parents take several statements each. A call with more than this many counts as slow.
+    const MAX_BATCHED_JOBS: usize = 500;
+
+    pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
+        let is_slow = jobs.iter().filter(|job| !enqueue::is_plain(job)).count() > Self::MAX_BATCHED_JOBS;
+        if is_slow { Self::Alone } else { Self::Enqueue }
+    }
+
     /// Ending an attempt touches only its job, unless the attempt counts towards a plugin version's trial.
     pub(crate) fn of(receipt: &Receipt) -> Self {
         if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }

@@ -6,6 +6,7 @@ use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
 use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps};
+use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, NewJob, ParkedClaim,
@@ -35,7 +36,10 @@ impl<E: Engine> Executor for E {
     }
 
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
-        let renew = async move |tx: &dyn Tx, leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
+        let renew = async move |tx: &dyn Tx, leases: &[Lease]| {
+            let renew = async |leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
+            set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew).await
+        };
         self.write_without_waiting(leases, |lease| lease.job, renew).await
     }
 
@@ -61,7 +65,8 @@ impl<E: Engine> Executor for E {
     }
 
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::finish(tx, &step).await).await
+        let order = if step.follow_ups.is_empty() { BatchOrder::Row(step.lease.job) } else { BatchOrder::First };
+        self.write(order, async move |tx| steps::finish(tx, &step).await).await
     }
 
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
@@ -94,7 +99,13 @@ impl<E: Engine> Executor for E {
     }
 
     async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
-        self.write(BatchOrder::First, async move |tx| end_attempt::unclaim(tx, &leases).await).await
+        self.write(BatchOrder::First, async move |tx| {
+            for lease in &leases {
+                set_aside::one(tx, "give it back", lease.job, end_attempt::unclaim(tx, lease)).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     async fn expire_claimed(&self, lease: Lease) -> Result<AttemptWrite, StoreError> {

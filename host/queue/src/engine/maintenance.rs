@@ -11,8 +11,11 @@ use super::backend::{BatchOrder, Engine};
 use crate::ops::dispatch::types;
 use crate::ops::fleet::incidents;
 use crate::ops::lifecycle::expire;
+use crate::ops::lifecycle::requests;
 use crate::ops::lifecycle::rescue::{self, Evidence, Expiry};
 use crate::ops::retention::old;
+use crate::ops::set_aside;
+use crate::sql::Tx;
 use crate::{
     Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected,
     StoreError, TypeLimits,
@@ -51,14 +54,25 @@ impl<E: Engine> Maintenance for E {
         limit: usize,
     ) -> Result<Vec<Expired>, StoreError> {
         let deadlines = start_within.clone();
-        if self.read(async move |tx| expire::overdue(tx, &deadlines, 1).await).await?.is_empty() {
+        let is_due = async move |tx: &dyn Tx| {
+            Ok(!expire::overdue(tx, &deadlines, 1).await?.is_empty() || set_aside::is_due(tx).await?)
+        };
+        if !self.read(is_due).await? {
             return Ok(Vec::new());
         }
-        self.write(BatchOrder::First, async move |tx| expire::expire(tx, &start_within, limit).await).await
+        let expire = async move |tx: &dyn Tx| {
+            set_aside::release(tx).await?;
+            expire::expire(tx, &start_within, limit).await
+        };
+        self.write(BatchOrder::First, expire).await
     }
 
     async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        self.delete_old_jobs(retention, limit).await
+        let mut pruned = self.delete_old_jobs(retention, limit).await?;
+        if self.read(requests::has_old).await? {
+            pruned.more |= self.write(BatchOrder::First, async move |tx| requests::delete_old(tx, limit).await).await?;
+        }
+        Ok(pruned)
     }
 
     async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {

@@ -8,6 +8,7 @@ use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::gates;
 use crate::ops::query::counts;
+use crate::ops::set_aside;
 use crate::{Activities, Counts, Monitor, Overview, Storage, StoreError, TypeOverview, TypeStates};
 
 #[async_trait]
@@ -46,6 +47,6 @@ impl<E: Engine> Monitor for E {
     }
 
     async fn storage(&self) -> Result<Storage, StoreError> {
-        self.measure_storage().await
+        Ok(Storage { set_aside: self.read(set_aside::count).await?, ..self.measure_storage().await? })
     }
 }

@@ -2,14 +2,22 @@
 
 use async_trait::async_trait;
 
-use super::backend::Engine;
-use crate::ops::lifecycle::holders;
-use crate::{Enqueued, Id, JobType, Lease, NewJob, Producer, StoreError};
+use super::backend::{BatchOrder, Engine};
+use crate::ops::lifecycle::{holders, requests};
+use crate::{Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Producer, RequestKey, StoreError};
 
 #[async_trait]
 impl<E: Engine> Producer for E {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         self.insert_jobs(jobs).await
+    }
+
+    async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+        self.write(BatchOrder::to_enqueue(&jobs), async move |tx| requests::enqueue(tx, request, &jobs).await).await
+    }
+
+    async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError> {
+        self.read(async move |tx| requests::find(tx, request).await).await
     }
 
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {

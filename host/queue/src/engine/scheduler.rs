@@ -12,11 +12,11 @@ impl<E: Engine> Scheduler for E {
         self.read(schedules::all).await
     }
 
-    async fn set_schedules(&self, specs: Vec<ScheduleSpec>) -> Result<ScheduleChanges, StoreError> {
-        if ScheduleChanges::between(&self.schedules().await?.all, &specs).is_empty() {
+    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
+        if ScheduleChanges::between(&self.schedules().await?.all, &specs, &keep).is_empty() {
             return Ok(ScheduleChanges::default());
         }
-        self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs).await).await
+        self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs, &keep).await).await
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {

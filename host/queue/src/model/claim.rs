@@ -56,7 +56,7 @@ impl Want {
 }
 
 /// The result of a claim.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Claims {
     /// The leased jobs, in the order to start them.
     pub jobs: Vec<Claimed>,
@@ -64,6 +64,8 @@ pub struct Claims {
     pub exhausted: Vec<Exhausted>,
     /// The wanted types that have limits. None of their jobs is claimed ahead of a free slot.
     pub limited: Vec<JobType>,
+    /// Describes a job that the claim has set aside for the first time, because the database refuses to change its row.
+    pub refusal: Option<String>,
 }
 
 /// A wanted type that has no other job to claim now.

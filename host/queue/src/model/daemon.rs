@@ -21,6 +21,10 @@ pub struct Daemon {
     pub busy: u32,
     /// Since when it claims no more jobs, because an operator has quieted it. The store sets it.
     pub quiet_since: Option<Timestamp>,
+    /// Why its claims or writes are failing, if they are.
+    pub failure: Option<String>,
+    /// The names of the schedules in its settings.
+    pub schedules: Vec<String>,
     /// The plugins it knows.
     pub plugins: Vec<PluginReport>,
 }

@@ -3,6 +3,8 @@
 //! An incident is recorded in the transaction that causes it, and each hook keeps a watermark. Each incident is
 //! therefore reported once, even with crashes and multiple daemons.
 
+use std::collections::BTreeSet;
+
 use crate::{NewJob, Timestamp};
 
 /// Something that has gone wrong.
@@ -55,14 +57,14 @@ impl IncidentKind {
 }
 
 /// How far a hook has told what happened.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HookState {
     /// The number of the last incident that it has told or left out.
     pub watermark: i64,
     /// When its last message was enqueued.
     pub last_at: Option<Timestamp>,
-    /// Whether the hook has reported that jobs wait too long, and they still did at the last poll.
-    pub is_late: bool,
+    /// The types that the hook has reported as late, and that still were at the last poll.
+    pub late_types: BTreeSet<String>,
 }
 
 impl HookState {

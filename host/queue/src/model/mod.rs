@@ -14,6 +14,7 @@ pub mod manual_change;
 pub(crate) mod new_job;
 pub(crate) mod pause;
 pub(crate) mod pushed_plugin;
+pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub mod stats;

@@ -99,6 +99,13 @@ pub enum Obstacle {
     GroupLimit(Quota, Option<Timestamp>),
     /// Until this instant, no job of its group starts: the handler of one was told to try again later.
     GroupHeld(Timestamp),
+    /// The database refuses to change its row, so operations skip it for now.
+    SetAside {
+        /// What failed, and why.
+        error: String,
+        /// When it is tried again.
+        retry_at: Timestamp,
+    },
 }
 
 impl TypeStates {

@@ -107,8 +107,8 @@ pub struct ScheduleChanges {
 
 impl ScheduleChanges {
     /// Compares the queue's schedules with those of the settings. Ignores those that programs have added, unless the settings
-    /// have one of the same name.
-    pub fn between(queue: &[Schedule], settings: &[ScheduleSpec]) -> Self {
+    /// have one of the same name. The schedules named in `keep` aren't removed.
+    pub fn between(queue: &[Schedule], settings: &[ScheduleSpec], keep: &[String]) -> Self {
         let mut changes = Self::default();
         for spec in settings {
             match queue.iter().find(|schedule| schedule.spec.name == spec.name) {
@@ -119,6 +119,7 @@ impl ScheduleChanges {
         }
         let is_gone = |old: &&Schedule| old.is_from_settings && !settings.iter().any(|spec| spec.name == old.spec.name);
         changes.removed = queue.iter().filter(is_gone).map(|old| old.spec.name.clone()).collect();
+        changes.removed.retain(|name| !keep.contains(name));
         changes
     }
 

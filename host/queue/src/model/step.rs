@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Digest, Lease, Timestamp};
+use crate::{Digest, Lease, NewJob, Timestamp};
 
 /// A step of a job, without its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +75,9 @@ pub struct StepFinish {
     pub value: Vec<u8>,
     /// How long the lease holds from now on.
     pub hold: Duration,
+    /// Jobs to enqueue in the same transaction, unless the step was already finished. One that has the running job's
+    /// own key becomes its successor.
+    pub follow_ups: Vec<NewJob>,
 }
 
 /// The result of a write about a step.

@@ -12,3 +12,4 @@ pub(crate) mod lifecycle;
 pub(crate) mod locks;
 pub(crate) mod query;
 pub(crate) mod retention;
+pub(crate) mod set_aside;

@@ -10,3 +10,4 @@ pub mod round_robin;
 pub(crate) mod state;
 pub(crate) mod suspicion;
 pub mod trial;
+pub mod trial_comparison;

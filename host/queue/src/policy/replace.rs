@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Id, NewJob, Status, Timestamp};
+use crate::{Id, NewJob, OnHeldKey, Status, Timestamp};
 
 /// How a new job replaces the job that holds its key (the holder).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +30,18 @@ impl Replacement {
 /// Returns the holder's due time after `job` overwrites it: at most `max_wait` after the holder was first enqueued.
 pub fn due(job: &NewJob, created_at: Timestamp, max_wait: Option<Duration>, now: Timestamp) -> Timestamp {
     job.due.instant(now).min(max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait)))
+}
+
+/// Lets the first of a step's jobs that has the running job's own type and key succeed the running job.
+///
+/// A job that is enqueued on completion finds that key free. During a step it is still held, and the job would be dropped.
+pub fn succeed_running(follow_ups: &mut [NewJob], job_type: &str, key: &str) {
+    let has_key = |job: &&mut NewJob| {
+        job.job_type.as_str() == job_type && job.key.as_ref().is_some_and(|own| own.as_str() == key)
+    };
+    if let Some(job) = follow_ups.iter_mut().find(has_key).filter(|job| job.on_held_key == OnHeldKey::Keep) {
+        job.on_held_key = OnHeldKey::Replace { max_wait: None };
+    }
 }
 
 /// The error message for a job that was cancelled because `holder` has taken its key.

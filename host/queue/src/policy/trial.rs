@@ -4,7 +4,7 @@
 //! for many more jobs than those of the version before, it is quarantined: no daemon of the queue serves it any more, and the
 //! attempts that it has spent are refunded.
 //!
-//! A job that has crashed a proven version too says nothing about the new one, so its bad attempts aren't counted.
+//! A trial compares versions; it doesn't judge payloads. [`TrialAttempt::judge`] has the rules for that.
 
 use std::collections::BTreeSet;
 

@@ -22,7 +22,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// What is moved: everything but what daemons write about themselves, and what is counted anew.
-const TABLES: [&str; 17] = [
+const TABLES: [&str; 19] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -40,6 +40,8 @@ const TABLES: [&str; 17] = [
     "jobs__activity",
     "jobs__changed_parents",
     "jobs__plugin_files",
+    "jobs__requests",
+    "jobs__set_aside",
 ];
 
 /// Moved jobs are not new: they are neither counted nor made to wait for their parents once more.

@@ -75,9 +75,12 @@ pub enum OpenError {
     NotAllowed(String),
     /// The server's certificate isn't trusted, or is for another host.
     #[error(
-        "{0}\nhint: `sslrootcert` in the URL names the file with the certificate that has signed it; `sslmode=require` doesn't check it"
+        "{0}\nhint: `sslrootcert` in the URL names the file with the certificate that has signed it. `sslmode=verify-ca` needs X.509 version 3, and `verify-full` also a subjectAltName for the host; `sslmode=require` without `sslrootcert` doesn't check it"
     )]
     Untrusted(String),
+    /// The server is a hot standby. [`OpenMode::ReadOnly`](crate::OpenMode::ReadOnly) works.
+    #[error("the server is a read-only standby\nhint: connect to the primary to change the queue")]
+    Standby,
     /// No server is responding, or it is starting or stopping.
     #[error("the server cannot be reached: {0}")]
     Unreachable(String),

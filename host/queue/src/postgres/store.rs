@@ -29,9 +29,6 @@ use crate::{
     ParkedClaim, Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
 };
 
-/// Jobs with keys or parents take several round trips each. A call with more than this many doesn't share a transaction.
-const MAX_BATCHED_JOBS: usize = 500;
-
 /// A queue in PostgreSQL. Used from any number of tasks.
 pub struct PostgresStore {
     writer: Writer,
@@ -102,8 +99,7 @@ impl Engine for PostgresStore {
 
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let enqueue = async |db: &Session, calls: &[Vec<NewJob>]| Ok(enqueue::enqueue_calls(db, calls).await?);
-        let is_slow = jobs.iter().filter(|job| !enqueue::is_plain(job)).count() > MAX_BATCHED_JOBS;
-        self.writer.write_joined(if is_slow { BatchOrder::Alone } else { BatchOrder::Enqueue }, jobs, enqueue).await
+        self.writer.write_joined(BatchOrder::to_enqueue(&jobs), jobs, enqueue).await
     }
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError> {
@@ -175,8 +171,8 @@ impl Engine for PostgresStore {
     }
 
     async fn measure_storage(&self) -> Result<Storage, StoreError> {
-        let writes = self.writer.times();
-        self.readers.read(async move |db| health::storage(db, &writes).await).await
+        let (writes, failed_writes) = (self.writer.times(), self.writer.failed_writes());
+        Ok(Storage { writes, failed_writes, database: self.readers.read(health::size).await?, ..Storage::default() })
     }
 }
 

@@ -39,6 +39,17 @@ pub(crate) trait Tx {
 
     /// Runs `work` unless it would have to wait for another transaction. In that case, undoes what it has done.
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;
+
+    /// Returns whether this transaction repeats one that failed, in order to find out what was at fault.
+    fn is_isolating(&self) -> bool;
+
+    /// Runs `work` in a savepoint. If the database refuses its rows, undoes it and returns the reason. `job` is the
+    /// job that it changes, or `None` for several.
+    fn unless_refused<'a>(
+        &'a self,
+        job: Option<JobRef>,
+        work: LocalFuture<'a, Result<()>>,
+    ) -> LocalFuture<'a, Result<Option<String>>>;
 }
 
 impl dyn Tx + '_ {

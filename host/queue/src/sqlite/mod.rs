@@ -22,6 +22,7 @@ pub use rusqlite;
 use self::db::session::Session;
 use self::db::tx::block_on;
 pub use self::files::backup::{BackupError, backup};
+pub use self::files::import::{ImportError, import};
 pub use self::migrations::schema;
 pub use self::open_error::OpenError;
 pub use self::options::QueueOptions;

@@ -142,6 +142,15 @@ pub enum OpenError {
         /// The name.
         table: TableName,
     },
+    /// A job table of that name exists that jobq didn't create, but can [import](super::import).
+    #[error(
+        "`{table}` exists in the database and is not a queue\n\
+         hint: `jobq import` turns it into one with all its jobs; to leave it alone, set `queue.table` to an unused name"
+    )]
+    ImportableTable {
+        /// The name.
+        table: TableName,
+    },
     /// The table of the queue was dropped.
     #[error(
         "the table of queue `{table}` was dropped\n\

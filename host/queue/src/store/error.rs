@@ -35,7 +35,7 @@ pub enum StoreError {
     /// A table of the queue was dropped while it was open.
     #[error("table `{0}` was dropped while the queue was open\nhint: restore a backup")]
     NoTable(String),
-    /// The store has been closed.
+    /// The store has been closed, or one of its threads has panicked.
     #[error("the store is closed")]
     Closed,
 }
@@ -48,6 +48,6 @@ impl StoreError {
 
     /// Whether anything written from now on would be lost, so that a daemon must end.
     pub const fn is_fatal(&self) -> bool {
-        matches!(self, Self::Gone(_) | Self::Corrupt(_) | Self::NoTable(_))
+        matches!(self, Self::Gone(_) | Self::Corrupt(_) | Self::NoTable(_) | Self::Closed)
     }
 }

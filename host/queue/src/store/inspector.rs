@@ -61,7 +61,7 @@ pub trait Inspector: Send + Sync + 'static {
     ///
     /// # Errors
     ///
-    /// Returns only [fatal errors](StoreError::is_fatal) and [`StoreError::Closed`].
+    /// Returns only [fatal errors](StoreError::is_fatal).
     async fn wait_for_change(
         &self,
         since: ChangeCursor,

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Enqueued, Id, JobType, Lease, NewJob, StoreError};
+use crate::{Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, RequestKey, StoreError};
 
 /// Adds jobs to the queue.
 #[async_trait]
@@ -12,6 +12,14 @@ pub trait Producer: Send + Sync + 'static {
     /// If a job's unique key is held within its type, the job is skipped unless it [replaces](NewJob::on_held_key) the holder.
     /// Its result contains the holder's id.
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+
+    /// Like [`enqueue`](Self::enqueue), but at most once for each key within [`RequestKey::KEPT`].
+    ///
+    /// A request that fails doesn't use up its key.
+    async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError>;
+
+    /// Returns the response that [`enqueue_once`](Self::enqueue_once) would give, or `None` if the key is unused.
+    async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError>;
 
     /// Returns the job of this type that holds `key`. Ignores the job leased as `except` if completing it would free the key.
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError>;

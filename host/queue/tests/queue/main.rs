@@ -7,6 +7,7 @@ extern crate jobq_harness;
 
 mod model;
 mod postgres;
+mod set_aside;
 mod sqlite;
 #[cfg(debug_assertions)]
 mod statements;
@@ -15,7 +16,7 @@ mod store;
 use jobq_harness::Backend::{Memory, Postgres, Sqlite};
 
 fn main() -> std::process::ExitCode {
-    let exit_code = jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory])]);
+    let exit_code = jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory]), ("set_aside", &[Sqlite, Postgres])]);
     #[cfg(debug_assertions)]
     statements::assert_all_were_executed();
     exit_code

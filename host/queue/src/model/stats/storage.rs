@@ -15,8 +15,10 @@ pub struct Storage {
     pub capacity: Option<u64>,
     /// How long the write transactions of this process took.
     pub writes: WriteTimes,
-    /// How many of them have failed because of the disk or the file.
+    /// How many of them have failed because of the disk, the file or the server.
     pub failed_writes: u64,
+    /// How many jobs are skipped because the database refuses to change their rows.
+    pub set_aside: u64,
 }
 
 /// How many writes took how long.

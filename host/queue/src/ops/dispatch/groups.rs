@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::rates;
 use crate::ops::indexes::from_index;
+use crate::ops::set_aside::not_set_aside;
 use crate::policy::limits::Usage;
 use crate::policy::retry::MAX_DELAY;
 use crate::policy::round_robin::Head;
@@ -25,13 +26,18 @@ macro_rules! usage {
     };
 }
 
-const NEXT_PRIORITY: Sql =
-    sql!("SELECT priority", from_index!(grouped), "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1");
+const NEXT_PRIORITY: Sql = sql!(
+    "SELECT priority",
+    from_index!(grouped),
+    not_set_aside!(),
+    "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1"
+);
 
 const NEXT_GROUP: Sql = sql!(
     "SELECT priority, scheduled_at, seq, ",
     usage!(),
     from_index!(grouped),
+    not_set_aside!(),
     r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $6), '')
        ORDER BY group_key, scheduled_at, seq LIMIT 1"#
 );
@@ -39,6 +45,7 @@ const NEXT_GROUP: Sql = sql!(
 const FIRST_OF_GROUP: Sql = sql!(
     "SELECT priority, scheduled_at, seq",
     from_index!(grouped),
+    not_set_aside!(),
     r#"AND type = $1 AND priority = $2 AND group_key = (SELECT group_key FROM "jobs" WHERE seq = $3)
        ORDER BY scheduled_at, seq LIMIT $4"#
 );

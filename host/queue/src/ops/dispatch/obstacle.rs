@@ -2,6 +2,7 @@
 
 use super::gates::{Limited, Running};
 use super::{groups, types};
+use crate::ops::set_aside;
 use crate::policy::limits::Gate;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Id, JobRef, JobType, Obstacle};
@@ -11,6 +12,9 @@ const WAITING_JOB: Sql = sql!(r#"SELECT type, seq FROM "jobs" WHERE id = $1 AND 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Option<Obstacle>> {
     let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<JobRef>("seq")?));
     let Some((name, job)) = tx.first(WAITING_JOB, &[id], read).await? else { return Ok(None) };
+    if let Some(obstacle) = set_aside::obstacle(tx, job).await? {
+        return Ok(Some(obstacle));
+    }
     let states = types::states(tx).await?;
     if let Some(pause) = states.pause_of(&name) {
         return Ok(Some(Obstacle::Paused(pause.clone())));

@@ -8,10 +8,11 @@ use crate::{Daemon, PluginReport, Timestamp, WorkerName};
 
 const ANNOUNCE: Sql = sql!(
     r#"
-    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy {postgres: , session_key})
-    VALUES ($1, $2, $3, $now, $4, $5 {postgres: , $6})
+    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy, failure, schedules {postgres: , session_key})
+    VALUES ($1, $2, $3, $now, $4, $5, $6, $7 {postgres: , $8})
     ON CONFLICT (worker) DO UPDATE
-    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5 {postgres: , session_key = $6}"#
+    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5, failure = $6, schedules = $7
+        {postgres: , session_key = $8}"#
 );
 
 const ADD_PLUGINS: Sql = sql!(
@@ -38,7 +39,7 @@ const IS_QUIET: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AN
 
 /// A daemon that has lost its session is left out: it has died, or nothing is known of it until it is back.
 const DAEMONS: Sql = sql!(
-    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at FROM "jobs__daemons"
+    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at, failure, schedules FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
            SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = "#,
     session_lock_class!(),
@@ -56,7 +57,8 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
         retire(tx, &silent).await?;
     }
     let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
-    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &session_key]).await?;
+    let (failure, schedules) = (daemon.failure.as_deref().map(AnyText), daemon.schedules.join(" "));
+    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &session_key]).await?;
     tx.execute(REMOVE_PLUGINS, &[worker]).await?;
     let rows: Params<'_> = &[
         worker,
@@ -106,6 +108,8 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
             slots: row.get("slots")?,
             busy: row.get("busy")?,
             quiet_since: row.get("drained_at")?,
+            failure: row.any_text("failure")?,
+            schedules: row.get::<String>("schedules")?.split_whitespace().map(str::to_owned).collect(),
         })
     };
     tx.all(DAEMONS, &[], read).await

@@ -23,7 +23,7 @@ const VERSION_QUARANTINED: Sql = sql!(
 const PRUNE: Sql =
     sql!(r#"DELETE FROM "jobs__incidents" WHERE number <= (SELECT max(number) FROM "jobs__incidents") - $1"#);
 
-const STATE: Sql = sql!(r#"SELECT told, last_at, is_late FROM "jobs__hooks" WHERE name = $1"#);
+const STATE: Sql = sql!(r#"SELECT told, last_at, late_types FROM "jobs__hooks" WHERE name = $1"#);
 
 const NEWEST: Sql = sql!(r#"SELECT coalesce(max(number), 0) AS number FROM "jobs__incidents""#);
 
@@ -32,14 +32,14 @@ const SINCE: Sql =
 
 const ADD_HOOK: Sql = sql!(
     r#"
-    INSERT INTO "jobs__hooks" (name, told, last_at, is_late) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
+    INSERT INTO "jobs__hooks" (name, told, last_at, late_types) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
 );
 
 /// Changes nothing if another daemon was faster.
 const ADVANCE: Sql = sql!(
     r#"
-    UPDATE "jobs__hooks" SET told = $2, last_at = $3, is_late = $4
-    WHERE name = $1 AND told = $5 AND last_at IS NOT DISTINCT FROM $6 AND is_late = $7"#
+    UPDATE "jobs__hooks" SET told = $2, last_at = $3, late_types = $4
+    WHERE name = $1 AND told = $5 AND last_at IS NOT DISTINCT FROM $6 AND late_types = $7"#
 );
 
 pub(crate) async fn job_died(tx: &dyn Tx, job: JobRef) -> Result<()> {
@@ -61,10 +61,11 @@ async fn record(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<()> {
 
 pub(crate) async fn pending_events(tx: &dyn Tx, hook: &str) -> Result<PendingHookEvents> {
     let read_state = |row: &dyn Row| {
-        Ok(HookState { watermark: row.get("told")?, last_at: row.get("last_at")?, is_late: row.get("is_late")? })
+        let late_types = row.get::<String>("late_types")?.split_whitespace().map(str::to_owned).collect();
+        Ok(HookState { watermark: row.get("told")?, last_at: row.get("last_at")?, late_types })
     };
     let state = tx.first(STATE, &[&hook], read_state).await?;
-    let incidents = tx.all(SINCE, &[&state.map(|state| state.watermark)], read).await?;
+    let incidents = tx.all(SINCE, &[&state.as_ref().map(|state| state.watermark)], read).await?;
     let newest = tx.first(NEWEST, &[], |row| row.get("number")).await?.unwrap_or_default();
     Ok(PendingHookEvents { now: tx.now(), state, incidents, newest })
 }
@@ -82,11 +83,12 @@ fn read(row: &dyn Row) -> Result<Incident> {
 
 /// Returns whether the hook was still in the state `before`.
 pub(crate) async fn advance_hook(tx: &dyn Tx, HookAdvance { hook, before, after, job }: &HookAdvance) -> Result<bool> {
-    let HookState { watermark, last_at, is_late } = after;
+    let late = |state: &HookState| state.late_types.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
+    let HookState { watermark, last_at, .. } = after;
     let changed = match before {
-        None => tx.execute(ADD_HOOK, &[hook, watermark, last_at, is_late]).await?,
+        None => tx.execute(ADD_HOOK, &[hook, watermark, last_at, &late(after)]).await?,
         Some(seen) => {
-            tx.execute(ADVANCE, &[hook, watermark, last_at, is_late, &seen.watermark, &seen.last_at, &seen.is_late])
+            tx.execute(ADVANCE, &[hook, watermark, last_at, &late(after), &seen.watermark, &seen.last_at, &late(seen)])
                 .await?
         }
     };

@@ -65,10 +65,10 @@ fn read(row: &dyn Row) -> Result<Schedule> {
     })
 }
 
-/// Makes the configured schedules match `specs`.
-pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec]) -> Result<ScheduleChanges> {
+/// Makes the configured schedules match `specs`, apart from those in `keep`.
+pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], keep: &[String]) -> Result<ScheduleChanges> {
     tx.execute(LOCK, &[]).await?;
-    let changes = ScheduleChanges::between(&all(tx).await?.all, specs);
+    let changes = ScheduleChanges::between(&all(tx).await?.all, specs, keep);
     for spec in specs.iter().filter(|spec| changes.include(&spec.name)) {
         let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
         tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms]).await?;

@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 
 use super::{incidents, refunds};
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
-use crate::{BadAttempt, Digest, JobRef, JobType, Lease, Outcome, Trial, TrialAttempt, VersionRecord, VersionState};
+use crate::{
+    BadAttempt, Digest, EndedAttempt, JobRef, JobType, Lease, Outcome, Trial, TrialAttempt, VersionRecord, VersionState,
+};
 
 macro_rules! versions {
     ($rest:literal) => {
@@ -22,8 +24,8 @@ const ALL: Sql = sql!(versions!("ORDER BY type, digest"));
 
 const OF_TYPE: Sql = sql!(versions!("WHERE type = $1 ORDER BY digest"));
 
-/// The attempts of a version are counted one after another.
-const LOCKED: Sql = sql!(versions!("WHERE type = $1 AND digest = $2 {postgres: FOR UPDATE OF version}"));
+/// The attempts of a type are counted one after another.
+const LOCKED: Sql = sql!(versions!("WHERE type = $1 ORDER BY digest {postgres: FOR UPDATE OF version}"));
 
 const ACTIVATE: Sql = sql!(
     r#"
@@ -38,12 +40,7 @@ const COUNT: Sql = sql!(
     WHERE type = $1 AND digest = $2"#
 );
 
-/// How a job has ended on versions that have passed their trial.
-const OUTCOMES_ON_GOOD: Sql = sql!(
-    r#"
-    SELECT outcome FROM "jobs__attempts"
-    WHERE seq = $1 AND digest IN (SELECT digest FROM "jobs__versions" WHERE type = $2 AND state = 'good')"#
-);
+const OUTCOMES: Sql = sql!(r#"SELECT digest, outcome FROM "jobs__attempts" WHERE seq = $1 AND digest IS NOT NULL"#);
 
 const RELEASE: Sql = sql!(
     r#"
@@ -77,7 +74,7 @@ pub(crate) async fn release(tx: &dyn Tx, job_type: &JobType) -> Result<Option<Di
     Ok((tx.execute(RELEASE, &[job_type, &newest.digest]).await? > 0).then_some(newest.digest))
 }
 
-/// Counts an attempt that a worker has just ended, if its version is on trial.
+/// Counts an attempt that a worker has just ended towards the trials of its type.
 pub(crate) async fn count(
     tx: &dyn Tx,
     lease: &Lease,
@@ -85,25 +82,40 @@ pub(crate) async fn count(
     outcome: Outcome,
     error: Option<&str>,
 ) -> Result<()> {
-    let TrialAttempt { job_type, digest, rules, .. } = attempt;
-    let Some(version) = tx.first(LOCKED, &[job_type, digest], read).await? else { return Ok(()) };
-    if version.state != VersionState::Good && attempt.is_refundable(outcome) {
+    let before = tx.all(LOCKED, &[&attempt.job_type], read).await?;
+    let Some(own) = before.iter().find(|version| version.digest == attempt.digest) else { return Ok(()) };
+    if own.state != VersionState::Good && attempt.is_refundable(outcome) {
         refunds::spend(tx, lease, attempt).await?;
     }
-    if version.state != VersionState::Trial
-        || rules.on.contains(&outcome) && has_crashed_good(tx, lease.job, attempt).await?
-    {
-        return Ok(());
+    let crashed = if attempt.rules.on.contains(&outcome) { crashed(tx, lease.job, attempt).await? } else { Vec::new() };
+    let after = attempt.judge(&before, EndedAttempt { job: lease.job, outcome, error, crashed: &crashed }, tx.now());
+    for (old, new) in before.iter().zip(&after).filter(|(old, new)| old != new) {
+        write(tx, new).await?;
+        match new.state {
+            VersionState::Good => refunds::forget(tx, &attempt.job_type, new.digest).await?,
+            VersionState::Quarantined if old.state != new.state => {
+                let error = new.trial.first_bad.as_ref().map_or("", |first| &first.error);
+                incidents::version_quarantined(tx, attempt, error).await?;
+            }
+            VersionState::Quarantined | VersionState::Trial => {}
+        }
     }
-    let mut trial = version.trial;
-    trial.count(rules, lease.job, outcome, error, tx.now());
-    let state = trial.verdict(rules, VersionRecord::trial_before(*digest, &tx.all(OF_TYPE, &[job_type], read).await?));
+    Ok(())
+}
+
+/// Returns the versions on which a job has had a bad attempt.
+async fn crashed(tx: &dyn Tx, job: JobRef, attempt: &TrialAttempt) -> Result<Vec<Digest>> {
+    let read = |row: &dyn Row| Ok(attempt.rules.on.contains(&row.get("outcome")?).then_some(row.get("digest")?));
+    Ok(tx.all(OUTCOMES, &[&job], read).await?.into_iter().flatten().collect())
+}
+
+async fn write(tx: &dyn Tx, VersionRecord { job_type, digest, state, since, trial, .. }: &VersionRecord) -> Result<()> {
     let first = trial.first_bad.as_ref();
     let row: Params<'_> = &[
         job_type,
         digest,
-        &state,
-        &if state == version.state { version.since } else { tx.now() },
+        state,
+        since,
         &trial.good,
         &trial.bad_in_a_row,
         &jobs_to_text(&trial.bad_jobs),
@@ -113,19 +125,7 @@ pub(crate) async fn count(
         &trial.returned,
         &jobs_to_text(&trial.all_bad_jobs),
     ];
-    tx.execute(COUNT, row).await?;
-    match state {
-        VersionState::Trial => Ok(()),
-        VersionState::Good => refunds::forget(tx, job_type, *digest).await,
-        VersionState::Quarantined => {
-            incidents::version_quarantined(tx, attempt, first.map_or("", |it| &it.error)).await
-        }
-    }
-}
-
-async fn has_crashed_good(tx: &dyn Tx, job: JobRef, attempt: &TrialAttempt) -> Result<bool> {
-    let outcomes = tx.all(OUTCOMES_ON_GOOD, &[&job, &attempt.job_type], |row| row.get("outcome")).await?;
-    Ok(outcomes.iter().any(|outcome| attempt.rules.on.contains(outcome)))
+    tx.execute(COUNT, row).await.map(drop)
 }
 
 fn read(row: &dyn Row) -> Result<VersionRecord> {

@@ -5,6 +5,7 @@
 use super::{dependencies, holders};
 use crate::ops::locks;
 use crate::ops::query::job_row::timing;
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::dependency::{CYCLE, Consequence, broken_error};
 use crate::policy::expiry::Timing;
 use crate::policy::replace::superseded_error;
@@ -25,7 +26,11 @@ const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
-const OUTDATED: Sql = sql!(r#"SELECT seq FROM "jobs__after" WHERE parent = $1 AND state = $2 ORDER BY seq LIMIT $3"#);
+const OUTDATED: Sql = sql!(
+    r#"SELECT seq FROM "jobs__after" AS job WHERE parent = $1 AND state = $2"#,
+    not_set_aside!(),
+    "ORDER BY seq LIMIT $3"
+);
 
 const UPDATE_STATES: Sql = sql!(
     r#"
@@ -122,19 +127,25 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
     let (mut children, mut has_locked) = (Vec::new(), false);
     for state in DependencyState::outdated(status) {
-        let mut outdated: Vec<JobRef> =
+        let outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
         // Every transaction that changes a job's dependencies locks the job, so `reconcile` sees all earlier changes.
         let locked = locks::try_lock_jobs(tx, &outdated).await?;
-        outdated.retain(|child| !locked.contains(child));
-        tx.execute(UPDATE_STATES, &[&outdated, &job, state, &if_any_end, &otherwise]).await?;
-        children.extend(outdated);
+        children.extend(outdated.into_iter().filter(|child| !locked.contains(child)).map(|child| (child, state)));
         has_locked |= !locked.is_empty();
     }
-    reconcile(tx, &children, &broken_error(parent.map(|parent| (&parent.id, parent.status)))).await?;
+    let error = broken_error(parent.map(|parent| (&parent.id, parent.status)));
+    let update = async |children: &[(JobRef, &DependencyState)]| {
+        for same in children.chunk_by(|one, other| one.1 == other.1) {
+            let jobs = column(same, |(child, _)| child);
+            tx.execute(UPDATE_STATES, &[&jobs, &job, same[0].1, &if_any_end, &otherwise]).await?;
+        }
+        reconcile(tx, &column(children, |(child, _)| *child), &error).await.map(|()| Vec::<()>::new())
+    };
+    set_aside::each(tx, "update it after its parent changed", &children, |(child, _)| *child, update).await?;
     let waits = |parent: &Parent| parent.is_blocked && matches!(parent.status, Status::Pending | Status::Failed);
     if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
-        cancel(tx, &[job], CancelledBy::Queue, CYCLE).await?;
+        set_aside::one(tx, "cancel it", job, cancel(tx, &[job], CancelledBy::Queue, CYCLE)).await?;
     }
     if has_locked || children.len() == limit {
         dependencies::parents_changed(tx, &[job]).await?;

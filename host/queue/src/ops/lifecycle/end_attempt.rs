@@ -120,12 +120,9 @@ pub(crate) async fn crashed(tx: &dyn Tx, verdict: &Verdict) -> Result<AttemptWri
     Ok(written)
 }
 
-/// running → pending, as if the jobs had not been claimed. For guests that never started.
-pub(crate) async fn unclaim(tx: &dyn Tx, leases: &[Lease]) -> Result<()> {
-    for Lease { job, token, worker } in leases {
-        tx.execute(UNCLAIM, &[job, token, worker]).await?;
-    }
-    Ok(())
+/// running → pending, as if the job had not been claimed. For a guest that never started.
+pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<()> {
+    tx.execute(UNCLAIM, &[job, token, worker]).await.map(drop)
 }
 
 /// Records the attempt and counts it towards its version's trial, if its lease was still held.

@@ -7,14 +7,17 @@ use std::time::Duration;
 
 use super::dependencies;
 use crate::ops::indexes::from_index;
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Expired, JobRef, JobType, Lease, Priority};
 
 const BY_OWN_DEADLINE: Sql = sql!(
     r#"
-    SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__start_by"}
+    SELECT seq FROM "jobs" AS job {sqlite: INDEXED BY "jobs__start_by"}
     WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND {sqlite: blocked = 0} {postgres: NOT blocked}
-      AND start_by < $now ORDER BY start_by LIMIT $1"#
+      AND start_by < $now"#,
+    not_set_aside!(),
+    "ORDER BY start_by LIMIT $1"
 );
 
 macro_rules! by_type {
@@ -22,6 +25,7 @@ macro_rules! by_type {
         concat!(
             "SELECT seq",
             from_index!($index),
+            not_set_aside!(),
             "AND type = $1 AND scheduled_at < $2 AND created_at < $2
              AND status = 'pending' AND started_at IS NULL AND start_by IS NULL ",
             $rest,
@@ -87,8 +91,9 @@ pub(crate) async fn expire(
     let read =
         |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, Expired { id: row.get("id")?, job_type: row.get("type")? }));
     let overdue = overdue(tx, start_within, limit).await?;
+    let expire = async |jobs: &[JobRef]| tx.all(EXPIRE, &[&jobs, &Expired::ERROR], read).await;
     let (jobs, expired): (Vec<JobRef>, _) =
-        tx.all(EXPIRE, &[&overdue, &Expired::ERROR], read).await?.into_iter().unzip();
+        set_aside::each(tx, "expire it", &overdue, |job| *job, expire).await?.into_iter().unzip();
     dependencies::parents_changed(tx, &jobs).await?;
     Ok(expired)
 }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use super::logs;
+use crate::ops::set_aside;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Lease, Progress, StaleLease, Status};
 
@@ -52,15 +53,20 @@ pub(crate) async fn stale(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<StaleLeas
 
 /// Skips entries whose lease is stale. The log of a cancelled job continues until its guest has ended.
 pub(crate) async fn save_progress(tx: &dyn Tx, entries: &[Progress]) -> Result<()> {
-    for Progress { lease, lines, progress } in entries {
-        let Lease { job, token, worker } = lease;
-        let read = |row: &dyn Row| Ok((row.get::<u32>("attempts")?, row.get("status")?));
-        let found = tx.first(ATTEMPTS, &[job, token, worker], read).await?;
-        let Some((attempts, Status::Running | Status::Cancelled)) = found else { continue };
-        logs::append(tx, lease, attempts.saturating_add(1), lines).await?;
-        if let Some((percent, message)) = progress {
-            tx.execute(PROGRESS, &[job, token, worker, percent, &AnyText(message)]).await?;
-        }
+    for entry in entries {
+        set_aside::one(tx, "store its progress", entry.lease.job, save_entry(tx, entry)).await?;
+    }
+    Ok(())
+}
+
+async fn save_entry(tx: &dyn Tx, Progress { lease, lines, progress }: &Progress) -> Result<()> {
+    let Lease { job, token, worker } = lease;
+    let read = |row: &dyn Row| Ok((row.get::<u32>("attempts")?, row.get("status")?));
+    let found = tx.first(ATTEMPTS, &[job, token, worker], read).await?;
+    let Some((attempts, Status::Running | Status::Cancelled)) = found else { return Ok(()) };
+    logs::append(tx, lease, attempts.saturating_add(1), lines).await?;
+    if let Some((percent, message)) = progress {
+        tx.execute(PROGRESS, &[job, token, worker, percent, &AnyText(message)]).await?;
     }
     Ok(())
 }

@@ -15,6 +15,7 @@ mod insert;
 pub(crate) mod lease_state;
 pub(crate) mod logs;
 pub(crate) mod replace;
+pub(crate) mod requests;
 pub(crate) mod rescue;
 pub(crate) mod retry;
 pub(crate) mod steps;

@@ -12,6 +12,7 @@ use crate::liveness::worker_file::Notes;
 use crate::liveness::workers::{StoppedWorker, Workers};
 use crate::ops::fleet::daemons;
 use crate::ops::indexes::from_index;
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::crash::Lost;
 use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
@@ -23,6 +24,7 @@ macro_rules! running {
         concat!(
             "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
             from_index!(running),
+            not_set_aside!(),
             $($condition),+
         )
     };
@@ -132,13 +134,15 @@ pub(crate) struct Rescue {
 /// Ends up to `limit` attempts: first those whose lease has expired, then those of dead workers.
 pub(crate) async fn rescue(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, limit: usize) -> Result<Rescue> {
     let mut rescue = Rescue::default();
+    let try_to_end =
+        async |lost: Lost| set_aside::one(tx, "rescue it", lost.job, end(tx, policies, evidence, lost)).await;
     for lost in evidence.expired(tx, LOCK_EXPIRED, limit).await? {
-        rescue.rescued.extend(end(tx, policies, evidence, lost).await?);
+        rescue.rescued.extend(try_to_end(lost).await?.flatten());
     }
     for (worker, &is_dead) in &evidence.stopped {
         if is_dead {
             for lost in tx.all(LOCK_OF_WORKER, &[worker, &(limit - rescue.rescued.len())], read).await? {
-                rescue.rescued.extend(end(tx, policies, evidence, lost).await?);
+                rescue.rescued.extend(try_to_end(lost).await?.flatten());
             }
         }
         if matches!(leftover(tx, worker, is_dead).await?, Leftover::Nothing | Leftover::Announcement) {
@@ -180,8 +184,7 @@ async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: L
     let worker = lost.worker.as_deref().unwrap_or_default();
     let notes = evidence.notes.get(worker);
     if notes.is_some_and(|notes| !notes.has((lost.job.seq(), lost.token))) {
-        end_attempt::unclaim(tx, &[Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) }])
-            .await?;
+        end_attempt::unclaim(tx, &Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) }).await?;
         return Ok(Some(lost.rescued(Status::Pending, None)));
     }
     if let Some(verdict) = notes.and_then(|notes| notes.crash?.verdict(&lost, policies, tx.now())) {

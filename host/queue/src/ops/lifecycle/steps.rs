@@ -1,6 +1,7 @@
 //! Steps: results that outlive their attempt. The `has_steps` column saves the lookup for jobs without any.
 
-use super::heartbeat;
+use super::{enqueue, heartbeat};
+use crate::policy::replace;
 use crate::sql::{AnyText, Blob, Result, Row, Sql, Tx, column, sql};
 use crate::{DropSteps, Id, JobRef, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};
 
@@ -30,6 +31,12 @@ const FINISH: Sql =
     sql!(r#"UPDATE "jobs__steps" SET value = $3, finished_at = $now WHERE seq = $1 AND name = $2 AND value IS NULL"#);
 
 const EXISTS: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
+
+/// The key that the job would free by completing.
+const OWN_KEY: Sql = sql!(
+    r#"
+    SELECT type, unique_key FROM "jobs" WHERE seq = $1 AND unique_key IS NOT NULL AND (unique_until IS NULL OR unique_until <= $now)"#
+);
 
 const FORGET: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
 
@@ -66,15 +73,24 @@ pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
     Ok(StepWrite::Done)
 }
 
-/// Stores the value of a step and extends the lease.
+/// Stores the value of a step, enqueues its jobs and extends the lease.
 pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> {
     if !heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?.is_empty() {
         return Ok(StepWrite::LeaseLost);
     }
     let (job, name) = (step.lease.job, AnyText(&step.name));
-    let is_stored =
-        tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? > 0 || tx.exists(EXISTS, &[&job, &name]).await?;
-    Ok(if is_stored { StepWrite::Done } else { StepWrite::NotBegun })
+    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? == 0 {
+        return Ok(if tx.exists(EXISTS, &[&job, &name]).await? { StepWrite::Done } else { StepWrite::NotBegun });
+    }
+    if !step.follow_ups.is_empty() {
+        let mut jobs = step.follow_ups.clone();
+        let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<String>("unique_key")?));
+        if let Some((job_type, key)) = tx.first(OWN_KEY, &[&job], read).await? {
+            replace::succeed_running(&mut jobs, &job_type, &key);
+        }
+        enqueue::enqueue(tx, &jobs).await?;
+    }
+    Ok(StepWrite::Done)
 }
 
 /// Deletes steps of a running job.

@@ -38,6 +38,21 @@ impl Error {
         }
     }
 
+    /// Whether the other commands of the transaction may still succeed.
+    pub(crate) fn concerns_one_command(&self) -> bool {
+        self.is_about_the_rows() || self.is_from_trigger()
+    }
+
+    /// Whether a trigger has failed for a reason of its own, such as a missing table or privilege.
+    fn is_from_trigger(&self) -> bool {
+        let Self::Database(error) = self else { return false };
+        // Only an error inside a function has a context. The classes left out are about the server's resources.
+        let in_function = error.as_db_error().filter(|error| error.where_().is_some());
+        in_function.is_some_and(|error| !matches!(error.code().code().get(..2), Some("53" | "57" | "58" | "XX")))
+            && !self.is_conflict()
+            && !self.is_connection_lost()
+    }
+
     /// Whether the same transaction may succeed now: it met another one.
     pub(crate) fn is_conflict(&self) -> bool {
         let conflicts = [
@@ -143,6 +158,9 @@ impl From<Error> for StoreError {
             Error::Database(database) => database,
         };
         match database.code() {
+            Some(_) if error.is_from_trigger() && !error.is_about_the_rows() => {
+                Self::Failed(format!("in a trigger: {text}"))
+            }
             Some(&SqlState::DISK_FULL) => Self::Full(format!("the PostgreSQL server ({text})")),
             Some(&SqlState::READ_ONLY_SQL_TRANSACTION) => Self::ReadOnly(text),
             Some(&SqlState::INSUFFICIENT_PRIVILEGE) => {

@@ -36,6 +36,8 @@ pub(crate) struct Shared {
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// By type, where searches for its first job begin.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
+    /// See [`Tx::is_isolating`](crate::sql::Tx::is_isolating).
+    is_isolating: Cell<bool>,
 }
 
 impl Shared {
@@ -52,6 +54,7 @@ impl Session {
         shared: Rc<Shared>,
         author: Arc<str>,
     ) -> Result<Self> {
+        shared.is_isolating.set(false);
         connection.begin(begin).await?;
         let now = Cell::new(read_clock(&connection).await?);
         Ok(Self { connection, now, author, shared })
@@ -71,6 +74,15 @@ impl Session {
     pub(crate) async fn tick(&self) -> Result<()> {
         self.now.set(read_clock(&self.connection).await?);
         Ok(())
+    }
+
+    /// Has the operations of this transaction look for the rows that made its last try fail.
+    pub(crate) fn begin_isolating(&self) {
+        self.shared.is_isolating.set(true);
+    }
+
+    pub(crate) fn is_isolating(&self) -> bool {
+        self.shared.is_isolating.get()
     }
 
     /// Who has sent the command that runs.

@@ -60,6 +60,33 @@ impl Tx for Session {
         })
     }
 
+    fn is_isolating(&self) -> bool {
+        self.is_isolating()
+    }
+
+    fn unless_refused<'a>(
+        &'a self,
+        _job: Option<JobRef>,
+        work: LocalFuture<'a, Result<()>>,
+    ) -> LocalFuture<'a, Result<Option<String>>> {
+        Box::pin(async {
+            let connection = self.connection();
+            connection.batch("SAVEPOINT unless_refused").await?;
+            let done = async {
+                work.await?;
+                connection.batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE unless_refused").await
+            };
+            match done.await {
+                Ok(()) => Ok(None),
+                Err(error) if error.concerns_one_command() => {
+                    connection.batch("ROLLBACK TO unless_refused; RELEASE unless_refused").await?;
+                    Ok(Some(error.to_string()))
+                }
+                Err(error) => Err(error.into()),
+            }
+        })
+    }
+
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {
         Box::pin(async move {
             let jobs = <dyn Tx>::all(self, TAGGED, &[&tags.to_json(), &(limit + 1)], |row| row.get("seq")).await?;

@@ -19,6 +19,7 @@ use crate::ops::dispatch::groups::GroupsOfType;
 use crate::ops::dispatch::rates;
 use crate::ops::lifecycle::children;
 use crate::ops::locks;
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::limits::Gate;
 use crate::policy::round_robin::Head;
 use crate::postgres::db::claim_position::{self, ClaimPosition};
@@ -27,19 +28,20 @@ use crate::postgres::db::session::Session;
 use crate::sql::{self, Params, Row, Sql, Tx, sql};
 use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp, Want};
 
-/// Leases the jobs that the subquery `taken` has locked.
+/// Leases the jobs that the subquery `taken` has locked. Returns at least one row, which says how many that were.
 macro_rules! lease {
-    ($taken:literal) => {
+    ($($taken:expr),+) => {
         concat!(
             "WITH taken AS MATERIALIZED (",
-            $taken,
-            r#")
+            $($taken,)+
+            r#"), leased AS (
 UPDATE "jobs" AS job
 SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
     lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
 FROM taken WHERE job.seq = taken.seq
 RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
-            claimed_columns!()
+            claimed_columns!(),
+            ") SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
         )
     };
 }
@@ -54,8 +56,9 @@ const LEASE: Sql = sql!(lease!(
   CROSS JOIN LATERAL (
     SELECT seq, started_at FROM "jobs"
     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lane.type COLLATE "C" AND priority = lane.priority
-      AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807
-    ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
+      AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807"#,
+    not_set_aside!(postgres),
+    r#"ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
 ));
 
 const LEASE_ONE: Sql = sql!(lease!(
@@ -127,14 +130,16 @@ impl Wanted {
 
     /// Leases the first jobs of all types, in the order of claims.
     async fn lease(&mut self, db: &Session, claim: &Claim) -> Result<Vec<Claimed>> {
-        let (mut free, mut order, mut picked) = (claim.slots, Vec::new(), Vec::new());
-        while let Some(found) = next_type(&mut self.open, free) {
+        let (mut free, mut order, mut picked, mut misses) = (claim.slots, Vec::new(), Vec::new(), 0);
+        while let Some(found) = next_type(&mut self.open, free).filter(|_| misses < set_aside::MAX_PER_CLAIM) {
             if found.scan.first() == found.first() {
                 picked.extend(found.scan.ready.pop_front().map(|position| (found.want.job_type.clone(), position)));
                 found.want.take_one(&mut free);
                 order.push(Taken::Next);
             } else if let Some(job) = found.lease_grouped(db, claim, &mut free).await? {
                 order.push(Taken::Leased(Box::new(job)));
+            } else {
+                misses += 1;
             }
         }
         let mut leased = self.lease_picked(db, claim, &picked).await?.into_iter();
@@ -155,26 +160,12 @@ impl Wanted {
         if picked.is_empty() {
             return Ok(Vec::new());
         }
-        // By type and priority, the first position and how many jobs there are.
-        let mut lanes: BTreeMap<(&str, i64), (ClaimPosition, i64)> = BTreeMap::new();
-        for (job_type, position) in picked {
-            lanes.entry((job_type.as_str(), position.priority())).or_insert((*position, 0)).1 += 1;
-        }
-        let names: Vec<&str> = lanes.keys().map(|(name, _)| *name).collect();
-        let (first, counts): (Vec<ClaimPosition>, Vec<i64>) = lanes.into_values().unzip();
-        let (until, worker, now) = (db.now().after(claim.lease), claim.worker.as_str(), db.now());
-        let (priorities, times, seqs) = claim_position::columns(&first);
-        let params: Params<'_> = &[&until, &worker, &now, &names, &priorities, &times, &seqs, &counts];
-        let read = |row: &dyn Row| {
-            let (job, priority) = (read_leased(row, claim, now)?, row.get("priority")?);
-            Ok((ClaimPosition::of(Head { priority, scheduled_at: job.scheduled_at, job: job.lease.job }), job))
+        let lease = async |picked: &[(JobType, ClaimPosition)]| match picked {
+            [only] if db.is_isolating() => Ok(lease_one(db, claim, row_of(only)).await?.into_iter().collect()),
+            _ => lease_lanes(db, claim, picked).await,
         };
-        let mut leased = <dyn Tx>::all(db, LEASE, params, read).await?;
+        let mut leased = set_aside::each(db, "claim it", picked, row_of, lease).await?;
         leased.sort_unstable_by_key(|(position, _)| *position);
-        if leased.len() < picked.len() {
-            let jobs: Vec<JobRef> = picked.iter().map(|(_, position)| JobRef::from_seq(position.seq)).collect();
-            claimed::cancel_unleasable(db, &jobs).await?;
-        }
         let mut started: HashMap<&JobType, usize> = HashMap::new();
         leased.iter().for_each(|(_, job)| *started.entry(&job.job_type).or_default() += 1);
         for found in &mut self.open {
@@ -183,7 +174,7 @@ impl Wanted {
             found.scan.is_exhausted &=
                 started == picked.iter().filter(|(name, _)| *name == found.want.job_type).count();
             if let Some(limited) = &mut found.limited {
-                (0..started).for_each(|_| limited.start(now));
+                (0..started).for_each(|_| limited.start(db.now()));
             }
         }
         Ok(leased.into_iter().map(|(_, job)| job).collect())
@@ -201,7 +192,7 @@ impl Wanted {
                 db.set_round_robin_position(found.want.job_type, round_robin.end());
             }
         }
-        Ok(Claims { jobs, exhausted, limited: self.limited })
+        Ok(Claims { jobs, exhausted, limited: self.limited, refusal: set_aside::newly_refused(db).await? })
     }
 }
 
@@ -270,19 +261,14 @@ impl TypeClaim {
     async fn lease_grouped(&mut self, db: &Session, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
         let Some(round_robin) = &mut self.round_robin else { return Ok(None) };
         let Some((head, usage)) = round_robin.take() else { return Ok(None) };
-        let (until, now) = (db.now().after(claim.lease), db.now());
-        let job = <dyn Tx>::first(db, LEASE_ONE, &[&until, &claim.worker, &now, &head.job], |row| {
-            read_leased(row, claim, now)
-        })
-        .await?;
+        let job = set_aside::one(db, "claim it", head.job, lease_one(db, claim, head.job)).await?;
+        let job = job.flatten().map(|(_, job)| job);
         if job.is_some() {
             self.want.take_one(free);
             if let Some(limited) = &mut self.limited {
-                limited.start(now);
+                limited.start(db.now());
             }
             round_robin.start(db, head.job, usage).await?;
-        } else {
-            claimed::cancel_unleasable(db, &[head.job]).await?;
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
             round_robin.advance(db, self.want.limit(*free)).await?;
@@ -306,9 +292,56 @@ impl TypeClaim {
     }
 }
 
-fn read_leased(row: &dyn Row, claim: &Claim, now: Timestamp) -> sql::Result<Claimed> {
-    let name: String = row.get("type")?;
+type Leased = (ClaimPosition, Claimed);
+
+fn row_of((_, position): &(JobType, ClaimPosition)) -> JobRef {
+    JobRef::from_seq(position.seq)
+}
+
+async fn lease_lanes(db: &Session, claim: &Claim, picked: &[(JobType, ClaimPosition)]) -> sql::Result<Vec<Leased>> {
+    // By type and priority, the first position and how many jobs there are.
+    let mut lanes: BTreeMap<(&str, i64), (ClaimPosition, i64)> = BTreeMap::new();
+    for (job_type, position) in picked {
+        lanes.entry((job_type.as_str(), position.priority())).or_insert((*position, 0)).1 += 1;
+    }
+    let names: Vec<&str> = lanes.keys().map(|(name, _)| *name).collect();
+    let (first, counts): (Vec<ClaimPosition>, Vec<i64>) = lanes.into_values().unzip();
+    let (until, now) = (db.now().after(claim.lease), db.now());
+    let (priorities, times, seqs) = claim_position::columns(&first);
+    let params: Params<'_> = &[&until, &claim.worker, &now, &names, &priorities, &times, &seqs, &counts];
+    let leased = run_lease(db, LEASE, params, claim).await?;
+    if leased.len() < picked.len() {
+        claimed::cancel_unleasable(db, &picked.iter().map(row_of).collect::<Vec<_>>()).await?;
+    }
+    Ok(leased)
+}
+
+async fn lease_one(db: &Session, claim: &Claim, job: JobRef) -> sql::Result<Option<Leased>> {
+    let (until, now) = (db.now().after(claim.lease), db.now());
+    let params: Params<'_> = &[&until, &claim.worker, &now, &job];
+    let leased = run_lease(db, LEASE_ONE, params, claim).await?.pop();
+    if leased.is_none() {
+        claimed::cancel_unleasable(db, &[job]).await?;
+    }
+    Ok(leased)
+}
+
+async fn run_lease(db: &Session, statement: Sql, params: Params<'_>, claim: &Claim) -> sql::Result<Vec<Leased>> {
+    let read = |row: &dyn Row| Ok((row.get::<u64>("locked")?, read_leased(row, claim, db.now())?));
+    let rows = <dyn Tx>::all(db, statement, params, read).await?;
+    let locked = rows.first().map_or(0, |(locked, _)| *locked);
+    let leased: Vec<Leased> = rows.into_iter().filter_map(|(_, leased)| leased).collect();
+    if (leased.len() as u64) < locked {
+        return Err(sql::Error::Refused("a trigger skipped the update".to_owned()));
+    }
+    Ok(leased)
+}
+
+fn read_leased(row: &dyn Row, claim: &Claim, now: Timestamp) -> sql::Result<Option<Leased>> {
+    let Some(name) = row.get::<Option<String>>("type")? else { return Ok(None) };
     let want = claim.wants.iter().find(|want| want.job_type.as_str() == name);
     let want = want.ok_or_else(|| sql::Error::Refused(format!("`{name}` was not wanted")))?;
-    claimed::read(row, &want.job_type, &claim.worker, now)
+    let job = claimed::read(row, &want.job_type, &claim.worker, now)?;
+    let head = Head { priority: row.get("priority")?, scheduled_at: job.scheduled_at, job: job.lease.job };
+    Ok(Some((ClaimPosition::of(head), job)))
 }

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
 
+use crate::ops::set_aside::not_set_aside;
 use crate::postgres::db::claim_position;
 use crate::postgres::db::claim_position::ClaimPosition;
 use crate::postgres::db::error::Result;
@@ -42,7 +43,9 @@ WITH RECURSIVE lanes AS (
 SELECT lanes.type, lanes.priority, job.scheduled_at, job.seq FROM lanes CROSS JOIN LATERAL (
   (SELECT scheduled_at, seq FROM "jobs"
    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority = lanes.priority
-     AND (scheduled_at, seq) >= (lanes.scheduled_at, lanes.seq) AND scheduled_at <= $3
+     AND (scheduled_at, seq) >= (lanes.scheduled_at, lanes.seq) AND scheduled_at <= $3"#,
+    not_set_aside!(postgres),
+    r#"
    ORDER BY scheduled_at, seq LIMIT lanes.most)
   UNION ALL
   (SELECT scheduled_at, seq FROM "jobs"

@@ -7,26 +7,37 @@ use crate::OpenMode;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 7] = [
+const MIGRATIONS: [&str; 8] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
     include_str!("0004_function_privileges.sql"),
     include_str!("0005_keys_per_type.sql"),
     include_str!("0006_crashes.sql"),
-    include_str!("0007_explicit_state.sql"),
+    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0007_explicit_state.sql")),
+    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0008_requests.sql")),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
 
 /// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
 /// take away or change what an older jobq uses, first release one that does without it, then raise this.
-const COMPATIBLE_WITH: i64 = 7;
+const COMPATIBLE_WITH: i64 = 8;
 
-/// The schema version of every queue in the schema.
-const REGISTRY: &str = r#"
-CREATE TABLE IF NOT EXISTS "{schema}".jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);
-ALTER TABLE "{schema}".jobq_queues ADD COLUMN IF NOT EXISTS compatible_with bigint"#;
+/// Creates the schema, and the registry with the version of each queue in it.
+///
+/// `IF NOT EXISTS` would demand privileges and lock the table even when there is nothing to do.
+const PREPARE: &str = r#"
+DO $prepare$ BEGIN
+IF NOT EXISTS (SELECT 1 FROM pg_namespace WHERE nspname = '{schema}') THEN
+  CREATE SCHEMA "{schema}";
+END IF;
+IF NOT EXISTS (SELECT 1 FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid JOIN pg_namespace ON pg_namespace.oid = relnamespace
+               WHERE nspname = '{schema}' AND relname = 'jobq_queues' AND attname = 'compatible_with') THEN
+  CREATE TABLE IF NOT EXISTS "{schema}".jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);
+  ALTER TABLE "{schema}".jobq_queues ADD COLUMN compatible_with bigint;
+END IF; END $prepare$;
+"#;
 
 /// Whether there are a registry and a relation of the queue's name. `to_regclass` would not see what another process has just
 /// created while this one waited for the lock.
@@ -41,8 +52,7 @@ WHERE table_name = '{jobs}'"#;
 
 const REGISTER: &str = r#"
 INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
-ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with
-WHERE excluded.version > jobq_queues.version"#;
+ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with"#;
 
 /// Runs a migration unless the queue has its version already.
 const MIGRATE_ONCE: &str = r#"
@@ -66,10 +76,6 @@ const BEGIN_SCRIPT: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL sea
 /// `SQL_ASCII` stores bytes as they are.
 const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')";
 
-const CREATE_SCHEMA: &str = r#"CREATE SCHEMA IF NOT EXISTS "{schema}""#;
-
-const HAS_SCHEMA: &str = "SELECT 1 FROM pg_namespace WHERE nspname = '{schema}'";
-
 /// Until the end of the transaction. The number stands for jobq's migrations, the other one for the schema, whose queues share a
 /// registry.
 const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
@@ -77,15 +83,14 @@ const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'
 /// The SQL that creates a queue, or brings an older one up to date.
 pub fn schema(options: &PostgresOptions) -> String {
     let names = Names { schema: options.schema.clone(), table: options.table.clone() };
+    let once = |version: i64, sql: &str| {
+        MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
+    };
+    let migrations: String = (1..).zip(MIGRATIONS).map(|(version, sql)| once(version, sql)).collect();
     let register = REGISTER.replace("$1", &latest().to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
-    let migrations: String = (1..)
-        .zip(MIGRATIONS)
-        .map(|(version, sql): (i64, _)| {
-            MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
-        })
-        .collect();
+    let register = once(latest(), &format!("{register};"));
     let notice = WARN_ONCE.replace("{version}", &NOTICE.version.to_string()).replace("{text}", NOTICE.text);
-    names.put_into(&format!("{BEGIN_SCRIPT}\n{CREATE_SCHEMA};{REGISTRY};{migrations}{notice}{register};\nCOMMIT;\n"))
+    names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{migrations}{notice}{register}COMMIT;\n"))
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
@@ -119,10 +124,11 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<usize, OpenError
 }
 
 async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenError> {
-    if db.query(HAS_SCHEMA, &[]).await?.is_empty() {
-        db.batch(CREATE_SCHEMA).await?;
+    // Another process may have been faster, and newer.
+    if migrations.is_empty() {
+        return Ok(());
     }
-    db.batch(REGISTRY).await?;
+    db.batch(PREPARE).await?;
     for migration in migrations {
         db.batch_without_timeout(migration).await?;
     }

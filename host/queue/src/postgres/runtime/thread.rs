@@ -1,10 +1,11 @@
 //! The thread on which all tasks of a store run.
 
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 
-use futures_util::future::{join, join_all};
+use futures_util::future::{join, join_all, select};
 use parking_lot::Mutex;
 use tokio::task::LocalSet;
 
@@ -49,9 +50,18 @@ impl Thread {
             let outage = Rc::<Outage>::default();
             let tasks = async {
                 let connection = Rc::new(Connection::open(&options, None).await?);
+                let is_standby = connection.text("SELECT pg_is_in_recovery()").await?.as_deref() == Some("t");
+                match mode {
+                    // A daemon waits for it to be promoted.
+                    OpenMode::Create if is_standby => {
+                        return Err(OpenError::Unreachable("it is a read-only standby".to_owned()));
+                    }
+                    OpenMode::Existing if is_standby => return Err(OpenError::Standby),
+                    _ => {}
+                }
                 migrations::migrate(&connection, mode).await?;
                 let changes = Rc::new(changes);
-                let watch = changes.clone().watch(options.clone(), outage.clone(), session_key).await?;
+                let watch = changes.clone().watch(options.clone(), outage.clone(), session_key, is_standby).await?;
                 let link = Link::new(options.clone(), outage.clone(), Some(connection));
                 let shared = Rc::<Shared>::default();
                 let is_read_only = mode == OpenMode::ReadOnly;
@@ -72,13 +82,12 @@ impl Thread {
             };
             // The caller waits for it.
             _ = report.send(Ok(()));
-            let watch = tokio::task::spawn_local(watch);
             let calls: Calls = Rc::new(tokio::sync::Mutex::new(calls));
             let reader =
                 |_| Reader::new(Link::new(options.clone(), outage.clone(), None), changes.clone()).run(calls.clone());
             let readers = (0..READERS).map(reader);
-            join(writer.run(), join_all(readers)).await;
-            watch.abort();
+            // These share one task, so that a panic in any of them closes the store.
+            select(pin!(join(writer.run(), join_all(readers))), pin!(watch)).await;
         };
         let thread = thread::Builder::new()
             .name("jobq-postgres".to_owned())

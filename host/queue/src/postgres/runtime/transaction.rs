@@ -76,6 +76,7 @@ pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> 
 /// Runs each command in its own savepoint. If the table rejects a command's rows, only that command fails. A command
 /// that is blocked by a lock is removed from the batch and passed to `blocked`.
 pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl Fn(Box<dyn Step>)) -> Result<()> {
+    db.begin_isolating();
     let mut next = 0;
     while let Some(step) = batch.get_mut(next) {
         db.connection().batch("SAVEPOINT one").await?;
@@ -86,7 +87,7 @@ pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl 
         };
         match done.await {
             Ok(()) => {}
-            Err(error) if error.is_about_the_rows() || error.is_conflict() => {
+            Err(error) if error.concerns_one_command() || error.is_conflict() => {
                 db.connection().batch("ROLLBACK TO one; RELEASE one").await?;
                 db.take_tally();
                 if error.is_conflict() {

@@ -106,6 +106,7 @@ impl Changes {
         options: PostgresOptions,
         outage: Rc<Outage>,
         session_key: SessionKey,
+        is_standby: bool,
     ) -> Result<impl Future<Output = ()>> {
         let (changes, me) = (Rc::downgrade(&self), session_key.number().to_string());
         let notify =
@@ -116,10 +117,14 @@ impl Changes {
             }
         };
         // A session that is lost is replaced at once, because others see by it that this process lives.
-        let is_deaf = options.url.is_pooled();
+        let is_deaf = options.url.is_pooled() || is_standby;
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
-        let mut link = Link::listening(options, outage, Rc::new(listener));
+        let mut link = if is_standby {
+            Link::new(options, outage, None)
+        } else {
+            Link::listening(options, outage, Rc::new(listener))
+        };
         let mut last = last(&*link.connection().await?).await?;
         let link = Rc::new(Mutex::new(link));
         let send_notification = {

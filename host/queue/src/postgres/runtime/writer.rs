@@ -7,6 +7,7 @@
 
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -45,6 +46,7 @@ pub(crate) struct Writer {
 pub(crate) struct Handle {
     parked: Mutex<Option<ParkedClaim>>,
     times: Mutex<WriteTimes>,
+    failed_writes: AtomicU64,
 }
 
 impl Writer {
@@ -57,6 +59,11 @@ impl Writer {
     /// How long the transactions took.
     pub(crate) fn times(&self) -> WriteTimes {
         self.shared.times.lock().clone()
+    }
+
+    /// How many transactions have failed as a whole.
+    pub(crate) fn failed_writes(&self) -> u64 {
+        self.shared.failed_writes.load(Ordering::Relaxed)
     }
 
     /// Runs `claim` in the next transaction that adds jobs.
@@ -150,6 +157,7 @@ impl WriterTask {
                 continue;
             }
             let committed = self.write(&mut batch).await;
+            self.inbox.shared.failed_writes.fetch_add(u64::from(committed.is_err()), Ordering::Relaxed);
             batch.into_iter().for_each(|step| step.reply(&committed));
         }
         self.side_lane.close().await;
@@ -197,7 +205,7 @@ impl WriterTask {
             self.inbox.shared.times.lock().add(begun.elapsed());
             match done {
                 Ok(()) => return Ok(()),
-                Err(error) if mode == Mode::Together && (error.is_about_the_rows() || error.is_conflict()) => {
+                Err(error) if mode == Mode::Together && (error.concerns_one_command() || error.is_conflict()) => {
                     mode = Mode::Isolated;
                     *batch = std::mem::take(batch).into_iter().flat_map(Step::split).collect();
                 }

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tokio_postgres::Row;
 
+use crate::Timestamp;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
-use crate::{Storage, Timestamp, WriteTimes};
 
 /// The oldest transaction, and the oldest replication slot or prepared transaction, that others' deleted rows are kept for. A role
 /// sees only its own sessions, unless it may read `pg_stat_activity`.
@@ -97,9 +97,9 @@ fn offset(here: Timestamp, there: Timestamp) -> Duration {
     here.since(there).max(there.since(here))
 }
 
-pub(crate) async fn storage(db: &Session, writes: &WriteTimes) -> Result<Storage> {
-    let database = db.first(SIZE, &[], |found| count_in(found, 0)).await?.unwrap_or_default();
-    Ok(Storage { database, writes: writes.clone(), ..Storage::default() })
+/// The size of the queue's tables in bytes.
+pub(crate) async fn size(db: &Session) -> Result<u64> {
+    Ok(db.first(SIZE, &[], |found| count_in(found, 0)).await?.unwrap_or_default())
 }
 
 #[cfg(test)]

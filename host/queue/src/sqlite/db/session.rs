@@ -1,6 +1,7 @@
 //! A connection for the operations: cached statements, the queue's table name, one timestamp for each transaction.
 
 use std::cell::{Cell, RefCell, RefMut};
+use std::collections::BTreeMap;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::rc::Rc;
@@ -15,7 +16,7 @@ use crate::model::stats::activity::Tally;
 use crate::model::value::table_name::TableName;
 use crate::policy::round_robin::Cursor;
 use crate::sql::{self, OnRow, Sql, sql};
-use crate::{JobType, ManualClock, Timestamp};
+use crate::{JobRef, JobType, ManualClock, Timestamp};
 
 /// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session<'c> {
@@ -35,6 +36,11 @@ pub(crate) struct Session<'c> {
     tally: RefCell<Tally>,
     /// When to bring the activity table up to date again.
     next_upkeep: Cell<Timestamp>,
+    /// See [`Tx::is_isolating`](sql::Tx::is_isolating).
+    pub(crate) is_isolating: Cell<bool>,
+    /// The jobs for which a trigger has rolled back the current batch with `RAISE(ROLLBACK)`, which no savepoint can
+    /// contain, and its message. `None` stands for an update of several jobs. The next try skips them.
+    pub(crate) rollbacks: RefCell<BTreeMap<Option<JobRef>, String>>,
 }
 
 type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;
@@ -60,6 +66,8 @@ impl<'c> Session<'c> {
             round_robin_positions: RefCell::default(),
             tally: RefCell::default(),
             next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),
+            is_isolating: Cell::new(false),
+            rollbacks: RefCell::default(),
         }
     }
 
@@ -71,6 +79,7 @@ impl<'c> Session<'c> {
     /// Reads the clock, for the transaction that begins now.
     pub(crate) fn tick(&self) {
         self.now.set(read_clock(self.clock.as_ref()));
+        self.is_isolating.set(false);
         self.take_tally();
     }
 

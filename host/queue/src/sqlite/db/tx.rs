@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use super::session::Session;
-use super::tag_indexes;
+use super::{error, tag_indexes};
 use crate::model::stats::activity::Tally;
-use crate::sql::{LocalFuture, OnRow, Params, Result, Sql, Tx};
+use crate::sql::{LocalFuture, OnRow, Params, Result, Sql, Tx, sql};
 use crate::{JobRef, Tags, Timestamp};
 
 impl Tx for Session<'_> {
@@ -31,6 +31,37 @@ impl Tx for Session<'_> {
 
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>> {
         work
+    }
+
+    fn is_isolating(&self) -> bool {
+        self.is_isolating.get()
+    }
+
+    fn unless_refused<'a>(
+        &'a self,
+        job: Option<JobRef>,
+        work: LocalFuture<'a, Result<()>>,
+    ) -> LocalFuture<'a, Result<Option<String>>> {
+        Box::pin(async move {
+            if let Some(reason) = self.rollbacks.borrow().get(&job) {
+                return Ok(Some(reason.clone()));
+            }
+            self.execute(sql!("SAVEPOINT unless_refused"), [])?;
+            let refusal = match work.await.map_err(rusqlite::Error::from) {
+                Ok(()) => None,
+                Err(error) if error::concerns_one_command(&error) => {
+                    if self.connection().is_autocommit() {
+                        self.rollbacks.borrow_mut().insert(job, error.to_string());
+                        return Err(error.into());
+                    }
+                    self.execute(sql!("ROLLBACK TO unless_refused"), [])?;
+                    Some(error.to_string())
+                }
+                Err(error) => return Err(error.into()),
+            };
+            self.execute(sql!("RELEASE unless_refused"), [])?;
+            Ok(refusal)
+        })
     }
 
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {

@@ -21,10 +21,10 @@ use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
 use crate::ops::dispatch::rates;
 use crate::ops::lifecycle::children;
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::limits::{Gate, Usage};
 use crate::policy::round_robin::{Head, RoundRobin};
-use crate::sql::Tx;
-use crate::sql::{Sql, sql};
+use crate::sql::{self, Sql, Tx, sql};
 use crate::sqlite::db::session::Session;
 use crate::sqlite::db::tx::block_on;
 use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp, Want};
@@ -32,33 +32,37 @@ use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Quota, Timestamp
 /// The first job with the next lower priority.
 const NEXT_PRIORITY: Sql = sql!(
     r#"
-SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
-WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2
-ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
+SELECT priority, scheduled_at, seq FROM "jobs" AS job INDEXED BY "jobs__claim"
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority < ?2"#,
+    not_set_aside!(sqlite),
+    r#"ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
 );
 
 /// The first jobs of a priority.
 const OF_PRIORITY: Sql = sql!(
     r#"
-SELECT priority, scheduled_at, seq FROM "jobs" INDEXED BY "jobs__claim"
-WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2
-ORDER BY scheduled_at, seq LIMIT ?3"#
+SELECT priority, scheduled_at, seq FROM "jobs" AS job INDEXED BY "jobs__claim"
+WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group_key IS NULL AND type = ?1 AND priority = ?2"#,
+    not_set_aside!(sqlite),
+    r#"ORDER BY scheduled_at, seq LIMIT ?3"#
 );
 
 /// Deferred jobs that are due.
 const DEFERRED_DUE: Sql = sql!(
     r#"
-SELECT seq FROM "jobs" INDEXED BY "jobs__deferred"
-WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1 AND scheduled_at <= ?2
-ORDER BY scheduled_at, seq LIMIT ?3"#
+SELECT seq FROM "jobs" AS job INDEXED BY "jobs__deferred"
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1 AND scheduled_at <= ?2"#,
+    not_set_aside!(sqlite),
+    r#"ORDER BY scheduled_at, seq LIMIT ?3"#
 );
 
 /// When the first deferred job is due.
 const NEXT_DEFERRED: Sql = sql!(
     r#"
-SELECT scheduled_at FROM "jobs" INDEXED BY "jobs__deferred"
-WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1
-ORDER BY scheduled_at LIMIT 1"#
+SELECT scheduled_at FROM "jobs" AS job INDEXED BY "jobs__deferred"
+WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1"#,
+    not_set_aside!(sqlite),
+    r#"ORDER BY scheduled_at LIMIT 1"#
 );
 
 /// The row keeps its size, so SQLite overwrites it in place.
@@ -104,9 +108,12 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     let open = open.collect::<Result<_>>()?;
     let mut types = Wanted { open, closed: wanted.closed, limited: wanted.limited };
     let mut free = claim.slots;
-    let mut jobs = Vec::new();
-    while let Some(found) = next_type(&mut types.open, free) {
-        jobs.extend(found.lease_first(db, claim, &mut free)?);
+    let (mut jobs, mut misses) = (Vec::new(), 0);
+    while let Some(found) = next_type(&mut types.open, free).filter(|_| misses < set_aside::MAX_PER_CLAIM) {
+        match found.lease_first(db, claim, &mut free)? {
+            Some(job) => jobs.push(job),
+            None => misses += 1,
+        }
     }
     defer_not_due(db, &types.open)?;
     types.open.iter().try_for_each(|found| found.store_usage(db))?;
@@ -183,7 +190,7 @@ impl Wanted<TypeClaim> {
                 db.set_round_robin_position(found.want.job_type, round_robin.end());
             }
         }
-        Ok(Claims { jobs, exhausted, limited: self.limited })
+        Ok(Claims { jobs, exhausted, limited: self.limited, refusal: block_on(set_aside::newly_refused(db))? })
     }
 }
 
@@ -209,7 +216,7 @@ fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
     for opening in wanted.iter_mut().filter(|it| it.next_deferred.is_some_and(|instant| instant <= db.now())) {
         let (name, now) = (opening.want.job_type.as_str(), db.now().as_millis());
         for seq in db.all(DEFERRED_DUE, params![name, now, limit], |row| row.get::<_, i64>(0))? {
-            db.execute(SET_DEFERRED, (seq, false))?;
+            set_deferred(db, seq, false)?;
         }
         opening.next_deferred = next_deferred(db, &opening.want.job_type)?;
         is_any_due = true;
@@ -221,9 +228,14 @@ fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
 fn defer_not_due(db: &Session<'_>, types: &[TypeClaim]) -> Result<()> {
     let many = types.iter().filter(|found| found.not_due().count() > TOLERATED);
     for seq in many.flat_map(|found| found.not_due()).take(MAX_MOVED) {
-        db.execute(SET_DEFERRED, (seq, true))?;
+        set_deferred(db, seq, true)?;
     }
     Ok(())
+}
+
+fn set_deferred(db: &Session<'_>, seq: i64, is_deferred: bool) -> Result<()> {
+    let set = async { Ok(db.execute(SET_DEFERRED, (seq, is_deferred))?) };
+    block_on(set_aside::one(db, "schedule it", JobRef::from_seq(seq), set)).map(drop)
 }
 
 /// The type whose first job comes next, among those that may take one with this many free slots.
@@ -272,7 +284,7 @@ impl TypeClaim {
         self.scan.not_due.iter().copied().chain(grouped)
     }
 
-    /// Leases the first job; `None` if it can never be leased.
+    /// Leases the first job; `None` if it can't be leased.
     fn lease_first(&mut self, db: &Session<'_>, claim: &Claim, free: &mut usize) -> Result<Option<Claimed>> {
         let group = if self.first() == self.first_of_groups() {
             self.round_robin.as_mut().and_then(RoundRobin::take)
@@ -284,10 +296,10 @@ impl TypeClaim {
             None => self.scan.ready.pop_front().map(|position| position.seq),
         };
         let Some(seq) = first else { return Ok(None) };
-        let job = lease(db, claim, &self.want, seq)?;
-        match job {
-            Some(_) => self.count(db, group, free)?,
-            None => block_on(claimed::cancel_unleasable(db, &[JobRef::from_seq(seq)]))?,
+        let row = JobRef::from_seq(seq);
+        let job = block_on(set_aside::one(db, "claim it", row, lease(db, claim, &self.want, row)))?.flatten();
+        if job.is_some() {
+            self.count(db, group, free)?;
         }
         if self.want.slots > 0 || self.want.ahead > 0 {
             self.read_next(db, *free, group.is_some())?;
@@ -426,13 +438,13 @@ impl TypeScan {
     }
 }
 
-fn lease(db: &Session<'_>, claim: &Claim, want: &Want, seq: i64) -> Result<Option<Claimed>> {
-    let job = block_on(<dyn Tx>::first(db, READ, &[&seq], |row| {
-        claimed::read(row, &want.job_type, &claim.worker, db.now())
-    }))?;
-    let Some(job) = job else { return Ok(None) };
+async fn lease(db: &Session<'_>, claim: &Claim, want: &Want, row: JobRef) -> sql::Result<Option<Claimed>> {
     let now = db.now();
+    let job = <dyn Tx>::first(db, READ, &[&row], |row| claimed::read(row, &want.job_type, &claim.worker, now)).await?;
+    let Some(job) = job else { return claimed::cancel_unleasable(db, &[row]).await.map(|()| None) };
     let until = now.after(claim.lease).as_millis();
-    let leased = db.execute(LEASE, params![seq, job.lease.token, until, claim.worker.as_str(), now.as_millis()])?;
-    Ok((leased > 0).then_some(job))
+    match db.execute(LEASE, params![row.seq(), job.lease.token, until, claim.worker.as_str(), now.as_millis()])? {
+        0 => Err(sql::Error::Refused("a trigger has skipped the update".to_owned())),
+        _ => Ok(Some(job)),
+    }
 }

@@ -5,5 +5,6 @@ pub(crate) mod db_files;
 #[cfg(feature = "postgres")]
 pub(crate) mod export;
 pub(crate) mod file_change;
+pub(crate) mod import;
 pub(crate) mod owner;
 pub(crate) mod wal;

@@ -1,7 +1,10 @@
 //! Creates a queue's tables, or upgrades them to the newest schema version. Several processes may try at once.
 
+mod plain_table;
+
 use rusqlite::{Connection, OptionalExtension, Result, Transaction, TransactionBehavior};
 
+use self::plain_table::is_importable;
 use super::db::lock_wait::LockWait;
 use super::open_error::OpenError;
 use super::options::QueueOptions;
@@ -17,8 +20,12 @@ const SCHEMA: &str = include_str!("schema.sql");
 const OLDEST: i64 = 16;
 
 /// Each takes a queue one version further, starting from [`OLDEST`]. Only append to this, and change [`SCHEMA`] to match.
-const UPGRADES: [&str; 3] =
-    [include_str!("0017_keys_per_type.sql"), include_str!("0018_crashes.sql"), include_str!("0019_explicit_state.sql")];
+const UPGRADES: [&str; 4] = [
+    include_str!("0017_keys_per_type.sql"),
+    include_str!("0018_crashes.sql"),
+    include_str!("0019_explicit_state.sql"),
+    include_str!("0020_requests.sql"),
+];
 
 const LATEST: i64 = OLDEST + UPGRADES.len() as i64;
 
@@ -72,19 +79,27 @@ pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: Ope
     let begin = || Transaction::new_unchecked(connection, TransactionBehavior::Immediate);
     let transaction = LockWait::to_open(options.busy_timeout).retry(begin)?;
     let found = version(&transaction, table, mode)?;
-    let scripts = match found {
-        None => &[REGISTRY, SCHEMA][..],
+    match found {
+        None => create(&transaction, table)?,
         Some(LATEST) => return Ok(()),
         Some(version) => {
             refuse_beside_daemons(&transaction, options)?;
-            &UPGRADES[(version - OLDEST) as usize..]
+            apply(&transaction, table, &UPGRADES[(version - OLDEST) as usize..])?;
         }
-    };
-    scripts.iter().try_for_each(|script| transaction.execute_batch(&table.put_into(script)))?;
-    transaction.execute(REGISTER, (table.as_str(), LATEST))?;
+    }
     transaction.commit()?;
     NOTICE.log_if_upgraded_from(found.unwrap_or(0) as usize);
     Ok(())
+}
+
+/// Creates the queue's tables in the caller's transaction.
+pub(super) fn create(connection: &Connection, table: &TableName) -> Result<()> {
+    apply(connection, table, &[REGISTRY, SCHEMA])
+}
+
+fn apply(connection: &Connection, table: &TableName, scripts: &[&str]) -> Result<()> {
+    scripts.iter().try_for_each(|script| connection.execute_batch(&table.put_into(script)))?;
+    connection.execute(REGISTER, (table.as_str(), LATEST)).map(drop)
 }
 
 /// Returns the queue's schema version, or `None` if it is to be created.
@@ -93,6 +108,7 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
     match table_state(connection, &table)? {
         TableState::Missing if mode == OpenMode::Create => Ok(None),
         TableState::Missing => Err(OpenError::NoTable { table }),
+        TableState::Unrelated if is_importable(connection, &table)? => Err(OpenError::ImportableTable { table }),
         TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
         TableState::Dropped => Err(OpenError::DroppedTable { table }),
         TableState::Queue(version @ ..OLDEST) => Err(OpenError::TooOld { table, version, oldest: OLDEST }),

@@ -198,6 +198,25 @@ CREATE TRIGGER "jobs__wait" AFTER INSERT ON "jobs__after" BEGIN
   INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (new.parent);
 END;
 
+-- Jobs whose rows the database refuses to change, for example because of an application's trigger.
+CREATE TABLE "jobs__set_aside" (
+  seq        INTEGER PRIMARY KEY,
+  since      INTEGER NOT NULL,
+  retry_at   INTEGER NOT NULL,
+  is_skipped INTEGER NOT NULL,                        -- 0 once retry_at has passed
+  error      TEXT NOT NULL
+) STRICT;
+
+-- The responses to enqueue requests that had an idempotency key.
+CREATE TABLE "jobs__requests" (
+  key        BLOB NOT NULL UNIQUE,                    -- SHA-256 of the client's name and its key
+  body       BLOB NOT NULL,                           -- SHA-256 of the request
+  created_at INTEGER NOT NULL,
+  response   TEXT NOT NULL
+) STRICT;
+
+CREATE INDEX "jobs__request_age" ON "jobs__requests" (created_at);
+
 -- The pauses and limits of job types. The type `*` stands for all, and can only be paused.
 CREATE TABLE "jobs__types" (
   type            TEXT PRIMARY KEY,
@@ -285,7 +304,9 @@ CREATE TABLE "jobs__daemons" (
   seen_at    INTEGER NOT NULL,
   slots      INTEGER NOT NULL,
   busy       INTEGER NOT NULL,
-  drained_at INTEGER                                  -- since when it is quiet
+  drained_at INTEGER,                                 -- since when it is quiet
+  failure    TEXT,                                    -- why its claims or writes are failing
+  schedules  TEXT NOT NULL DEFAULT ''                 -- the names of the schedules in its settings
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE "jobs__plugins" (
@@ -350,10 +371,10 @@ CREATE TABLE "jobs__incidents" (
 
 -- How far each hook has reported them.
 CREATE TABLE "jobs__hooks" (
-  name    TEXT PRIMARY KEY,
-  told    INTEGER NOT NULL,                           -- the last incident that it has told or left out
-  last_at INTEGER,                                    -- when its last message was enqueued
-  is_late INTEGER NOT NULL                            -- 1: it has told that jobs wait too long, and they still do
+  name       TEXT PRIMARY KEY,
+  told       INTEGER NOT NULL,                        -- the last incident that it has reported or left out
+  last_at    INTEGER,                                 -- when its last message was enqueued
+  late_types TEXT NOT NULL DEFAULT ''                 -- the types that it has reported as late, and that still are
 ) STRICT, WITHOUT ROWID;
 
 -- Counters by period and type, for charts and metrics.

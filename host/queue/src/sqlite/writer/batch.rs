@@ -58,6 +58,7 @@ pub(crate) trait Step: Send {
     fn write(&mut self, session: &Session<'_>) -> Result<()>;
     /// Makes the error the result.
     fn refuse(&mut self, error: rusqlite::Error);
+    fn is_refused(&self) -> bool;
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 }
 
@@ -87,6 +88,10 @@ impl<R: Send, T: Send> Step for Command<R, T> {
 
     fn refuse(&mut self, error: rusqlite::Error) {
         self.result = Some(Err(error));
+    }
+
+    fn is_refused(&self) -> bool {
+        matches!(self.result, Some(Err(_)))
     }
 
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>) {
@@ -125,8 +130,8 @@ impl Drop for Replies {
 
 /// Why a batch was not committed.
 pub(crate) enum BatchError {
-    /// The table refused the rows of one command. The others may succeed.
-    Rows,
+    /// One command failed. The others may succeed.
+    Command(rusqlite::Error),
     /// The database failed; no command can succeed.
     Database(StoreError),
 }
@@ -134,7 +139,7 @@ pub(crate) enum BatchError {
 impl BatchError {
     pub(crate) fn into_store_error(self) -> StoreError {
         match self {
-            Self::Rows => StoreError::Refused("a row violates a constraint".to_owned()),
+            Self::Command(error) => error.into(),
             Self::Database(error) => error,
         }
     }
@@ -148,7 +153,7 @@ impl From<StoreError> for BatchError {
 
 impl From<rusqlite::Error> for BatchError {
     fn from(error: rusqlite::Error) -> Self {
-        if error::is_about_the_rows(&error) { Self::Rows } else { Self::Database(error.into()) }
+        if error::concerns_one_command(&error) { Self::Command(error) } else { Self::Database(error.into()) }
     }
 }
 
@@ -158,12 +163,23 @@ pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<()
 }
 
 /// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
+///
+/// If a trigger rolls back the whole transaction, this records the [culprit](culprits) and fails.
 pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
-    for step in batch {
+    session.is_isolating.set(true);
+    for step in batch.iter_mut().filter(|step| !step.is_refused()) {
+        let rollbacks = session.rollbacks.borrow().len();
         session.execute(sql!("SAVEPOINT one"), [])?;
         match step.write(session).and_then(|()| activity::write(session)) {
             Ok(()) => {}
-            Err(error) if error::is_about_the_rows(&error) => {
+            Err(error) if error::concerns_one_command(&error) && session.connection().is_autocommit() => {
+                let reason = error.to_string();
+                if session.rollbacks.borrow().len() == rollbacks {
+                    step.refuse(error);
+                }
+                return Err(crate::sql::Error::Refused(reason).into());
+            }
+            Err(error) if error::concerns_one_command(&error) => {
                 session.execute(sql!("ROLLBACK TO one"), [])?;
                 session.take_tally();
                 step.refuse(error);
@@ -173,4 +189,9 @@ pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> R
         session.execute(sql!("RELEASE one"), [])?;
     }
     Ok(())
+}
+
+/// Returns how many commands and jobs the next try of `batch` would skip.
+pub(crate) fn culprits(session: &Session<'_>, batch: &Batch) -> usize {
+    batch.iter().filter(|step| step.is_refused()).count() + session.rollbacks.borrow().len()
 }

@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 use rusqlite::config::DbConfig;
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, MAIN_DB, Result};
 
 use super::checkpoint::{CheckpointTask, Checkpointer};
 use crate::StoreError;
@@ -105,7 +105,8 @@ impl<'c> Maintenance<'c> {
 /// If the files were replaced, a checkpoint would overwrite what others have written to the new ones.
 pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
-    let closed = if files.check().is_ok() && is_small() {
+    let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);
+    let closed = if is_writable && files.check().is_ok() && is_small() {
         connection.query_row(CHECKPOINT, [], |_| Ok(()))
     } else {
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop)

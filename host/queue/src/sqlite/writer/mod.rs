@@ -21,7 +21,9 @@ use rusqlite::{Connection, Result};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use self::batch::{Batch, BatchError, Command, Precheck, Replies, Step, Write, all_or_none, each_on_a_savepoint};
+use self::batch::{
+    Batch, BatchError, Command, Precheck, Replies, Step, Write, all_or_none, culprits, each_on_a_savepoint,
+};
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
@@ -289,10 +291,13 @@ impl<'c> WriterLoop<'c> {
 
     fn write(&self, mut batch: Batch) {
         let changes = self.changes_if_failing();
-        let committed = self.transact(&mut batch, all_or_none).or_else(|error| match error {
-            BatchError::Rows => self.transact(&mut batch, each_on_a_savepoint),
-            error => Err(error),
-        });
+        let mut committed = self.transact(&mut batch, all_or_none);
+        let mut skipped = None;
+        while matches!(committed, Err(BatchError::Command(_))) && skipped < Some(culprits(&self.session, &batch)) {
+            skipped = Some(culprits(&self.session, &batch));
+            committed = self.transact(&mut batch, each_on_a_savepoint);
+        }
+        self.session.rollbacks.take();
         let committed = committed.map_err(|error| self.files.record_error(error.into_store_error()));
         match &committed {
             // A transaction that changes nothing needs no space: its success proves nothing.

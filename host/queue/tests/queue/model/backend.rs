@@ -13,13 +13,13 @@ use tempfile::TempDir;
 
 const TABLE: &str = "Order";
 
-pub(super) enum Application {
+pub(crate) enum Application {
     Memory(Arc<MemoryStore>),
     Sqlite(TempDir),
     Postgres { client: tokio_postgres::Client, schema: TableName },
 }
 
-pub(super) async fn open(backend: Backend, clock: ManualClock) -> (Arc<dyn Store>, Application) {
+pub(crate) async fn open(backend: Backend, clock: ManualClock) -> (Arc<dyn Store>, Application) {
     let table = TableName::parse(TABLE).unwrap();
     match backend {
         Backend::Memory => {
@@ -47,13 +47,21 @@ impl Application {
     pub(super) async fn insert(&self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)], now: Timestamp) {
         match self {
             Self::Memory(store) => store.insert(jobs, dependencies),
+            _ => {
+                let sqlite = script(&jobs, dependencies, now, |time| time.as_millis().to_string());
+                self.execute(&sqlite, &script(&jobs, dependencies, now, |time| format!("'{time}'"))).await;
+            }
+        }
+    }
+
+    /// Runs the script for this database.
+    pub(crate) async fn execute(&self, sqlite: &str, postgres: &str) {
+        match self {
+            Self::Memory(_) => panic!("the model has no SQL"),
             Self::Sqlite(directory) => {
-                let script = script(&jobs, dependencies, now, |time| time.as_millis().to_string());
-                rusqlite::Connection::open(directory.path().join("queue.db")).unwrap().execute_batch(&script).unwrap();
+                rusqlite::Connection::open(directory.path().join("queue.db")).unwrap().execute_batch(sqlite).unwrap();
             }
-            Self::Postgres { client, .. } => {
-                client.batch_execute(&script(&jobs, dependencies, now, |time| format!("'{time}'"))).await.unwrap();
-            }
+            Self::Postgres { client, .. } => client.batch_execute(postgres).await.unwrap(),
         }
     }
 

@@ -22,6 +22,10 @@ pub(super) fn history(seed: u64) -> Vec<Operation> {
     let spec = spec(&mut swarm, types);
     let mut operations = vec![(8, vec(spec.clone(), 1..3).prop_map(Operation::Enqueue).boxed()), (8, claim())];
     operations.push((10, work(&mut swarm, spec.clone())));
+    let once = (0..3_u8, select(vec![0, 0, 0, 1]), vec(spec.clone(), 1..3));
+    operations.extend(
+        swarm.some([(2, once.prop_map(|(key, body, specs)| Operation::EnqueueOnce { key, body, specs }).boxed())]),
+    );
     operations.extend(swarm.some([(3, vec(spec, 1..4).prop_map(Operation::Insert).boxed())]));
     operations.extend(swarm.most(manual_changes()));
     operations.extend(swarm.most(maintenance()));
@@ -95,15 +99,16 @@ fn claim() -> BoxedStrategy<Operation> {
 }
 
 fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation> {
-    let complete = (swarm.option(vec(spec, 1..3)), any::<bool>())
+    let complete = (swarm.option(vec(spec.clone(), 1..3)), any::<bool>())
         .prop_map(|(jobs, drops_steps)| Work::Complete { follow_ups: jobs.unwrap_or_default(), drops_steps });
     let next = select(vec![Next::Dead, Next::Retry(Duration::ZERO), Next::Dead, Next::Retry(MINUTE)]);
     let fail = (select(vec![Outcome::Failed, Outcome::Trapped, Outcome::Trapped]), next, swarm.option(Just(())))
         .prop_map(|(outcome, next, hold)| Work::Fail { outcome, next, holds_group: hold.is_some() });
     let step = prop_oneof![
-        4 => (0..3_u8, any::<bool>()).prop_map(|(name, finishes)| Work::Step { name, finishes }),
-        1 => (0..3_u8).prop_map(|name| Work::ForgetStep { name }),
-    ];
+            4 => (0..3_u8, any::<bool>(), swarm.option(vec(spec, 1..3)))
+    .prop_map(|(name, finishes, jobs)| Work::Step { name, finishes, follow_ups: jobs.unwrap_or_default() }),
+            1 => (0..3_u8).prop_map(|name| Work::ForgetStep { name }),
+        ];
     let others = [Work::Snooze, Work::Requeue, Work::Unclaim, Work::ExpireClaimed, Work::Heartbeat];
     let mut work = vec![(swarm.0.u32(1..6), complete.boxed()), (4, fail.boxed())];
     work.extend(swarm.some(others.map(|other| (1, Just(other).boxed()))));
@@ -127,7 +132,7 @@ fn manual_changes() -> [Weighted<Operation>; 4] {
 fn maintenance() -> [Weighted<Operation>; 6] {
     let retention = || of(select(vec![0, 5]));
     [
-        (3, select(vec![1, 3, 10, 1440, -3, -1440]).prop_map(Operation::Clock).boxed()),
+        (3, select(vec![1, 3, 10, 1440, 11_000, -3, -1440]).prop_map(Operation::Clock).boxed()),
         (2, any::<bool>().prop_map(|by_type| Operation::Expire { by_type }).boxed()),
         (1, Just(Operation::Rescue).boxed()),
         (1, [retention(), retention(), retention()].prop_map(Operation::Prune).boxed()),
@@ -161,7 +166,7 @@ fn trials(types: usize) -> Weighted<Operation> {
 
 fn schedules() -> Weighted<Operation> {
     let operation = prop_oneof![
-        2 => [of(1..3_u32), of(1..3_u32)].prop_map(Operation::SetSchedules),
+        2 => ([of(1..3_u32), of(1..3_u32)], any::<bool>()).prop_map(|(minutes, keeps)| Operation::SetSchedules(minutes, keeps)),
         1 => (0..2_usize, any::<bool>()).prop_map(|(name, is_paused)| Operation::PauseSchedule { name, is_paused }),
         4 => (0..2_usize, any::<bool>()).prop_map(|(name, is_exclusive)| Operation::Tick { name, is_exclusive }),
     ];

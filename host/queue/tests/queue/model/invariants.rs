@@ -130,6 +130,9 @@ impl Oracle {
                 ensure!(*is_written || before == self.jobs, "I3: a stale lease changed a job");
                 self.record_work(job, work, *is_written);
                 if *is_written {
+                    for new in follow_ups.iter().filter(|new| new.key.is_none()) {
+                        ensure!(self.job(&new.id).is_some(), "I21: the follow-up {} doesn't exist", new.id);
+                    }
                     self.record_parents(follow_ups, before);
                 }
             }
@@ -252,7 +255,7 @@ impl Oracle {
         }
         match work {
             _ if !is_written => {}
-            Work::Step { name, finishes: true } => _ = known.finished_steps.insert(format!("step{name}")),
+            Work::Step { name, finishes: true, .. } => _ = known.finished_steps.insert(format!("step{name}")),
             Work::ForgetStep { name } => _ = known.finished_steps.remove(&format!("step{name}")),
             Work::Complete { drops_steps: true, .. } => known.finished_steps.clear(),
             _ => {}

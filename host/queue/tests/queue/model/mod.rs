@@ -5,7 +5,7 @@
 //!
 //! `JOBQ_MODEL_SEEDS=7` replays one seed, and `JOBQ_MODEL_SEEDS=0..10000` runs a range.
 
-mod backend;
+pub(crate) mod backend;
 mod generate;
 mod invariants;
 mod liveness;

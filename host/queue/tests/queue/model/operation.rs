@@ -36,6 +36,12 @@ impl Pick {
 #[derive(Clone, Debug)]
 pub(super) enum Operation {
     Enqueue(Vec<Spec>),
+    /// With an idempotency key, and a number that stands for the request's body.
+    EnqueueOnce {
+        key: u8,
+        body: u8,
+        specs: Vec<Spec>,
+    },
     /// Plain SQL. A job's parents may come after it, so cycles are possible.
     Insert(Vec<Spec>),
     Claim {
@@ -97,8 +103,8 @@ pub(super) enum Operation {
     Release {
         job_type: usize,
     },
-    /// The interval in minutes of each of two schedules, if it exists.
-    SetSchedules([Option<u32>; 2]),
+    /// The interval in minutes of each of two schedules, if it exists, and whether another daemon declares the first.
+    SetSchedules([Option<u32>; 2], bool),
     PauseSchedule {
         name: usize,
         is_paused: bool,
@@ -123,7 +129,7 @@ pub(super) enum Work {
     Unclaim,
     ExpireClaimed,
     Heartbeat,
-    Step { name: u8, finishes: bool },
+    Step { name: u8, finishes: bool, follow_ups: Vec<Spec> },
     ForgetStep { name: u8 },
 }
 

@@ -8,9 +8,10 @@ use std::time::Duration;
 use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Cancelled, Claim, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
-    Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, ManualClock, NewJob, OnHeldKey, PauseScope,
-    Payload, Progress, Receipt, Retention, Retried, ScheduleSpec, Status, StepBegin, StepFinish, StepWrite, Store,
-    StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits, Want, WorkerName,
+    Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob,
+    OnHeldKey, PauseScope, Payload, Progress, Receipt, RequestKey, Retention, Retried, ScheduleSpec, Status, StepBegin,
+    StepFinish, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits,
+    Want, WorkerName,
 };
 
 use super::backend::{self, Application};
@@ -111,6 +112,15 @@ impl Run {
                 let results = self.noted(unless_cycle(store.enqueue(jobs.clone()).await)?);
                 return Ok(Fact::Enqueued(jobs.into_iter().zip(results.unwrap_or_default()).collect()));
             }
+            Operation::EnqueueOnce { key, body, ref specs } => {
+                let (request, jobs) =
+                    (RequestKey { key: Digest([key; 32]), body: Digest([body; 32]) }, self.new_jobs(specs, false));
+                self.note(&store.replay(request).await?);
+                let response = self.noted(unless_cycle(store.enqueue_once(request, jobs.clone()).await)?);
+                if let Some(KeyedResponse::First(results)) = response {
+                    return Ok(Fact::Enqueued(jobs.into_iter().zip(results).collect()));
+                }
+            }
             Operation::Insert(ref specs) => return Ok(self.insert(specs).await),
             Operation::Claim { worker, slots, per_type, ahead } => {
                 let wants =
@@ -172,9 +182,10 @@ impl Run {
                 return Ok(Fact::Refunded);
             }
             Operation::Release { job_type } => self.note(&store.release_version(named(job_type)).await?),
-            Operation::SetSchedules(minutes) => {
+            Operation::SetSchedules(minutes, keeps_first) => {
                 let specs = SCHEDULES.into_iter().zip(minutes).filter_map(|(name, every)| Some(schedule(name, every?)));
-                self.note(&store.set_schedules(specs.collect()).await?);
+                let keep = keeps_first.then(|| SCHEDULES[0].to_owned()).into_iter().collect();
+                self.note(&store.set_schedules(specs.collect(), keep).await?);
             }
             Operation::PauseSchedule { name, is_paused: true } => {
                 self.note(&store.pause_schedule(SCHEDULES[name]).await?)
@@ -183,7 +194,11 @@ impl Run {
             Operation::Tick { name, is_exclusive } => return self.tick(SCHEDULES[name], is_exclusive).await,
             Operation::AdvanceHook => {
                 let events = self.noted(store.pending_hook_events("hook").await?);
-                let after = HookState { watermark: events.newest, last_at: Some(now), is_late: false };
+                let after = HookState {
+                    watermark: events.newest,
+                    last_at: Some(now),
+                    late_types: [events.newest.to_string()].into(),
+                };
                 let advance = HookAdvance { hook: "hook".into(), before: events.state, after, job: None };
                 self.note(&(store.advance_hook(advance.clone()).await?, store.advance_hook(advance).await?));
             }
@@ -285,7 +300,28 @@ impl Run {
                 self.note(&store.lease_states(vec![lease.clone()]).await?);
                 self.noted(store.renew(vec![lease], LEASE).await?).is_empty()
             }
-            Work::Step { name, finishes } => self.run_step(&job, name, finishes).await?,
+            Work::Step { name, finishes, follow_ups: ref specs } => {
+                let is_written = self.begin_step(&job, name).await? == StepWrite::Done;
+                if finishes {
+                    let (name, value) = (step_name(name), self.payload().into_text().into_bytes());
+                    let stored = store.steps(&job.id).await?;
+                    let is_first = stored.iter().any(|step| step.name == name && step.finished_at.is_none());
+                    let jobs = self.new_jobs(specs, false);
+                    let finish = StepFinish { lease, name, value, hold: LEASE, follow_ups: jobs.clone() };
+                    if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() {
+                        let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
+                        return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });
+                    }
+                    if !is_first
+                        && let Some(again) = jobs.first()
+                        && store.find(&again.id).await?.is_some()
+                    {
+                        return Err(Stop(format!("I21: a step that was already finished enqueued {}", again.id)));
+                    }
+                    follow_ups.extend(jobs.into_iter().filter(|_| is_first));
+                }
+                is_written
+            }
             Work::ForgetStep { name } => store.forget_steps(lease, vec![step_name(name)]).await? == StepWrite::Done,
         };
         Ok(Fact::Worked { job: Box::new(job), work: work.clone(), is_written, follow_ups })
@@ -299,18 +335,11 @@ impl Run {
         Receipt { digest, trial, ..receipt(job) }
     }
 
-    async fn run_step(&mut self, job: &Claimed, name: u8, finishes: bool) -> Checked<bool> {
+    async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {
         let (store, lease, name) = (self.store.clone(), job.lease.clone(), step_name(name));
         let stored = self.noted(store.load_steps(lease.clone()).await?).unwrap_or_default();
         let position = stored.last().map_or(0, |last| last.position + 1);
-        let begin =
-            StepBegin { lease: lease.clone(), attempt: job.attempt, digest: None, name: name.clone(), position };
-        let mut written = store.begin_step(begin).await?;
-        if finishes {
-            let value = self.payload().into_text().into_bytes();
-            written = store.finish_step(StepFinish { lease, name, value, hold: LEASE }).await?;
-        }
-        Ok(written == StepWrite::Done)
+        Ok(store.begin_step(StepBegin { lease, attempt: job.attempt, digest: None, name, position }).await?)
     }
 
     async fn retry(&mut self, job: Pick, drop_steps: Option<u8>, new_payload: bool) -> Checked<Fact> {

@@ -170,3 +170,17 @@ async fn checking_a_lost_commit_through_a_pooler_calls_no_planted_function() {
     store.enqueue(vec![job("work")]).await.unwrap();
     assert!(proxy.has_cut());
 }
+
+#[test]
+async fn the_owner_can_run_the_printed_sql_and_it_locks_nothing_the_second_time() {
+    let owner = Role::documented("AUTHORIZATION").await;
+    let sql = schema(&owner.options);
+    owner.session.batch_execute(&sql).await.unwrap();
+    let name = &owner.options.schema;
+    owner
+        .admin
+        .batch_execute(&format!("BEGIN; LOCK TABLE {name}.jobs; LOCK TABLE {name}.jobq_queues IN EXCLUSIVE MODE"))
+        .await
+        .unwrap();
+    owner.session.batch_execute(&format!("SET lock_timeout = 1; {sql}")).await.unwrap();
+}

@@ -117,7 +117,7 @@ async fn one_job_holds_a_key_whoever_adds_it() {
 #[test(flavor = "multi_thread")]
 async fn a_slot_of_a_schedule_has_one_job_whoever_moves_it_on() {
     let stores = open(&options(), 4);
-    stores[0].set_schedules(vec![schedules::spec("a")]).await.unwrap();
+    stores[0].set_schedules(vec![schedules::spec("a")], vec![]).await.unwrap();
     let schedule = stores[0].schedules().await.unwrap().all.remove(0);
     let tick = Tick { schedule, next_at: Some(schedules::slot(1)), last_at: None, jobs: vec![job("work")] };
     let try_to = |store: Arc<dyn Store>| {

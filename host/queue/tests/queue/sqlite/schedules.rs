@@ -33,7 +33,7 @@ async fn a_row_needs_a_name_a_type_and_its_times() {
     };
     let row = Schedule { spec, is_from_settings: false, next_at: None, last_at: None, paused_at: None, error: None };
     assert_eq!(schedules(&*store).await, [row]);
-    store.set_schedules(vec![]).await.unwrap();
+    store.set_schedules(vec![], vec![]).await.unwrap();
     assert_eq!(schedules(&*store).await.len(), 1, "the settings leave it alone");
 }
 
@@ -94,7 +94,7 @@ async fn the_settings_take_over_a_row_of_the_same_name() {
     let insert = "INSERT INTO jobs__schedules (name, type, every_ms) VALUES ('a', 'work', 60000), ('b', 'work', 60000)";
     file.external().execute(insert, []).unwrap();
     let spec = schedules(&*store).await[0].spec.clone();
-    let changes = store.set_schedules(vec![spec]).await.unwrap();
+    let changes = store.set_schedules(vec![spec], vec![]).await.unwrap();
     assert_eq!(changes.changed, ["a"]);
     let sources: Vec<bool> = schedules(&*store).await.iter().map(|schedule| schedule.is_from_settings).collect();
     assert_eq!(sources, [true, false]);

@@ -52,6 +52,8 @@ fn report(worker: &str) -> Daemon {
         slots: 1,
         busy: 0,
         quiet_since: None,
+        failure: None,
+        schedules: Vec::new(),
         plugins: vec![],
     }
 }

@@ -13,6 +13,8 @@ fn daemon(worker: &str) -> Daemon {
         slots: 8,
         busy: 3,
         quiet_since: None,
+        failure: Some("cannot claim".into()),
+        schedules: vec!["hourly".into(), "nightly".into()],
         plugins: vec![plugin("a"), plugin("b")],
     }
 }

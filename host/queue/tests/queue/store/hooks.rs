@@ -33,7 +33,7 @@ async fn deaths_are_noted_once_there_is_a_hook() {
     let new = queue.pending_events().await;
     assert_eq!((new.state, new.incidents.len(), new.newest), (None, 0, 0));
     let start = HookState::default();
-    assert!(queue.advance_hook(None, start).await);
+    assert!(queue.advance_hook(None, start.clone()).await);
 
     queue.add(job("work")).await;
     queue.end("work", Next::Retry(Duration::ZERO)).await;
@@ -51,8 +51,11 @@ async fn deaths_are_noted_once_there_is_a_hook() {
 #[test]
 async fn of_many_daemons_one_advances_the_hook() {
     let queue = Queue::fresh();
-    let state_at =
-        |watermark| HookState { watermark, last_at: Some(jobq_queue::Timestamp::from_millis(7)), is_late: true };
+    let state_at = |watermark| HookState {
+        watermark,
+        last_at: Some(jobq_queue::Timestamp::from_millis(7)),
+        late_types: ["mail".into(), "work".into()].into(),
+    };
     assert!(queue.advance_hook(None, state_at(1)).await);
     assert!(!queue.advance_hook(None, state_at(2)).await);
     assert!(queue.advance_hook(Some(state_at(1)), state_at(2)).await);

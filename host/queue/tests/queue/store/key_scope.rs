@@ -73,7 +73,7 @@ async fn another_type_blocks_neither_a_retry_nor_the_return_of_a_dependent() {
 #[test]
 async fn an_exclusive_schedule_has_one_unfinished_job() {
     let queue = Queue::fresh();
-    queue.store.set_schedules(vec![spec("nightly")]).await.unwrap();
+    queue.store.set_schedules(vec![spec("nightly")], vec![]).await.unwrap();
     let first = queue.add(nightly()).await;
     for result in enqueue_concurrently(&queue, (0..5).map(|_| nightly())).await {
         assert_eq!(result.unwrap(), [Enqueued::Held(first.clone())]);

@@ -31,6 +31,7 @@ mod progress;
 mod prune;
 mod read;
 mod renew;
+mod requests;
 mod requeue;
 mod rescue;
 mod retry;

@@ -37,7 +37,7 @@ fn tick(schedule: &Schedule, next: Timestamp, jobs: Vec<NewJob>) -> Tick {
 /// A queue with the schedules `a` and `b`, both at slot 1.
 async fn two() -> Queue {
     let queue = Queue::fresh();
-    queue.store.set_schedules(vec![spec("a"), spec("b")]).await.unwrap();
+    queue.store.set_schedules(vec![spec("a"), spec("b")], vec![]).await.unwrap();
     for name in ["a", "b"] {
         let ticked = queue.store.tick(tick(&schedule(&queue, name).await, slot(1), vec![])).await.unwrap();
         assert_eq!(ticked, Ticked::Done(vec![]));
@@ -49,13 +49,13 @@ async fn two() -> Queue {
 async fn the_settings_add_change_and_remove_schedules() {
     let queue = two().await;
     let changed = ScheduleSpec { payload: "[1]".into(), ..spec("a") };
-    let changes = queue.store.set_schedules(vec![changed.clone(), spec("c")]).await.unwrap();
+    let changes = queue.store.set_schedules(vec![changed.clone(), spec("c")], vec![]).await.unwrap();
     let names = |name: &str| vec![name.to_owned()];
     assert_eq!(changes, ScheduleChanges { added: names("c"), changed: names("a"), removed: names("b") });
     let all = queue.store.schedules().await.unwrap().all;
     assert_eq!(all.iter().map(|schedule| &schedule.spec).collect::<Vec<_>>(), [&changed, &spec("c")]);
     assert!(all.iter().all(|schedule| schedule.is_from_settings));
-    assert!(queue.store.set_schedules(vec![changed, spec("c")]).await.unwrap().is_empty());
+    assert!(queue.store.set_schedules(vec![changed, spec("c")], vec![]).await.unwrap().is_empty());
 }
 
 #[test]
@@ -65,7 +65,7 @@ async fn only_a_change_of_the_times_computes_the_next_slot_anew() {
     assert!(pause);
     let payload = ScheduleSpec { payload: "[1]".into(), ..spec("a") };
     let times = ScheduleSpec { zone: "Europe/Madrid".into(), ..spec("b") };
-    queue.store.set_schedules(vec![payload, times]).await.unwrap();
+    queue.store.set_schedules(vec![payload, times], vec![]).await.unwrap();
     assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(1)));
     let changed = schedule(&queue, "b").await;
     assert_eq!(changed.next_at, None);
@@ -95,14 +95,18 @@ async fn nothing_is_enqueued_for_a_schedule_that_was_paused_changed_or_removed()
     let queue = two().await;
     let (a, b) = (schedule(&queue, "a").await, schedule(&queue, "b").await);
     queue.store.pause_schedule("a").await.unwrap();
-    queue.store.set_schedules(vec![spec("a")]).await.unwrap();
+    queue.store.set_schedules(vec![spec("a")], vec![]).await.unwrap();
     for seen in [&a, &b] {
         let ticked = queue.store.tick(tick(seen, slot(2), vec![job("work")])).await.unwrap();
         assert_eq!(ticked, Ticked::Outdated);
     }
     queue.store.resume_schedule("a").await.unwrap();
     let resumed = schedule(&queue, "a").await;
-    queue.store.set_schedules(vec![ScheduleSpec { cron: None, every_ms: Some(1_000), ..spec("a") }]).await.unwrap();
+    queue
+        .store
+        .set_schedules(vec![ScheduleSpec { cron: None, every_ms: Some(1_000), ..spec("a") }], vec![])
+        .await
+        .unwrap();
     let ticked = queue.store.tick(tick(&resumed, slot(2), vec![job("work")])).await.unwrap();
     assert_eq!(ticked, Ticked::Outdated, "neither had a next slot, but the times differ");
     assert!(queue.all().await.is_empty());

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    AttemptWrite, BulkResult, Claimed, DropSteps, Lease, Next, Receipt, Retention, Retried, Status, StepBegin,
-    StepFinish, StepRecord, StepWrite, Timestamp, WorkerName,
+    AttemptWrite, BulkResult, Claimed, Dependency, DropSteps, Id, Lease, NewJob, Next, Receipt, Retention, Retried,
+    Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName,
 };
 
-use super::{DAY, HOUR, Queue, failure, is_since, policies, receipt};
+use super::{DAY, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
 
 fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
     let (lease, attempt, digest) = (claimed.lease.clone(), claimed.attempt, receipt(claimed).digest);
@@ -15,7 +15,13 @@ fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
 }
 
 fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
-    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), hold: DAY }
+    StepFinish {
+        lease: claimed.lease.clone(),
+        name: name.to_owned(),
+        value: value.to_vec(),
+        hold: DAY,
+        follow_ups: Vec::new(),
+    }
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
@@ -270,4 +276,37 @@ async fn a_job_that_has_dropped_its_steps_can_store_new_ones() {
     finish(&queue, &second, "b", b"2").await;
     let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap();
     assert_eq!(stored[0].value.as_deref(), Some(&b"2"[..]));
+}
+
+async fn finish_with(queue: &Queue, claimed: &Claimed, job: NewJob) -> Result<StepWrite, StoreError> {
+    queue.store.finish_step(StepFinish { follow_ups: vec![job], ..finished(claimed, "mail", b"1") }).await
+}
+
+#[test]
+async fn the_jobs_of_a_step_are_committed_with_it_exactly_once() {
+    let queue = Queue::fresh();
+    let first = queue.running().await;
+    assert_eq!(finish_with(&queue, &first, job("mail")).await.unwrap(), StepWrite::NotBegun);
+    begin(&queue, &first, "mail", 0).await;
+    let second = again(&queue, &first).await;
+    assert_eq!(finish_with(&queue, &first, job("mail")).await.unwrap(), StepWrite::LeaseLost);
+    let orphan = NewJob { after: vec![Dependency { parent: Id::stored("none"), any_end: false }], ..job("mail") };
+    assert!(matches!(finish_with(&queue, &second, orphan).await, Err(StoreError::Refused(_))));
+    assert_eq!((queue.all().await.len(), queue.store.steps(&first.id).await.unwrap()[0].finished_at), (1, None));
+    for _ in 0..2 {
+        assert_eq!(finish_with(&queue, &second, job("mail")).await.unwrap(), StepWrite::Done);
+        assert_eq!(queue.all().await.len(), 2);
+    }
+}
+
+#[test]
+async fn a_job_of_a_step_with_the_key_of_the_running_job_succeeds_it() {
+    let queue = Queue::fresh();
+    queue.add(keyed("k")).await;
+    let (running, next) = (queue.claim(1).await.remove(0), keyed("k"));
+    begin(&queue, &running, "mail", 0).await;
+    finish_with(&queue, &running, next.clone()).await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+    queue.store.complete(receipt(&running), String::new(), vec![]).await.unwrap();
+    assert_eq!(queue.claim(1).await[0].id, next.id);
 }

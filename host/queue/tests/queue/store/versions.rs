@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use jobq_harness::eventually;
 use jobq_queue::{
     AfterTrip, AttemptFailure, Claimed, Dependency, Digest, DropSteps, Id, NewJob, Next, Outcome, Receipt, Refund,
     Status, Timestamp, TrialAttempt, TrialRules, VersionRecord, VersionState,
@@ -325,4 +326,83 @@ async fn jobs_that_wait_for_a_revived_job_are_revived_too() {
     queue.refund_attempts().await;
     queue.store.claim(claim("child", 1)).await.unwrap();
     assert_eq!(queue.job(&child).await.status, Status::Pending);
+}
+
+impl Queue {
+    /// Ends an attempt on `digest` as a worker does that compares versions.
+    async fn end_on(&self, digest: Digest, claimed: &Claimed, outcome: Outcome) {
+        let mut receipt = Receipt { digest: Some(digest), ..counted(claimed, TrialRules { attempts: 3, ..rules() }) };
+        receipt.trial.as_mut().unwrap().digest = digest;
+        match outcome {
+            Outcome::Completed => self.store.complete(receipt, "done".into(), vec![]).await.unwrap(),
+            _ => {
+                self.store.fail(receipt, AttemptFailure { outcome, error: "crash".into(), next: RETRY }).await.unwrap()
+            }
+        };
+    }
+
+    async fn deploy(&self, digest: Digest, completed: usize) {
+        let deployed = Timestamp::now();
+        eventually("the next millisecond", || (Timestamp::now() > deployed).then_some(()));
+        self.store.activate_version(job_type("work"), digest).await.unwrap();
+        for _ in 0..completed {
+            self.end_on(digest, &self.running().await, Outcome::Completed).await;
+        }
+    }
+
+    /// Lets all waiting jobs end on `digest`. Returns the states of the old and the new version.
+    async fn run_all_on(&self, digest: Digest, outcome: Outcome) -> Vec<VersionState> {
+        for claimed in self.claim(9).await {
+            self.end_on(digest, &claimed, outcome).await;
+        }
+        self.store.versions().await.unwrap().into_iter().map(|version| version.state).collect()
+    }
+
+    async fn add_three(&self) {
+        self.store.enqueue((0..3).map(|_| job("work")).collect()).await.unwrap();
+    }
+}
+
+#[test]
+async fn the_only_version_stays_in_service_once_it_has_completed_a_job() {
+    for (completed, expected) in [(0, VersionState::Quarantined), (1, VersionState::Trial)] {
+        let queue = Queue::fresh();
+        queue.deploy(BAD, completed).await;
+        let slow = queue.running().await;
+        queue.add_three().await;
+        assert_eq!(queue.run_all_on(BAD, Outcome::Trapped).await, [expected]);
+        queue.end_on(BAD, &slow, Outcome::Completed).await;
+        assert_eq!(queue.version().await.state, VersionState::Trial);
+    }
+}
+
+#[test]
+async fn a_quarantine_is_lifted_if_the_same_jobs_crash_the_version_before() {
+    use VersionState::{Good, Quarantined, Trial};
+    for (completed, old) in [(1, Trial), (3, Good)] {
+        let queue = Queue::fresh();
+        queue.deploy(OLD, completed).await;
+        queue.deploy(BAD, 0).await;
+        queue.add_three().await;
+        assert_eq!(queue.run_all_on(BAD, Outcome::Trapped).await, [old, Quarantined]);
+        queue.refund_attempts().await;
+        assert_eq!(queue.run_all_on(OLD, Outcome::Trapped).await, [old, Trial]);
+        for _ in 0..3 {
+            assert_eq!(queue.run_all_on(BAD, Outcome::Trapped).await, [old, Trial], "they are no evidence any more");
+        }
+        assert!(!queue.version().await.has_pending_refund);
+    }
+}
+
+#[test]
+async fn a_version_that_never_worked_clears_no_other() {
+    use VersionState::{Quarantined, Trial};
+    for (completed, expected) in [(0, [Quarantined, Quarantined]), (1, [Quarantined, Trial])] {
+        let queue = Queue::fresh();
+        queue.deploy(OLD, 0).await;
+        queue.deploy(BAD, completed).await;
+        queue.add_three().await;
+        assert_eq!(queue.run_all_on(BAD, Outcome::Trapped).await, [Trial, Quarantined]);
+        assert_eq!(queue.run_all_on(OLD, Outcome::Trapped).await, expected);
+    }
 }

@@ -1,0 +1,163 @@
+//! Sets aside a job whose row the database refuses to change, so that it can't stop operations on other jobs (I22).
+//!
+//! The row itself stays as it is, since the cause is usually an application's trigger or constraint. Operations skip the
+//! job for a while and then try again, so it recovers when the cause is fixed.
+//!
+//! Savepoints are expensive. A transaction first runs without any, and the writer repeats it in isolating mode if it fails.
+
+use std::time::Duration;
+
+use super::lifecycle::dependencies;
+use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
+use crate::{Id, JobRef, Obstacle, Timestamp};
+
+/// A condition that leaves out the skipped rows of the table `job`.
+macro_rules! not_set_aside {
+    (sqlite) => {
+        r#" AND NOT EXISTS (SELECT 1 FROM "jobs__set_aside" AS aside WHERE aside.seq = job.seq AND is_skipped) "#
+    };
+    // PostgreSQL hashes this form once, however many rows the table had when the statement was planned.
+    (postgres) => {
+        r#" AND seq NOT IN (SELECT seq FROM "jobs__set_aside" WHERE is_skipped) "#
+    };
+    () => {
+        concat!("{sqlite:", not_set_aside!(sqlite), "}{postgres:", not_set_aside!(postgres), "}")
+    };
+}
+pub(crate) use not_set_aside;
+
+/// A job is skipped for as long as it has been failing, within these bounds.
+const MIN_PAUSE: Duration = Duration::from_secs(5);
+const MAX_PAUSE: Duration = Duration::from_secs(300);
+
+/// The maximum number of jobs that one claim fails to lease before it returns.
+pub(crate) const MAX_PER_CLAIM: usize = 100;
+
+const FIND: Sql =
+    sql!(r#"SELECT id, (SELECT since FROM "jobs__set_aside" WHERE seq = $1) AS since FROM "jobs" WHERE seq = $1"#);
+
+const ADD: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__set_aside" (seq, since, retry_at, is_skipped, error) VALUES ($1, $now, $2, true, $3)
+    ON CONFLICT (seq) DO UPDATE SET retry_at = $2, is_skipped = true, error = $3"#
+);
+
+const NEW: Sql = sql!(
+    r#"
+    SELECT id, aside.error FROM "jobs__set_aside" AS aside CROSS JOIN "jobs" AS job
+    WHERE since = $now AND job.seq = aside.seq LIMIT 1"#
+);
+
+const OF_JOB: Sql = sql!(r#"SELECT error, retry_at FROM "jobs__set_aside" WHERE seq = $1 AND is_skipped"#);
+
+const COUNT: Sql = sql!(r#"SELECT count(*) AS jobs FROM "jobs__set_aside" WHERE is_skipped"#);
+
+/// `$1` and `$2` are `MAX_PAUSE` from now. A later `retry_at` means that the clock was set back.
+const IS_DUE: Sql = sql!(
+    r#"SELECT 1 FROM "jobs__set_aside" WHERE is_skipped AND retry_at <= $now OR retry_at < $1 OR retry_at > $2 LIMIT 1"#
+);
+
+const RELEASE: Sql = sql!(
+    r#"
+    UPDATE "jobs__set_aside" SET is_skipped = false, retry_at = $now WHERE is_skipped AND retry_at <= $now OR retry_at > $1
+    RETURNING seq"#
+);
+
+const FORGET: Sql = sql!(r#"DELETE FROM "jobs__set_aside" WHERE retry_at < $1"#);
+
+const PARENTS: Sql = sql!(r#"SELECT parent FROM "jobs__after" WHERE seq = ANY ($1)"#);
+
+/// Runs `work` on one job. Returns `None` if the job was set aside. `action` completes "cannot …" in the error.
+pub(crate) async fn one<T>(
+    tx: &dyn Tx,
+    action: &str,
+    job: JobRef,
+    work: impl Future<Output = Result<T>>,
+) -> Result<Option<T>> {
+    if !tx.is_isolating() {
+        return work.await.map(Some);
+    }
+    match attempt(tx, Some(job), work).await? {
+        Ok(done) => Ok(Some(done)),
+        Err(reason) => add(tx, job, &format!("cannot {action}: {reason}")).await.map(|()| None),
+    }
+}
+
+/// Runs `work` on all `items` at once. If that is refused, runs it on each, and sets aside the jobs of those that fail.
+pub(crate) async fn each<I, T>(
+    tx: &dyn Tx,
+    action: &str,
+    items: &[I],
+    job_of: impl Fn(&I) -> JobRef,
+    work: impl AsyncFn(&[I]) -> Result<Vec<T>>,
+) -> Result<Vec<T>> {
+    if !tx.is_isolating() {
+        return work(items).await;
+    }
+    if let Ok(done) = attempt(tx, None, work(items)).await? {
+        return Ok(done);
+    }
+    let mut done = Vec::new();
+    for item in items {
+        done.extend(one(tx, action, job_of(item), work(std::slice::from_ref(item))).await?.unwrap_or_default());
+    }
+    Ok(done)
+}
+
+/// Returns the result of `work`, or why it was refused and undone.
+async fn attempt<T>(
+    tx: &dyn Tx,
+    job: Option<JobRef>,
+    work: impl Future<Output = Result<T>>,
+) -> Result<Result<T, String>> {
+    let (tally, mut done) = (tx.tally().clone(), None);
+    let refusal = tx.unless_refused(job, Box::pin(async { work.await.map(|value| done = Some(value)) })).await?;
+    if refusal.is_some() {
+        (*tx.tally(), done) = (tally, None);
+    }
+    Ok(done.ok_or_else(|| refusal.unwrap_or_default()))
+}
+
+async fn add(tx: &dyn Tx, job: JobRef, error: &str) -> Result<()> {
+    let read = |row: &dyn Row| Ok((row.get::<Id>("id")?, row.get::<Option<Timestamp>>("since")?));
+    let Some((id, since)) = tx.first(FIND, &[&job], read).await? else { return Ok(()) };
+    if since.is_none() {
+        tracing::warn!("job {id} is set aside and will be tried again: {error}");
+    }
+    let pause = since.map_or(Duration::ZERO, |since| tx.now().since(since)).clamp(MIN_PAUSE, MAX_PAUSE);
+    tx.execute(ADD, &[&job, &tx.now().after(pause), &AnyText(error)]).await.map(drop)
+}
+
+/// Describes a job that this transaction has set aside for the first time.
+pub(crate) async fn newly_refused(tx: &dyn Tx) -> Result<Option<String>> {
+    if !tx.is_isolating() {
+        return Ok(None);
+    }
+    let read = |row: &dyn Row| Ok(format!("job {} is set aside: {}", row.get::<Id>("id")?, error(row)?));
+    tx.first(NEW, &[], read).await
+}
+
+pub(crate) async fn obstacle(tx: &dyn Tx, job: JobRef) -> Result<Option<Obstacle>> {
+    tx.first(OF_JOB, &[&job], |row| Ok(Obstacle::SetAside { error: error(row)?, retry_at: row.get("retry_at")? })).await
+}
+
+pub(crate) async fn count(tx: &dyn Tx) -> Result<u64> {
+    Ok(tx.first(COUNT, &[], |row| row.get("jobs")).await?.unwrap_or_default())
+}
+
+/// Returns whether [`release`] has anything to do.
+pub(crate) async fn is_due(tx: &dyn Tx) -> Result<bool> {
+    tx.exists(IS_DUE, &[&tx.now().before(MAX_PAUSE), &tx.now().after(MAX_PAUSE)]).await
+}
+
+/// Stops skipping the jobs whose pause is over, and forgets those that haven't been refused again.
+pub(crate) async fn release(tx: &dyn Tx) -> Result<()> {
+    let released: Vec<JobRef> = tx.all(RELEASE, &[&tx.now().after(MAX_PAUSE)], |row| row.get("seq")).await?;
+    // They may have missed a change of a parent.
+    dependencies::parents_changed(tx, &tx.all(PARENTS, &[&released], |row| row.get("parent")).await?).await?;
+    tx.execute(FORGET, &[&tx.now().before(MAX_PAUSE)]).await.map(drop)
+}
+
+fn error(row: &dyn Row) -> Result<String> {
+    Ok(row.any_text("error")?.unwrap_or_default())
+}

@@ -1,0 +1,87 @@
+//! Tells a bad plugin version from bad payloads, by comparing the versions of a type.
+
+use crate::{Digest, JobRef, Outcome, Timestamp, TrialAttempt, TrialRules, VersionRecord, VersionState};
+
+/// An attempt that has just ended.
+#[derive(Clone, Copy, Debug)]
+pub struct EndedAttempt<'a> {
+    /// Its job.
+    pub job: JobRef,
+    /// How it ended.
+    pub outcome: Outcome,
+    /// Its error.
+    pub error: Option<&'a str>,
+    /// The versions on which the job has had a bad attempt.
+    pub crashed: &'a [Digest],
+}
+
+impl TrialAttempt {
+    /// Returns the `versions` of the attempt's type as they are after it has ended.
+    ///
+    /// - A job that crashes two versions, the earlier of which has completed jobs, counts against neither. If that leaves
+    ///   fewer than [`TrialRules::MIN_JOBS`] jobs against a quarantined version, its quarantine is lifted.
+    /// - If all versions would be quarantined, the newest one that has completed a job stays in service.
+    pub fn judge(&self, versions: &[VersionRecord], ended: EndedAttempt<'_>, now: Timestamp) -> Vec<VersionRecord> {
+        let mut after = versions.to_vec();
+        let Some(index) = versions.iter().position(|version| version.digest == self.digest) else { return after };
+        let (own, mut is_evidence) = (&versions[index], true);
+        if self.rules.on.contains(&ended.outcome) {
+            for other in
+                after.iter_mut().filter(|other| other.digest != own.digest && ended.crashed.contains(&other.digest))
+            {
+                is_evidence &= !other.is_baseline_for(own) && !own.is_baseline_for(other);
+                if own.is_baseline_for(other) {
+                    other.acquit(ended.job);
+                }
+            }
+        }
+        let own = &mut after[index];
+        match own.state {
+            VersionState::Trial if is_evidence => {
+                own.trial.count(&self.rules, ended.job, ended.outcome, ended.error, now);
+                own.state = own.trial.verdict(&self.rules, VersionRecord::trial_before(own.digest, versions));
+            }
+            VersionState::Quarantined => own.trial.good += u32::from(ended.outcome == Outcome::Completed),
+            VersionState::Trial | VersionState::Good => {}
+        }
+        keep_one_in_service(&mut after);
+        for (version, _) in after.iter_mut().zip(versions).filter(|(after, before)| after.state != before.state) {
+            version.since = now;
+        }
+        after
+    }
+}
+
+fn keep_one_in_service(versions: &mut [VersionRecord]) {
+    if versions.iter().all(|version| version.state == VersionState::Quarantined) {
+        let working = versions.iter_mut().filter(|version| version.trial.good > 0);
+        if let Some(newest) = working.max_by_key(|version| version.activated_at) {
+            newest.state = VersionState::Trial;
+        }
+    }
+}
+
+impl VersionRecord {
+    /// Whether this version works well enough that a job which crashes it says nothing about `other`.
+    fn is_baseline_for(&self, other: &Self) -> bool {
+        match self.state {
+            VersionState::Good => true,
+            VersionState::Trial => self.trial.good > 0 && self.activated_at <= other.activated_at,
+            VersionState::Quarantined => false,
+        }
+    }
+
+    /// Stops counting `job` against this version.
+    fn acquit(&mut self, job: JobRef) {
+        let trial = &mut self.trial;
+        if self.state == VersionState::Good || !trial.all_bad_jobs.contains(&job) {
+            return;
+        }
+        trial.all_bad_jobs.retain(|bad| *bad != job);
+        trial.bad_jobs.retain(|bad| *bad != job);
+        if trial.all_bad_jobs.len() < TrialRules::MIN_JOBS {
+            (self.state, trial.bad_in_a_row) = (VersionState::Trial, 0);
+            trial.bad_jobs.clear();
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Turns a plain job table, of the kind that applications write by hand, into a queue.
+
+use rusqlite::{Connection, OpenFlags, Result, Row};
+use thiserror::Error;
+
+use crate::sqlite::db::lock_wait::LockWait;
+use crate::sqlite::migrations;
+use crate::sqlite::open_error::OpenError;
+use crate::sqlite::options::QueueOptions;
+use crate::{OpenMode, TableName};
+
+/// Foreign keys and views go on naming `jobs`, and so refer to the queue afterwards.
+const KEEP_REFERENCES: &str = "PRAGMA foreign_keys = off; PRAGMA legacy_alter_table = on";
+
+const RENAME: &str = r#"ALTER TABLE "jobs" RENAME TO "jobs_before_import""#;
+
+const ROWS: &str = r#"
+SELECT rowid, CAST(id AS TEXT), (
+    SELECT name FROM (SELECT 'scheduled_at' AS name, old.scheduled_at AS time UNION ALL SELECT 'started_at', old.started_at
+                      UNION ALL SELECT 'completed_at', old.completed_at UNION ALL SELECT 'created_at', old.created_at)
+    WHERE time <> '' AND (time NOT LIKE '____-__-__%' OR unixepoch(time) IS NULL)) AS invalid_time
+FROM "jobs_before_import" AS old ORDER BY rowid"#;
+
+/// A job that was running is pending again. A due time before 2001, such as Go's zero time, means "at once".
+const COPY: &str = r#"
+INSERT INTO "jobs" (id, type, payload, status, priority, attempts, max_attempts, scheduled_at, started_at, completed_at,
+    result, error, created_at, cancelled_by)
+SELECT id, type, CAST(payload AS TEXT), iif(status = 'running', 'pending', status), priority, attempts, max_attempts,
+    max(due, 1000000000000), started, iif(status IN ('completed', 'dead', 'cancelled'), coalesce(ended, started, created), NULL),
+    CAST(result AS TEXT), nullif(error, ''), created, iif(status = 'cancelled', 'operator', NULL)
+FROM (SELECT *, CAST(round(unixepoch(scheduled_at, 'subsec') * 1000) AS INTEGER) AS due,
+             CAST(round(unixepoch(started_at, 'subsec') * 1000) AS INTEGER) AS started,
+             CAST(round(unixepoch(completed_at, 'subsec') * 1000) AS INTEGER) AS ended,
+             CAST(round(unixepoch(created_at, 'subsec') * 1000) AS INTEGER) AS created
+      FROM "jobs_before_import" WHERE rowid = ?1)"#;
+
+/// Why a table wasn't imported. Nothing has changed.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum ImportError {
+    /// The table is already a queue.
+    #[error("`{0}` is already a queue")]
+    Queue(TableName),
+    /// One of the table's rows can't be a job.
+    #[error(
+        "cannot import job `{id}`: {reason}\nhint: correct or delete the row, and try again; times must be RFC 3339 text"
+    )]
+    Row {
+        /// The row's id.
+        id: String,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The database can't be opened, or has no table to import.
+    #[error(transparent)]
+    Open(#[from] OpenError),
+}
+
+impl From<rusqlite::Error> for ImportError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Open(error.into())
+    }
+}
+
+/// Replaces a plain job table with a queue that has its jobs, in one transaction. Returns the number of jobs. Blocks.
+///
+/// The old table is kept, with `_before_import` appended to its name.
+///
+/// # Errors
+///
+/// See [`ImportError`].
+pub fn import(options: &QueueOptions) -> Result<usize, ImportError> {
+    let QueueOptions { database, table, .. } = options;
+    match crate::sqlite::db::open::writer(options, OpenMode::Existing) {
+        Err(OpenError::ImportableTable { .. }) => {}
+        Err(error) => return Err(error.into()),
+        Ok(_) => return Err(ImportError::Queue(table.clone())),
+    }
+    let mut connection = Connection::open_with_flags(database, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+    let lock_wait = LockWait::to_open(options.busy_timeout);
+    lock_wait.set(&mut connection).map_err(OpenError::from)?;
+    connection.execute_batch(KEEP_REFERENCES)?;
+    lock_wait.retry(|| connection.execute_batch("BEGIN IMMEDIATE")).map_err(OpenError::from)?;
+    // If another process has imported the table meanwhile, the new name is taken.
+    connection.execute_batch(&table.put_into(RENAME))?;
+    migrations::create(&connection, table)?;
+    let jobs = copy(&connection, table)?;
+    connection.execute_batch("COMMIT")?;
+    Ok(jobs)
+}
+
+fn copy(connection: &Connection, table: &TableName) -> Result<usize, ImportError> {
+    let (mut rows, mut copy) = (connection.prepare(&table.put_into(ROWS))?, connection.prepare(&table.put_into(COPY))?);
+    let read = |row: &Row<'_>| <(i64, Option<String>, Option<String>)>::try_from(row);
+    let mut jobs = 0;
+    for row in rows.query_map([], read)? {
+        let (rowid, id, invalid_time) = row?;
+        let id = id.unwrap_or_default();
+        if let Some(column) = invalid_time {
+            return Err(ImportError::Row { id, reason: format!("its `{column}` isn't a valid time") });
+        }
+        jobs += copy.execute([rowid]).map_err(|error| match crate::StoreError::from(error) {
+            crate::StoreError::Refused(reason) => ImportError::Row { id, reason },
+            other => ImportError::Row { id, reason: other.to_string() },
+        })?;
+    }
+    Ok(jobs)
+}

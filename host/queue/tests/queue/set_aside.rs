@@ -1,0 +1,194 @@
+//! A row that an application's trigger refuses to change stops no other job, and recovers when the trigger is gone (I22).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_harness::Backend;
+use jobq_queue::{
+    AttemptWrite, Claimed, Dependency, Due, Group, Id, ManualClock, NewJob, Obstacle, Progress, Status, StoreError,
+    Timestamp,
+};
+
+use crate::model::backend::{self, Application};
+use crate::store::{DAY, HOUR, Queue, claim, job, policies, receipt};
+
+/// What a trigger does, on SQLite and on PostgreSQL.
+type Fault = (&'static str, &'static str);
+
+const RAISE: Fault = ("SELECT RAISE(ABORT, 'not this one')", "RAISE EXCEPTION 'not this one'");
+
+/// An error that says nothing about the row.
+const BUG: Fault = ("SELECT json('{' || new.id)", "PERFORM 1 FROM missing_table");
+
+/// Ends the whole transaction on SQLite.
+const ROLLBACK: Fault = ("SELECT RAISE(ROLLBACK, 'not this one')", RAISE.1);
+
+/// Skips the row without an error.
+const IGNORE: Fault = ("SELECT RAISE(IGNORE)", "RETURN NULL");
+
+struct Poisoned {
+    queue: Queue,
+    clock: ManualClock,
+    application: Application,
+}
+
+fn bad() -> NewJob {
+    NewJob { id: Id::stored("bad"), ..job("work") }
+}
+
+impl Poisoned {
+    async fn new() -> Self {
+        let clock = ManualClock::new(Timestamp::now());
+        let (store, application) = backend::open(Backend::current(), clock.clone()).await;
+        Self { queue: Queue::of(store), clock, application }
+    }
+
+    /// Makes every update of the job `bad` fail.
+    async fn poison(&self, (sqlite, postgres): Fault) {
+        let sqlite =
+            format!(r#"CREATE TRIGGER poison BEFORE UPDATE ON "Order" WHEN old.id = 'bad' BEGIN {sqlite}; END"#);
+        let postgres = format!(
+            r#"CREATE FUNCTION poison() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {postgres}; RETURN new; END $$;
+               CREATE TRIGGER poison BEFORE UPDATE ON "Order" FOR EACH ROW WHEN (old.id = 'bad') EXECUTE FUNCTION poison()"#
+        );
+        self.application.execute(&sqlite, &postgres).await;
+    }
+
+    async fn cure(&self) {
+        self.application.execute("DROP TRIGGER poison", "DROP FUNCTION poison CASCADE").await;
+        self.wait(Duration::from_secs(300)).await;
+    }
+
+    /// Lets time pass, and runs the maintenance that ends pauses. Returns how many jobs expired.
+    async fn wait(&self, time: Duration) -> usize {
+        self.clock.set(self.clock.now().after(time));
+        self.queue.store.expire(BTreeMap::new(), 9).await.unwrap().len()
+    }
+
+    async fn claim_all(&self) -> Vec<Claimed> {
+        let mut all = Vec::new();
+        loop {
+            let claims = self.queue.store.claim(claim("work", 2)).await.unwrap();
+            all.extend(claims.jobs);
+            if !claims.exhausted.is_empty() {
+                return all;
+            }
+        }
+    }
+
+    async fn set_aside(&self) -> u64 {
+        self.queue.store.storage().await.unwrap().set_aside
+    }
+}
+
+#[test]
+async fn claims_skip_it_and_say_so_once() {
+    let variants: [fn(NewJob) -> NewJob; 3] =
+        [|job| job, |job| NewJob { group: Group::parse("g").ok(), ..job }, |job| NewJob { due: Due::In(HOUR), ..job }];
+    for (variant, fault) in
+        variants.into_iter().flat_map(|variant| [RAISE, BUG, ROLLBACK].map(|fault| (variant, fault)))
+    {
+        let it = Poisoned::new().await;
+        let store = &it.queue.store;
+        store.enqueue([bad(), job("work"), job("work"), job("work")].map(variant).into()).await.unwrap();
+        it.poison(fault).await;
+        it.wait(HOUR).await;
+        let first = store.claim(claim("work", 2)).await.unwrap();
+        assert!(first.refusal.unwrap().starts_with("job bad is set aside: cannot "));
+        assert_eq!(first.jobs.len() + it.claim_all().await.len(), 3);
+        let Some(Obstacle::SetAside { error, retry_at }) = store.obstacle(&bad().id).await.unwrap() else { panic!() };
+        assert!(fault != RAISE || error.ends_with("not this one"), "{error}");
+        it.wait(retry_at.since(it.clock.now())).await;
+        assert_eq!(it.set_aside().await, 0);
+        assert_eq!((store.claim(claim("work", 2)).await.unwrap().refusal, it.set_aside().await), (None, 1));
+        it.cure().await;
+        assert_eq!(it.claim_all().await[0].id, bad().id);
+    }
+}
+
+#[test]
+async fn a_row_that_is_silently_skipped_does_not_hide_the_next() {
+    let it = Poisoned::new().await;
+    it.queue.store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    it.poison(IGNORE).await;
+    let mut claimed = 0;
+    for _ in 0..2 {
+        claimed += it.queue.store.claim(claim("work", 1)).await.unwrap().jobs.len();
+    }
+    assert_eq!(claimed, 1);
+}
+
+#[test]
+async fn a_write_that_rolls_its_transaction_back_fails_alone() {
+    let it = Poisoned::new().await;
+    let store = &it.queue.store;
+    store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    it.poison(ROLLBACK).await;
+    let id = bad().id;
+    let (first, cancelled, last) =
+        tokio::join!(store.enqueue(vec![job("work")]), store.cancel(&id), store.enqueue(vec![job("work")]));
+    assert!(cancelled.unwrap_err().to_string().contains("not this one"));
+    assert!(first.is_ok() && last.is_ok());
+    assert_eq!(it.claim_all().await.len(), 3);
+}
+
+#[test]
+async fn other_leases_are_renewed_and_rescued() {
+    let it = Poisoned::new().await;
+    let store = &it.queue.store;
+    store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    let running = it.claim_all().await;
+    it.poison(RAISE).await;
+    let leases = running.iter().map(|job| job.lease.clone());
+    let progress = leases.clone().map(|lease| Progress { lease, lines: Vec::new(), progress: Some((5, "on".into())) });
+    store.save_progress(progress.collect()).await.unwrap();
+    assert!(store.renew(leases.collect(), DAY).await.unwrap().is_empty());
+    assert_eq!(it.queue.job(&running[1].id).await.lease_until, Some(it.clock.now().after(DAY)));
+    it.wait(2 * DAY).await;
+    let rescue = async || {
+        store.rescue(policies(), Some(9 * DAY), 9).await.unwrap().into_iter().map(|job| job.id).collect::<Vec<_>>()
+    };
+    assert_eq!(rescue().await, [running[1].id.clone()]);
+    it.cure().await;
+    assert_eq!(rescue().await, [bad().id]);
+}
+
+#[test]
+async fn other_results_of_the_same_transaction_are_stored() {
+    let it = Poisoned::new().await;
+    let store = &it.queue.store;
+    store.enqueue(vec![bad(), job("work")]).await.unwrap();
+    let running = it.claim_all().await;
+    it.poison(BUG).await;
+    let complete = |job| store.complete(receipt(job), String::new(), Vec::new());
+    let (bad, good) = tokio::join!(complete(&running[0]), complete(&running[1]));
+    assert!(matches!(bad, Err(StoreError::Failed(_))), "{bad:?}");
+    assert_eq!(good.unwrap(), AttemptWrite::Done);
+}
+
+#[test]
+async fn other_jobs_expire() {
+    let it = Poisoned::new().await;
+    it.queue
+        .store
+        .enqueue([bad(), job("work")].map(|job| NewJob { start_within: Some(HOUR), ..job }).into())
+        .await
+        .unwrap();
+    it.poison(RAISE).await;
+    assert_eq!(it.wait(DAY).await, 1);
+    it.cure().await;
+    assert_eq!(it.queue.job(&bad().id).await.status, Status::Cancelled);
+}
+
+#[test]
+async fn its_siblings_are_released() {
+    let it = Poisoned::new().await;
+    let parent = it.queue.running().await;
+    let child = |job| NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job };
+    it.queue.store.enqueue([bad(), job("work")].map(child).into()).await.unwrap();
+    it.poison(RAISE).await;
+    it.queue.store.complete(receipt(&parent), String::new(), Vec::new()).await.unwrap();
+    assert_eq!((it.claim_all().await.len(), it.set_aside().await), (1, 1));
+    it.cure().await;
+    assert_eq!(it.claim_all().await[0].id, bad().id);
+}
