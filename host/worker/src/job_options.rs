@@ -1,19 +1,75 @@
-//! The options of a new job that are written as text: in a line of `jobq enqueue --bulk`, and for a follow-up job.
+//! Validates new jobs, whether they come from the CLI, HTTP, a plugin or an external worker.
 //!
-//! For follow-up jobs they are a JSON object, so that a new one is a field here and needs no change of the contract or the SDKs.
+//! For follow-up jobs the options are a JSON object, so that a new one is a field here and needs no change of the contract or the SDKs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_duration::ParseDurationError;
 use jobq_queue::{
-    Dependency, Group, GroupError, HookState, Id, NewJob, OnHeldKey, ParseIdError, TagError, Tags, TraceParent,
-    TraceParentError,
+    Dependency, Due, Group, GroupError, HookState, Id, JobType, Key, KeyError, NewJob, OnHeldKey, ParseIdError,
+    Payload, PayloadError, Priority, Status, TagError, Tags, TraceParent, TraceParentError, TypeError,
 };
 use serde::Deserialize;
 use thiserror::Error;
 
 use crate::JobTypes;
+
+/// A new job that hasn't been validated.
+#[derive(Clone, Debug)]
+pub struct JobRequest {
+    /// The name of its type.
+    pub job_type: String,
+    /// JSON text.
+    pub payload: String,
+    /// Defaults to the priority of the type.
+    pub priority: Option<Priority>,
+    /// Its earliest start.
+    pub due: Due,
+    /// Defaults to the limit of the type.
+    pub max_attempts: Option<u32>,
+    /// Its unique key.
+    pub key: Option<String>,
+    /// Everything else.
+    pub options: JobOptions,
+}
+
+impl JobRequest {
+    /// Validates the job and applies the defaults of its type.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a field is malformed, out of range, or makes no sense without another.
+    pub fn validate(self, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
+        let job_type = JobType::parse(&self.job_type)?;
+        let payload = Payload::parse(self.payload, job_types.max_payload)?;
+        if self.max_attempts == Some(0) {
+            return Err(JobOptionError::NoAttempts);
+        }
+        let job = NewJob {
+            priority: self.priority.unwrap_or(job_types.of(job_type.as_str()).priority),
+            due: self.due,
+            max_attempts: self.max_attempts,
+            key: self.key.as_deref().map(Key::parse).transpose()?,
+            ..NewJob::new(job_type, payload)
+        };
+        self.options.apply(job, job_types)
+    }
+}
+
+/// Checks that a new job can still start, given the `status` of the parent in `dependency`.
+///
+/// # Errors
+///
+/// Returns [`JobOptionError::FinishedParent`] if the parent has to complete, but is dead or cancelled.
+pub fn require_completable(dependency: &Dependency, status: Status) -> Result<(), JobOptionError> {
+    match status {
+        Status::Dead | Status::Cancelled if !dependency.any_end => {
+            Err(JobOptionError::FinishedParent(dependency.parent.clone(), status))
+        }
+        _ => Ok(()),
+    }
+}
 
 /// The options, by the names of a bulk line. What is left out is decided by the type of the job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -44,6 +100,21 @@ pub struct JobOptions {
 /// Why an option is refused.
 #[derive(Debug, Error)]
 pub enum JobOptionError {
+    /// Not the name of a type.
+    #[error(transparent)]
+    Type(#[from] TypeError),
+    /// Not JSON, or too large.
+    #[error(transparent)]
+    Payload(#[from] PayloadError),
+    /// Not a unique key.
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    /// The job could never run.
+    #[error("max attempts is 0: expected at least 1")]
+    NoAttempts,
+    /// The job would be cancelled at once.
+    #[error("job {0} is {1} and won't complete")]
+    FinishedParent(Id, Status),
     /// Not a duration.
     #[error("`{0}` is not a duration: {1}")]
     Duration(String, ParseDurationError),
@@ -94,6 +165,7 @@ impl JobOptionError {
         match self {
             Self::LongTimeout(..) => Some("raise `max_timeout` of the type in jobq.toml, or choose a shorter timeout"),
             Self::UniqueForDeletedJob(..) => Some("raise `completed` in [retention] of jobq.toml, or ask for less"),
+            Self::FinishedParent(..) => Some("retry it first, or use `--after-settled`"),
             _ => None,
         }
     }
@@ -101,10 +173,7 @@ impl JobOptionError {
 
 impl JobOptions {
     /// Adds the options to a job that has its type and its key.
-    ///
-    /// # Errors
-    /// When one is malformed, out of range, or makes no sense without another.
-    pub fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
+    fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
         let max_timeout = job_types.of(job.job_type.as_str()).max_timeout;
         if self.tags.contains_key(HookState::TAG) {
             return Err(JobOptionError::ReservedTag);
@@ -177,8 +246,6 @@ fn start_within(text: &str) -> Result<Duration, JobOptionError> {
 
 #[cfg(test)]
 mod tests {
-    use jobq_queue::{JobType, Key, Payload};
-
     use super::*;
 
     fn with(key: Option<&str>, options: &str) -> Result<NewJob, String> {

@@ -29,13 +29,15 @@ pub use self::external::steps::StepResponse;
 pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};
-pub use self::machine::dispatch::default_share;
+pub use self::machine::share::{default_share, reserved_slots};
 pub use self::machine::steps::StepReuse;
+pub use self::machine::uncommitted::{Commits, Uncommitted};
 pub use self::maintenance::trials::quarantine;
 pub use self::options::{
     FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions, auto_concurrency,
 };
 pub use self::pool::final_flush::final_flush;
+pub use self::pool::health::Health;
 pub use self::pool::{Pool, Setup, Waker};
 pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence};
 pub use self::telemetry::events::{FailedAttempt, Failures};

@@ -27,9 +27,11 @@ pub struct WorkerOptions {
     pub shutdown_grace: Duration,
     /// How long finished jobs are kept.
     pub retention: Retention,
-    /// The schedules of the settings, which replace those that earlier settings have left in the queue. `None` leaves the queue's
-    /// schedules as they are.
+    /// The schedules of the settings. The pool enqueues their jobs, and those of schedules that were added through SQL. With
+    /// `None`, it changes no schedule and enqueues the jobs of all.
     pub schedules: Option<Vec<ScheduleSpec>>,
+    /// Whether to keep configured schedules that no running daemon has in its settings. Default `false`.
+    pub keeps_schedules: bool,
     /// Who is told when something goes wrong. Default: nobody.
     pub hooks: Vec<HookOptions>,
     /// The options of the job types.
@@ -48,6 +50,7 @@ impl Default for WorkerOptions {
             shutdown_grace: Duration::from_secs(25),
             retention: Retention::default(),
             schedules: None,
+            keeps_schedules: false,
             hooks: Vec::new(),
             job_types: JobTypes::default(),
         }

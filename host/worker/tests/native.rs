@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
-use jobq_queue::{DropSteps, Id, Job, JobType, NewJob, Outcome, Payload, RetryPolicy, Status};
+use jobq_queue::{DropSteps, Filter, Id, Job, JobType, NewJob, Outcome, Payload, RetryPolicy, Status};
 use jobq_sandbox::{FollowUp, Limits};
 use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio_util::sync::CancellationToken;
@@ -37,6 +37,7 @@ impl App {
         let options = WorkerOptions { job_types, shutdown_grace: Duration::ZERO, ..WorkerOptions::default() };
         let handlers = NativeHandlers::new()
             .on("echo", |job: NativeJob| async move { Ok(job.call.payload.clone()) })
+            .on("overlapping", overlapping)
             .on("question", |_| async { Ok("x".parse::<u32>()?.to_string()) })
             .on("panic", |_| async { panic!("no paper in the tray") })
             .on("forever", |_| std::future::pending())
@@ -115,9 +116,13 @@ async fn cooperative(job: NativeJob) -> Result<String, JobError> {
 
 async fn parent(job: NativeJob) -> Result<String, JobError> {
     job.log("one child");
+    enqueue_echo(&job, "[2]").await
+}
+
+async fn enqueue_echo(job: &NativeJob, payload: &str) -> Result<String, JobError> {
     let child = FollowUp {
         job_type: "echo".into(),
-        payload: "[2]".into(),
+        payload: payload.into(),
         priority: None,
         delay_ms: None,
         max_attempts: None,
@@ -125,6 +130,38 @@ async fn parent(job: NativeJob) -> Result<String, JobError> {
         options: "{}".into(),
     };
     job.enqueue(child).await.map_err(|error| JobError::Fatal(format!("{error:?}")))
+}
+
+/// Both steps are open while both enqueue. One fails, and then the attempt does.
+async fn overlapping(job: NativeJob) -> Result<String, JobError> {
+    let both = tokio::sync::Barrier::new(2);
+    let work = async |payload, outcome: Result<(), JobError>| {
+        both.wait().await;
+        enqueue_echo(&job, payload).await?;
+        both.wait().await;
+        outcome
+    };
+    let failure = JobError::Fatal("no".into());
+    let (done, failed) =
+        tokio::join!(job.step("done", || work("[3]", Ok(()))), job.step("failed", || work("[4]", Err(failure))));
+    done.and(failed).map(|()| String::new())
+}
+
+#[tokio::test]
+async fn overlapping_steps_commit_only_their_own_jobs() {
+    let app = App::new();
+    assert_eq!(app.run("overlapping").await.0.status, Status::Dead);
+    let echoes = app.store.list(Filter { job_type: Some("echo".into()), ..Filter::default() }).await.unwrap().jobs;
+    assert_eq!(echoes.iter().map(|job| job.payload.as_str()).collect::<Vec<_>>(), ["[3]"]);
+}
+
+#[tokio::test]
+async fn a_pool_gives_up_when_a_task_panics_or_the_store_stops() {
+    let (panicked, closed) = (App::new(), App::new());
+    panicked.pool.health().spawn(async { panic!("on purpose") });
+    panicked.pool.gone().await;
+    closed.store.close().await;
+    closed.pool.gone().await;
 }
 
 #[tokio::test]

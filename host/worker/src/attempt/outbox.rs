@@ -1,18 +1,19 @@
-//! The jobs that a running guest enqueues: checked when it asks, added to the queue when its attempt completes.
+//! The jobs that a running guest enqueues: checked when it asks, and added to the queue by their step or the completion.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Due, Id, JobType, Key, Lease, NewJob, OnHeldKey, Payload, Status, TraceParent};
-use jobq_sandbox::{FollowUp, FollowUpError, FollowUps};
-use parking_lot::Mutex;
+use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnHeldKey, Status, TraceParent};
+use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner};
+use parking_lot::{Mutex, MutexGuard};
 
-use crate::JobTypes;
-use crate::job_options::JobOptions;
+use crate::job_options::{JobOptionError, JobOptions, JobRequest, require_completable};
 use crate::state::PoolState;
+use crate::{Commits, JobTypes, Uncommitted};
 
-/// The maximum number of dependencies of one attempt's follow-ups, which are all written in one transaction.
+/// The maximum number of dependencies of one attempt's follow-ups, which may all be written in one transaction.
 const MAX_DEPENDENCIES: usize = 2_000;
 
 /// The follow-up jobs of one attempt.
@@ -24,8 +25,15 @@ pub(crate) struct Outbox {
     lease: Lease,
     /// The trace of the running job, which its follow-ups continue.
     trace_parent: Option<TraceParent>,
-    /// Each with the id that the guest was told: if it replaces a job, the id of that one.
-    jobs: Mutex<Vec<(Id, NewJob)>>,
+    jobs: Mutex<Uncommitted>,
+    totals: Mutex<Totals>,
+}
+
+/// What an attempt has enqueued, whether or not it is committed.
+#[derive(Default)]
+struct Totals {
+    jobs: BTreeMap<JobType, u64>,
+    dependencies: usize,
 }
 
 impl Outbox {
@@ -33,20 +41,19 @@ impl Outbox {
     pub(crate) fn new(pool: Arc<PoolState>, job_types: Arc<JobTypes>, job: &Claimed, is_plugin: bool) -> Self {
         let (lease, trace_parent) = (job.lease.clone(), job.trace_parent.clone());
         let plugin_type = is_plugin.then(|| job.job_type.clone());
-        Self { pool, plugin_type, job_types, lease, trace_parent, jobs: Mutex::default() }
+        Self { pool, plugin_type, job_types, lease, trace_parent, jobs: Mutex::default(), totals: Mutex::default() }
     }
 
-    /// Takes the jobs enqueued so far.
-    pub(crate) fn take(&self) -> Vec<NewJob> {
-        std::mem::take(&mut *self.jobs.lock()).into_iter().map(|(_, job)| job).collect()
+    pub(crate) fn jobs(&self) -> MutexGuard<'_, Uncommitted> {
+        self.jobs.lock()
     }
 
-    async fn check_limits(&self, parent: &JobType, job: &NewJob) -> Result<(), FollowUpError> {
+    async fn check_limits(&self, parent: &JobType, job: &NewJob, commits: &Commits) -> Result<(), FollowUpError> {
         self.job_types.check_follow_up(parent.as_str(), job)?;
-        let (siblings, dependencies) =
-            self.jobs.lock().iter().fold((0, job.after.len()), |(siblings, dependencies), (_, other)| {
-                (siblings + u64::from(other.job_type == job.job_type), dependencies + other.after.len())
-            });
+        let (siblings, dependencies) = {
+            let totals = self.totals.lock();
+            (totals.jobs.get(&job.job_type).copied().unwrap_or(0), totals.dependencies + job.after.len())
+        };
         if dependencies > MAX_DEPENDENCIES {
             return Err(FollowUpError::Denied(format!(
                 "the follow-up jobs of one attempt may have {MAX_DEPENDENCIES} dependencies in total"
@@ -62,30 +69,38 @@ impl Outbox {
         }
         // A successor takes the running job's place, so the backlog doesn't grow.
         let is_successor = job.job_type == *parent && siblings == 0;
-        if is_successor || !self.job_types.is_recursive(parent.as_str()) {
+        let is_bounded = is_successor || !self.job_types.is_recursive(parent.as_str());
+        // A job completes only once, but it can snooze and finish further steps forever.
+        if is_bounded && !commits.include_step() {
             return Ok(());
         }
         let pending = capacity.pending(store, job.job_type.as_str()).await;
         self.job_types.check_backlog(parent.as_str(), job.job_type.as_str(), pending + siblings)
     }
 
-    /// Refuses a job that waits for one that doesn't exist. Otherwise the whole attempt would fail at its end.
+    /// Refuses a job that could never start. Otherwise the whole step or attempt would fail at its end.
     async fn check_parents(&self, job: &NewJob) -> Result<(), FollowUpError> {
-        for parent in job.after.iter().map(|dependency| &dependency.parent) {
-            let is_follow_up = self.jobs.lock().iter().any(|(id, _)| id == parent);
-            if !is_follow_up && matches!(self.pool.store.find(parent).await, Ok(None)) {
-                return Err(FollowUpError::Invalid(format!("there is no job `{parent}` to wait for")));
+        for after in &job.after {
+            let parent = &after.parent;
+            if self.jobs().contains(parent) {
+                continue;
+            }
+            match self.pool.store.find(parent).await {
+                Ok(None) => return Err(FollowUpError::Invalid(format!("there is no job `{parent}` to wait for"))),
+                Ok(Some(found)) => require_completable(after, found.status).map_err(|error| invalid(&error))?,
+                // The store checks again when the job is committed.
+                Err(_) => {}
             }
         }
         Ok(())
     }
 
     /// The id of the unfinished job with the type and key of `job`: another follow-up of this attempt, or one in the queue.
-    /// The running job doesn't count, because its key is free once its follow-ups are added.
-    async fn holder(&self, job: &NewJob) -> Option<Id> {
+    /// The running job doesn't count, because it leaves its key to its follow-ups.
+    async fn holder(&self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let key = job.key.as_ref()?;
-        if let Some((id, _)) = self.jobs.lock().iter().find(|(_, other)| other.shares_key_with(job)) {
-            return Some(id.clone());
+        if let Some(id) = self.jobs().share_holder(job, commits) {
+            return Some(id);
         }
         let holder = self.pool.store.holder(&job.job_type, key.as_str(), Some(self.lease.clone())).await;
         holder.inspect_err(|error| tracing::debug!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
@@ -104,27 +119,27 @@ impl JobTypes {
     /// # Errors
     /// When the type is not a valid name, the payload is not JSON or too long, or an option is out of range.
     pub fn follow_up(&self, job: FollowUp) -> Result<NewJob, FollowUpError> {
-        let invalid = |error: &dyn std::fmt::Display| FollowUpError::Invalid(error.to_string());
-        let job_type = JobType::parse(&job.job_type).map_err(|error| invalid(&error))?;
-        let payload = Payload::parse(job.payload, self.max_payload).map_err(|error| invalid(&error))?;
-        let priority = match job.priority {
-            None => self.of(job_type.as_str()).priority,
-            Some(asked) => asked.try_into().map_err(|_| {
-                FollowUpError::Invalid(format!("priority {asked} is out of range: expected -32768 to 32767"))
-            })?,
+        let FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options } = job;
+        let in_range = |asked: i32| {
+            let error =
+                |_| FollowUpError::Invalid(format!("priority {asked} is out of range: expected -32768 to 32767"));
+            asked.try_into().map_err(error)
         };
-        if job.max_attempts == Some(0) {
-            return Err(FollowUpError::Invalid("max-attempts is 0: expected at least 1".into()));
-        }
-        let key = job.unique_key.as_deref().map(Key::parse).transpose().map_err(|error| invalid(&error))?;
-        let due = Due::In(Duration::from_millis(job.delay_ms.unwrap_or(0)));
-        let options = parse_options(&job.options).map_err(FollowUpError::Invalid)?;
-        let new = NewJob { priority, due, max_attempts: job.max_attempts, key, ..NewJob::new(job_type, payload) };
-        options.apply(new, self).map_err(|error| match error.hint() {
-            Some(hint) => FollowUpError::Invalid(format!("{error}; {hint}")),
-            None => invalid(&error),
-        })
+        let request = JobRequest {
+            job_type,
+            payload,
+            priority: priority.map(in_range).transpose()?,
+            due: Due::In(Duration::from_millis(delay_ms.unwrap_or(0))),
+            max_attempts,
+            key: unique_key,
+            options: parse_options(&options).map_err(FollowUpError::Invalid)?,
+        };
+        request.validate(self).map_err(|error| invalid(&error))
     }
+}
+
+fn invalid(error: &JobOptionError) -> FollowUpError {
+    FollowUpError::Invalid(error.hint().map_or_else(|| error.to_string(), |hint| format!("{error}; {hint}")))
 }
 
 fn parse_options(json: &str) -> Result<JobOptions, String> {
@@ -137,27 +152,32 @@ fn parse_options(json: &str) -> Result<JobOptions, String> {
 
 #[async_trait]
 impl FollowUps for Outbox {
-    async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
+    async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
+        let commits = self.jobs().commits(&owner)?;
         let mut job = self.job_types.follow_up(job)?;
         job.trace_parent = job.trace_parent.or_else(|| self.trace_parent.clone());
         if let Some(parent) = &self.plugin_type {
-            self.check_limits(parent, &job).await?;
+            self.check_limits(parent, &job, &commits).await?;
         }
         self.check_parents(&job).await?;
-        let holder = self.holder(&job).await;
+        self.totals.lock().dependencies += job.after.len();
+        let holder = self.holder(&job, &commits).await;
         let outcome = match (holder, job.on_held_key) {
             (Some(holder), OnHeldKey::Keep) => return Ok(holder.to_string()),
             (Some(holder), OnHeldKey::Replace { .. }) if self.is_overwritten(&holder).await => holder,
             _ => job.id.clone(),
         };
         let id = outcome.to_string();
-        self.jobs.lock().push((outcome, job));
+        *self.totals.lock().jobs.entry(job.job_type.clone()).or_default() += 1;
+        self.jobs().add(outcome, job, commits);
         Ok(id)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use jobq_queue::Key;
+
     use super::*;
 
     fn follow_up(key: &str, options: &str) -> Result<NewJob, FollowUpError> {

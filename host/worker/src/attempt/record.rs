@@ -18,7 +18,7 @@ const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 /// The longest pause between two retries.
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
-/// Results with more follow-up jobs and dependencies than this are written one at a time.
+/// Results and steps with more follow-up jobs and dependencies than this are written one at a time.
 ///
 /// The store commits all waiting writes together. Several large ones would delay lease renewals until the leases expire.
 const LARGE_WRITE: usize = 100;
@@ -90,11 +90,11 @@ pub(crate) async fn try_record(
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite, StoreError> {
     let refused;
-    let (written, end) = match write(pool, receipt.clone(), end.clone(), follow_ups.to_vec()).await {
+    let (written, end) = match write(pool, receipt.clone(), end.clone(), follow_ups).await {
         Err(StoreError::Refused(reason)) if matches!(end, AttemptEnd::Complete(_)) => {
             let error = format!("the result cannot be stored: {reason}");
             refused = AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead });
-            (write(pool, receipt.clone(), refused.clone(), Vec::new()).await?, &refused)
+            (write(pool, receipt.clone(), refused.clone(), &[]).await?, &refused)
         }
         written => (written?, end),
     };
@@ -114,22 +114,31 @@ async fn write(
     pool: &PoolState,
     receipt: Receipt,
     end: AttemptEnd,
-    follow_ups: Vec<NewJob>,
+    follow_ups: &[NewJob],
 ) -> Result<AttemptWrite, StoreError> {
     match end {
         AttemptEnd::Complete(result) => {
-            let rows: usize = follow_ups.iter().map(|job| 1 + job.after.len()).sum();
-            let _turn = if rows > LARGE_WRITE { Some(pool.large_write.lock().await) } else { None };
-            let recorded = pool.store.complete(receipt, result, follow_ups).await?;
-            if rows > 0 {
-                pool.wake.notify_one();
-            }
-            Ok(recorded)
+            with_follow_ups(pool, follow_ups, pool.store.complete(receipt, result, follow_ups.to_vec())).await
         }
         AttemptEnd::Fail(failure) => pool.store.fail(receipt, failure).await,
         AttemptEnd::Snooze(delay) => pool.store.snooze(receipt, delay).await,
         AttemptEnd::Requeue => pool.store.requeue(receipt).await,
     }
+}
+
+/// Runs a write that enqueues `follow_ups`, and wakes the pool for them.
+pub(crate) async fn with_follow_ups<T>(
+    pool: &PoolState,
+    follow_ups: &[NewJob],
+    write: impl Future<Output = Result<T, StoreError>>,
+) -> Result<T, StoreError> {
+    let rows: usize = follow_ups.iter().map(|job| 1 + job.after.len()).sum();
+    let _turn = if rows > LARGE_WRITE { Some(pool.large_write.lock().await) } else { None };
+    let written = write.await?;
+    if rows > 0 {
+        pool.wake.notify_one();
+    }
+    Ok(written)
 }
 
 /// Unclaims leases whose guests never started: their jobs are pending again, and no attempt is counted.

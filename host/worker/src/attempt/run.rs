@@ -15,7 +15,7 @@ use super::steps::JobSteps;
 use crate::machine::dispatch::Event;
 use crate::machine::leases::Start;
 use crate::maintenance::heartbeat;
-use crate::state::{DispatcherMessage, PoolState};
+use crate::state::{DispatcherMessage, PoolState, counted_versions};
 use crate::{Handler, JobTypeOptions};
 
 /// How long an attempt keeps its slot if the host had no room for its guest.
@@ -74,11 +74,18 @@ async fn run_and_record(
     // Before the guest starts: its version may be quarantined while it runs.
     let trial = pool.counted_versions.attempt(job, handler.digest(), type_options);
     let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, handler.digest().is_some()));
-    let steps = JobSteps::new(pool.clone(), job, handler.digest(), lease, type_options.step_reuse);
+    let steps = JobSteps::new(pool.clone(), outbox.clone(), job, handler.digest(), lease, type_options.step_reuse);
     let steps = Arc::new(steps);
     let services = Services { follow_ups: outbox.clone(), steps: steps.clone() };
     let (outcome, mut receipt) = run(job, &*handler, type_options, handle.clone(), services).await;
+    let (follow_ups, dropped) = outbox.jobs().take();
     if let GuestOutcome::Completed(_) = &outcome {
+        if !dropped.is_empty() {
+            log(
+                &mut receipt,
+                format!("jobs that weren't enqueued, because their step didn't finish: {}", dropped.len()),
+            );
+        }
         receipt.drops_steps = !type_options.keep_steps && steps.has_any().await;
         log_unreached(&steps, &mut receipt).await;
     }
@@ -94,12 +101,14 @@ async fn run_and_record(
         receipt.trial = trial;
     }
     drop(slot);
-    let is_counted = receipt.trial.is_some();
     let end = record::conclude(&pool, &job.id, &receipt, job.max_attempts, outcome, type_options).await;
+    if receipt.trial.is_none() {
+        receipt.trial = counted_versions::comparison(job, handler.digest(), end.outcome(), type_options);
+    }
     if let Some(span) = span {
         span.end(&end);
     }
-    if record::record(&pool, &job.id, &receipt, &end, &outbox.take()).await && is_counted {
+    if record::record(&pool, &job.id, &receipt, &end, &follow_ups).await && receipt.trial.is_some() {
         pool.counted_versions.counted.notify_one();
     }
 }
@@ -113,13 +122,17 @@ async fn log_unreached(steps: &JobSteps, receipt: &mut Receipt) {
     let listed: Vec<String> = names.iter().take(LISTED_STEPS).map(|name| format!("`{name}`")).collect();
     let more = names.len().saturating_sub(LISTED_STEPS);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    log(receipt, format!("the job completed without these steps of earlier attempts: {}{more}", listed.join(", ")));
+}
+
+fn log(receipt: &mut Receipt, message: String) {
     receipt.lines.push(LogLine {
         attempt: receipt.attempt,
         lease: receipt.lease.token,
         time: Timestamp::now(),
         source: LogSource::Log,
         level: Some("info"),
-        message: format!("the job completed without these steps of earlier attempts: {}{more}", listed.join(", ")),
+        message,
     });
 }
 

@@ -8,13 +8,15 @@ use jobq_queue::{Claimed, Digest, Id, Lease, StepBegin, StepFinish, StepWrite, S
 use jobq_sandbox::{StartedStep, StepError, Steps};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
-use super::record::RetryPause;
+use super::outbox::Outbox;
+use super::record::{RetryPause, with_follow_ups};
 use crate::machine::steps::{Begin, StepCache, StepReuse};
 use crate::state::PoolState;
 
 /// The steps of one attempt.
 pub(crate) struct JobSteps {
     pool: Arc<PoolState>,
+    outbox: Arc<Outbox>,
     id: Id,
     lease: Lease,
     attempt: u32,
@@ -31,13 +33,14 @@ pub(crate) struct JobSteps {
 impl JobSteps {
     pub(crate) fn new(
         pool: Arc<PoolState>,
+        outbox: Arc<Outbox>,
         job: &Claimed,
         digest: Option<Digest>,
         hold: Duration,
         reuse: StepReuse,
     ) -> Self {
         let (id, lease, attempt, has_stored) = (job.id.clone(), job.lease.clone(), job.attempt, job.has_steps);
-        Self { pool, id, lease, attempt, digest, hold, reuse, has_stored, cache: Mutex::default() }
+        Self { pool, outbox, id, lease, attempt, digest, hold, reuse, has_stored, cache: Mutex::default() }
     }
 
     /// Whether the job has steps now.
@@ -117,6 +120,7 @@ impl Steps for JobSteps {
         };
         written(self.retried("begin a step", begin).await?)?;
         cache.begun(name, position);
+        self.outbox.jobs().begun(name);
         Ok(started)
     }
 
@@ -125,13 +129,15 @@ impl Steps for JobSteps {
         if !cache.finish(name, value.len())? {
             return Ok(());
         }
-        let asked = Instant::now();
+        let (asked, follow_ups) = (Instant::now(), self.outbox.jobs().of_step(name)?);
         let finish = || {
             let (lease, name, hold) = (self.lease.clone(), name.to_owned(), self.hold);
-            self.pool.store.finish_step(StepFinish { lease, name, value: value.clone(), hold })
+            let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: follow_ups.clone() };
+            with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;
         cache.finished(name, value.len());
+        self.outbox.jobs().finished(name, &follow_ups);
         self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.hold);
         Ok(())
     }
@@ -140,6 +146,7 @@ impl Steps for JobSteps {
         let mut cache = self.cache().await?;
         self.forget_all(&[name.to_owned()]).await?;
         cache.forgotten(name);
+        self.outbox.jobs().forgotten(name);
         Ok(())
     }
 }

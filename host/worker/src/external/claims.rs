@@ -146,6 +146,7 @@ impl ExternalClaims {
 /// Claims jobs, and ends those that no worker can run.
 async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), StoreError> {
     let mut claims = pool.store.claim(claim).await?;
+    pool.health.claimed(&claims);
     let mut granted = Granted { pool: pool.clone(), jobs: Vec::new() };
     if claims.jobs.is_empty() {
         return Ok((granted, claims));

@@ -1,9 +1,10 @@
 //! Steps for external workers. No state is kept in memory, so any daemon can handle a request.
 
-use jobq_queue::{HeldJob, Lease, LeaseState, StepBegin, StepFinish, StepWrite, StoreError};
+use jobq_queue::{HeldJob, Lease, LeaseState, NewJob, StepBegin, StepFinish, StepWrite, StoreError};
 use jobq_sandbox::{StartedStep, StepError, StepLimits};
 
-use super::workers::{ExternalWorkers, LeaseEndReason};
+use super::workers::{ExternalWorkers, LeaseEndReason, in_trace_of};
+use crate::attempt::record::with_follow_ups;
 use crate::machine::steps::{Begin, StepCache};
 
 /// The response to a call about a step.
@@ -14,7 +15,7 @@ pub enum StepResponse<T> {
     /// Nothing was written: the lease is over.
     LeaseEnded(LeaseEndReason),
     /// Nothing was written, for this reason.
-    Refused(String),
+    Refused(StepError),
 }
 
 impl ExternalWorkers {
@@ -23,52 +24,69 @@ impl ExternalWorkers {
     /// # Errors
     /// When the store fails.
     pub async fn begin_step(&self, lease: &Lease, name: &str) -> Result<StepResponse<StartedStep>, StoreError> {
-        if !(1..=StepLimits::NAME).contains(&name.len()) {
-            let reason = format!("the name of a step has {} bytes: expected 1 to {}", name.len(), StepLimits::NAME);
-            return Ok(StepResponse::Refused(reason));
+        if let Err(error) = StepLimits::check_name(name) {
+            return Ok(StepResponse::Refused(error));
         }
         let (job, mut cache) = match self.steps_of(lease).await? {
             Ok(found) => found,
             Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
+        let stored = if job.has_steps { self.pool.store.steps(&job.id).await? } else { Vec::new() };
+        let stored = stored.iter().find(|step| step.name == name);
         let (position, mut started) = match cache.begin(name) {
+            // A repeated request can't come after the end of the step, so this is a second step with the same name.
+            Ok(Begin::Replay(_)) if stored.is_some_and(|step| step.lease == lease.token) => {
+                return Ok(StepResponse::Refused(StepError::Duplicate));
+            }
             Ok(Begin::Replay(value)) => {
                 return Ok(StepResponse::Done(StartedStep { value: Some(value), interrupted: 0 }));
             }
             Ok(Begin::Write { position, started }) => (position, started),
-            Err(error) => return Ok(StepResponse::Refused(reason(&error))),
+            Err(error) => return Ok(StepResponse::Refused(error)),
         };
-        if started.interrupted > 0 {
-            // This attempt may have begun it before, and repeat the call because the response was lost.
-            let steps = self.pool.store.steps(&job.id).await?;
-            let step = steps.iter().find(|step| step.name == name);
-            started.interrupted = step.map_or(0, |step| step.interrupted(Some(lease.token)));
-        }
+        // This attempt may have begun it before, and repeat the call because the response was lost.
+        started.interrupted = stored.map_or(0, |step| step.interrupted(Some(lease.token)));
         let (lease, attempt, name) = (lease.clone(), job.attempt, name.to_owned());
         let begin = StepBegin { lease, attempt, digest: None, name, position };
         Ok(to_response(self.pool.store.begin_step(begin).await?, started))
     }
 
-    /// Stores the value of a step and extends the lease. If the step has a value, that one stays.
+    /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the step already has a value.
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn finish_step(&self, lease: &Lease, name: &str, value: String) -> Result<StepResponse<()>, StoreError> {
-        if value.len() > StepLimits::VALUE {
-            return Ok(StepResponse::Refused(reason(&StepError::TooLarge(StepLimits::VALUE as u64))));
+    pub async fn finish_step(
+        &self,
+        lease: &Lease,
+        name: &str,
+        value: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Result<StepResponse<()>, StoreError> {
+        if let Err(error) = StepLimits::check_value(value.as_bytes()) {
+            return Ok(StepResponse::Refused(error));
         }
-        let (_, cache) = match self.steps_of(lease).await? {
+        let (job, cache) = match self.steps_of(lease).await? {
             Ok(found) => found,
             Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
         match cache.finish(name, value.len()) {
             Ok(true) => {}
             Ok(false) => return Ok(StepResponse::Done(())),
-            Err(error) => return Ok(StepResponse::Refused(reason(&error))),
+            Err(error) => return Ok(StepResponse::Refused(error)),
         }
         let (lease, name, hold) = (lease.clone(), name.to_owned(), self.lease());
-        let finish = StepFinish { lease, name, value: value.into_bytes(), hold };
-        Ok(to_response(self.pool.store.finish_step(finish).await?, ()))
+        let follow_ups = in_trace_of(&job, follow_ups);
+        let finish = StepFinish { lease, name, value: value.into_bytes(), hold, follow_ups: follow_ups.clone() };
+        Ok(to_response(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?, ()))
+    }
+
+    /// Returns whether the attempt has ended or, if `step` is given, that step has finished.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn has_ended(&self, lease: &Lease, step: Option<&str>) -> Result<bool, StoreError> {
+        let Ok((_, cache)) = self.steps_of(lease).await? else { return Ok(true) };
+        Ok(step.is_some_and(|name| cache.finish(name, 0) == Ok(false)))
     }
 
     /// The job of a lease and its steps, or why the lease is over.
@@ -89,16 +107,6 @@ fn to_response<T>(write: StepWrite, value: T) -> StepResponse<T> {
     match write {
         StepWrite::Done => StepResponse::Done(value),
         StepWrite::LeaseLost => StepResponse::LeaseEnded(LeaseEndReason::Lost),
-        StepWrite::NotBegun => StepResponse::Refused("the step was not begun".to_owned()),
-    }
-}
-
-fn reason(error: &StepError) -> String {
-    match error {
-        StepError::TooLarge(limit) => format!("the value, or all values of the job together, exceed {limit} bytes"),
-        StepError::TooMany(limit) => format!("the job has {limit} steps, which is the maximum"),
-        StepError::Duplicate => "this attempt has begun the step before".to_owned(),
-        StepError::LeaseLost => "the lease is over".to_owned(),
-        StepError::Invalid(reason) => reason.clone(),
+        StepWrite::NotBegun => StepResponse::Refused(StepError::Invalid("the step was not begun".to_owned())),
     }
 }

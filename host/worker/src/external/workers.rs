@@ -153,10 +153,7 @@ impl ExternalWorkers {
         let outcome = match report.clone() {
             Report::Completed(result, _) if result.len() > limit => return Ok(Reported::TooLarge { limit }),
             Report::Completed(result, jobs) => {
-                let trace = |own: Option<_>| own.or_else(|| job.trace_parent.clone());
-                let continued =
-                    jobs.into_iter().map(|new| NewJob { trace_parent: trace(new.trace_parent.clone()), ..new });
-                follow_ups = continued.collect();
+                follow_ups = in_trace_of(&job, jobs);
                 GuestOutcome::Completed(result)
             }
             Report::Failed(error, after) => GuestOutcome::Failed { message: cut(error, limit), after },
@@ -178,6 +175,14 @@ impl ExternalWorkers {
         let states = self.pool.store.lease_states(vec![lease.clone()]).await?;
         Ok(states.into_iter().next().unwrap_or(LeaseState::Unknown))
     }
+}
+
+/// Lets follow-ups without a trace of their own continue that of `job`.
+pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
+    for new in follow_ups.iter_mut().filter(|new| new.trace_parent.is_none()) {
+        new.trace_parent.clone_from(&job.trace_parent);
+    }
+    follow_ups
 }
 
 /// The response to a report about an attempt that has ended: the same as before if this report has ended it.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime};
 use async_trait::async_trait;
 use jobq_queue::{Digest, PluginReport, Timestamp};
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line,
+    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line, Owner,
     Services, Source, StartedStep, StepError, StepGate,
 };
 use serde::Serialize;
@@ -20,6 +20,11 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, watch};
 
 use super::{Handler, Handlers};
+
+tokio::task_local! {
+    /// The owner of the jobs that the running future enqueues.
+    static OWNER: Owner;
+}
 
 /// Why a job was not completed. Any error becomes a [`Retry`](Self::Retry) by `?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,12 +94,15 @@ impl NativeJob {
         self.handle.remaining(self.deadline)
     }
 
-    /// Adds a job that is created together with the completion of this attempt, or not at all. Returns its id.
+    /// Enqueues a job and returns its id.
+    ///
+    /// Inside a [step](Self::step), the job is committed when that step finishes. Otherwise it is committed when this
+    /// attempt completes. A task that the handler has spawned doesn't know its step, so [`Owner::Innermost`] applies.
     ///
     /// # Errors
     /// When the job is invalid.
     pub async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
-        self.follow_ups.enqueue(job).await
+        self.follow_ups.enqueue(job, OWNER.try_with(Owner::clone).unwrap_or(Owner::Innermost)).await
     }
 }
 
@@ -171,7 +179,8 @@ impl NativeJob {
         let json = match started.value {
             Some(json) => json,
             None => {
-                let value = run().await.map_err(Into::into)?;
+                let value =
+                    OWNER.scope(Owner::Step(name.to_owned()), async { run().await }).await.map_err(Into::into)?;
                 let json = serde_json::to_vec(&value).map_err(unfit)?;
                 self.steps.lock().await.finish(name, json.clone()).await.map_err(JobError::of_step)?;
                 json
@@ -185,13 +194,8 @@ impl NativeJob {
 impl JobError {
     fn of_step(error: StepError) -> Self {
         match error {
-            StepError::LeaseLost => Self::Retry("this attempt no longer owns its job".to_owned()),
-            StepError::TooLarge(limit) => {
-                Self::Fatal(format!("the value of a step is too large: at most {limit} bytes"))
-            }
-            StepError::TooMany(limit) => Self::Fatal(format!("the job has {limit} steps, which is the maximum")),
-            StepError::Duplicate => Self::Fatal("this attempt has begun a step of this name before".to_owned()),
-            StepError::Invalid(reason) => Self::Fatal(reason),
+            StepError::LeaseLost => Self::Retry(error.to_string()),
+            error => Self::Fatal(error.to_string()),
         }
     }
 }
@@ -278,7 +282,7 @@ impl Handler for Native {
         let steps = Mutex::new(StepGate::new(services.steps, grants.secrets.clone()));
         let job = NativeJob { call, handle: handle.clone(), follow_ups: services.follow_ups, steps, deadline };
         // In a task of its own, so that a panic ends the attempt and not the pool.
-        let mut running = tokio::spawn((self.function)(job));
+        let mut running = tokio::spawn(OWNER.scope(Owner::Attempt, (self.function)(job)));
         let outcome = tokio::select! {
             ended = &mut running => match ended {
                 Ok(Ok(result)) => GuestOutcome::Completed(result),

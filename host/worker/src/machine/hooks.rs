@@ -1,5 +1,6 @@
 //! Computes a hook's next state and message from its current state and the unreported incidents.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp};
@@ -14,8 +15,8 @@ const STALE: Duration = Duration::from_secs(86_400);
 pub(crate) struct Message {
     pub(crate) died: Vec<Incident>,
     pub(crate) quarantined: Vec<Incident>,
-    /// The type whose job has been due for longest, and for how long, if that was not told yet.
-    pub(crate) late: Option<(String, Duration)>,
+    /// The types that have become late, and how long their oldest jobs have been due. The latest comes first.
+    pub(crate) late: Vec<(String, Duration)>,
 }
 
 /// What to do about a hook.
@@ -35,24 +36,26 @@ pub(crate) fn decide(
     pending: &PendingHookEvents,
     oldest_due: Option<&[(String, Duration)]>,
 ) -> Decision {
-    let Some(state) = pending.state else {
+    let Some(state) = &pending.state else {
         return Decision::Advance(HookState { watermark: pending.newest, ..HookState::default() }, None);
     };
-    let late = oldest_due.filter(|_| hook.on.contains(&HookEvent::Late)).map(|ages| longest(hook, ages));
-    let is_late = late.as_ref().map_or(state.is_late, Option::is_some);
+    let late = oldest_due.filter(|_| hook.on.contains(&HookEvent::Late)).map(|ages| late_types(hook, ages));
+    let late_types = late
+        .as_ref()
+        .map_or_else(|| state.late_types.clone(), |late| late.iter().map(|(name, _)| name.clone()).collect());
     let message = Message {
         died: incidents(hook, pending, HookEvent::Dead, IncidentKind::Died),
         quarantined: incidents(hook, pending, HookEvent::Quarantined, IncidentKind::Quarantined),
-        late: late.flatten().filter(|_| !state.is_late),
+        late: late.into_iter().flatten().filter(|(name, _)| !state.late_types.contains(name)).collect(),
     };
     let watermark = pending.incidents.last().map_or(state.watermark, |incident| incident.number);
     if message == Message::default() {
-        let next = HookState { watermark, is_late, ..state };
-        return if next == state { Decision::Idle } else { Decision::Advance(next, None) };
+        let next = HookState { watermark, late_types, last_at: state.last_at };
+        return if next == *state { Decision::Idle } else { Decision::Advance(next, None) };
     }
     match wait(state.last_at, hook.every, pending.now) {
         Some(wait) => Decision::Wait(wait),
-        None => Decision::Advance(HookState { watermark, last_at: Some(pending.now), is_late }, Some(message)),
+        None => Decision::Advance(HookState { watermark, last_at: Some(pending.now), late_types }, Some(message)),
     }
 }
 
@@ -71,10 +74,12 @@ fn incidents(hook: &HookOptions, pending: &PendingHookEvents, event: HookEvent, 
     all.filter(is_wanted).cloned().collect()
 }
 
-/// The type that is latest, if it is later than it may be.
-fn longest(hook: &HookOptions, ages: &[(String, Duration)]) -> Option<(String, Duration)> {
+/// The types that are later than they may be, the latest first.
+fn late_types(hook: &HookOptions, ages: &[(String, Duration)]) -> Vec<(String, Duration)> {
     let late = ages.iter().filter(|(job_type, age)| hook.types.includes(job_type) && *age >= hook.late_after);
-    late.max_by_key(|(_, age)| *age).cloned()
+    let mut late: Vec<_> = late.cloned().collect();
+    late.sort_by_key(|(_, age)| Reverse(*age));
+    late
 }
 
 #[cfg(test)]
@@ -104,9 +109,9 @@ mod tests {
         Incident { number, kind, at, job_type: job_type.into(), subject: number.to_string(), error: None }
     }
 
-    fn pending_events(state: HookState, incidents: Vec<Incident>) -> PendingHookEvents {
+    fn pending_events(state: &HookState, incidents: Vec<Incident>) -> PendingHookEvents {
         let newest = incidents.last().map_or(state.watermark, |incident| incident.number);
-        PendingHookEvents { now: NOW, state: Some(state), incidents, newest }
+        PendingHookEvents { now: NOW, state: Some(state.clone()), incidents, newest }
     }
 
     fn numbers(message: Option<Message>) -> Vec<i64> {
@@ -117,25 +122,26 @@ mod tests {
     fn a_new_hook_reports_nothing_that_was_before() {
         let new = PendingHookEvents { now: NOW, state: None, incidents: vec![], newest: 7 };
         let next = HookState { watermark: 7, ..HookState::default() };
-        assert_eq!(decide(&hook(), &new, None), Decision::Advance(next, None));
-        assert_eq!(decide(&hook(), &pending_events(next, vec![]), None), Decision::Idle);
+        assert_eq!(decide(&hook(), &new, None), Decision::Advance(next.clone(), None));
+        assert_eq!(decide(&hook(), &pending_events(&next, vec![]), None), Decision::Idle);
     }
 
     #[test]
     fn what_happens_within_a_minute_of_a_message_is_reported_together_after_it() {
         let state = HookState { watermark: 7, ..HookState::default() };
-        let Decision::Advance(next, message) = decide(&hook(), &pending_events(state, vec![died(8, "a")]), None) else {
+        let Decision::Advance(next, message) = decide(&hook(), &pending_events(&state, vec![died(8, "a")]), None)
+        else {
             panic!("the first is told at once")
         };
         assert_eq!((next.watermark, next.last_at, numbers(message)), (8, Some(NOW), vec![8]));
         let more = || (9..2_000).map(|number| died(number, "a")).collect();
-        let soon = PendingHookEvents { now: NOW.after(MINUTE / 4), ..pending_events(next, more()) };
+        let soon = PendingHookEvents { now: NOW.after(MINUTE / 4), ..pending_events(&next, more()) };
         assert_eq!(decide(&hook(), &soon, None), Decision::Wait(MINUTE * 3 / 4));
-        let later = PendingHookEvents { now: NOW.after(MINUTE), ..pending_events(next, more()) };
+        let later = PendingHookEvents { now: NOW.after(MINUTE), ..pending_events(&next, more()) };
         let Decision::Advance(next, message) = decide(&hook(), &later, None) else { panic!("it is time") };
         assert_eq!((next.watermark, numbers(message).len()), (1_999, 1_991));
         let set_back =
-            PendingHookEvents { now: NOW.before(MINUTE * 999), ..pending_events(next, vec![died(2_000, "a")]) };
+            PendingHookEvents { now: NOW.before(MINUTE * 999), ..pending_events(&next, vec![died(2_000, "a")]) };
         assert!(matches!(decide(&hook(), &set_back, None), Decision::Advance(..)));
     }
 
@@ -144,9 +150,12 @@ mod tests {
         let only = |name| ServedTypes::Only([JobType::parse(name).unwrap()].into());
         let state = HookState::default();
         let old = Incident { at: NOW.before(STALE), ..died(1, "a") };
-        let both = pending_events(state, vec![old, died(2, "b")]);
+        let both = pending_events(&state, vec![old, died(2, "b")]);
         let next = HookState { watermark: 2, ..state };
-        assert_eq!(decide(&HookOptions { types: only("a"), ..hook() }, &both, None), Decision::Advance(next, None));
+        assert_eq!(
+            decide(&HookOptions { types: only("a"), ..hook() }, &both, None),
+            Decision::Advance(next.clone(), None)
+        );
         let Decision::Advance(_, message) = decide(&HookOptions { types: only("b"), ..hook() }, &both, None) else {
             panic!("it is wanted")
         };
@@ -154,16 +163,23 @@ mod tests {
     }
 
     #[test]
-    fn a_late_queue_is_reported_once_until_it_has_caught_up() {
-        let ages = |minutes: u32| [("a".to_owned(), MINUTE), ("b".to_owned(), minutes * MINUTE)];
-        let poll = |state, minutes| decide(&hook(), &pending_events(state, vec![]), Some(&ages(minutes)));
-        let state = HookState::default();
-        assert_eq!(poll(state, 4), Decision::Idle);
-        let late = Message { late: Some(("b".into(), 5 * MINUTE)), ..Message::default() };
-        let reported = HookState { last_at: Some(NOW), is_late: true, ..state };
-        assert_eq!(poll(state, 5), Decision::Advance(reported, Some(late)));
-        assert_eq!(poll(reported, 60), Decision::Idle);
-        assert_eq!(decide(&hook(), &pending_events(reported, vec![]), None), Decision::Idle, "nobody has polled");
-        assert_eq!(poll(reported, 1), Decision::Advance(HookState { is_late: false, ..reported }, None));
+    fn each_late_type_is_reported_once_until_it_has_caught_up() {
+        let poll = |state: &HookState, a: u32, b: u32| {
+            let ages = [("a".to_owned(), a * MINUTE), ("b".to_owned(), b * MINUTE)];
+            decide(&hook(), &pending_events(&HookState { last_at: None, ..state.clone() }, vec![]), Some(&ages))
+        };
+        let state = |types: &[&str], last_at| HookState {
+            watermark: 0,
+            last_at,
+            late_types: types.iter().map(|name| (*name).to_owned()).collect(),
+        };
+        let late = |name: &str| Some(Message { late: vec![(name.into(), 5 * MINUTE)], ..Message::default() });
+        assert_eq!(poll(&state(&[], None), 1, 4), Decision::Idle);
+        let reported = state(&["b"], Some(NOW));
+        assert_eq!(poll(&state(&[], None), 1, 5), Decision::Advance(reported.clone(), late("b")));
+        assert_eq!(poll(&reported, 1, 60), Decision::Idle);
+        assert_eq!(poll(&reported, 5, 60), Decision::Advance(state(&["a", "b"], Some(NOW)), late("a")));
+        assert_eq!(decide(&hook(), &pending_events(&reported, vec![]), None), Decision::Idle, "nobody has polled");
+        assert_eq!(poll(&reported, 1, 1), Decision::Advance(state(&[], None), None));
     }
 }

@@ -4,8 +4,10 @@
 //! `maintenance` perform the actions, and `simulation` runs the machines against an in-memory store with a fake clock.
 
 pub(crate) mod clock_jump;
+pub(crate) mod declared_schedules;
 pub(crate) mod dispatch;
 pub(crate) mod drain;
+pub(crate) mod health;
 pub(crate) mod heartbeat;
 pub(crate) mod hooks;
 pub(crate) mod isolation;
@@ -14,6 +16,8 @@ pub(crate) mod log_limit;
 pub(crate) mod prefetch;
 pub(crate) mod retention;
 pub(crate) mod schedule;
+pub(crate) mod share;
 pub(crate) mod shutdown;
 pub(crate) mod steps;
 pub(crate) mod trials;
+pub(crate) mod uncommitted;

@@ -52,7 +52,9 @@ pub(crate) enum Action {
     Refund(JobType, Digest),
     /// Log that this version has passed its trial.
     Passed(JobType, Digest),
-    /// Log that the attempts of this version end badly, and that the settings ask for no more than that.
+    /// Log that the quarantine of this version is over.
+    Lifted(JobType, Digest),
+    /// Log that the attempts of this version end badly, although it stays in service.
     Report(JobType, Digest),
 }
 
@@ -112,14 +114,19 @@ impl Known {
         self.is_activated = true;
         let decision = decide(record, versions, rules);
         if self.decision.as_ref() != Some(&decision) {
-            let was_on_trial = self.decision.as_ref().is_some_and(|old| old.state == VersionState::Trial);
-            if was_on_trial && decision.state == VersionState::Good {
-                actions.push(Action::Passed(job_type.clone(), self.newest));
+            match (self.decision.as_ref().map(|old| old.state), decision.state) {
+                (Some(VersionState::Trial), VersionState::Good) => {
+                    actions.push(Action::Passed(job_type.clone(), self.newest))
+                }
+                (Some(VersionState::Quarantined), VersionState::Trial) => {
+                    actions.push(Action::Lifted(job_type.clone(), self.newest))
+                }
+                _ => {}
             }
             actions.push(Action::Admit(job_type.clone(), decision.clone()));
             self.decision = Some(decision);
         }
-        let is_bad = rules.filter(|rules| rules.then == AfterTrip::Report).is_some_and(|rules| {
+        let is_bad = rules.filter(|_| record.state == VersionState::Trial).is_some_and(|rules| {
             let before = VersionRecord::trial_before(record.digest, versions.iter().copied());
             record.trial.is_tripped(rules, before)
         });

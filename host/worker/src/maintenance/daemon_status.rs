@@ -49,6 +49,7 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
         // A reload may change which types are served and how many slots there are.
         tokio::select! {
             _ = changes.changed() => {}
+            () = pool.health.changed.notified() => {}
             Ok(()) = options.changed() => {}
             () = tokio::time::sleep(INTERVAL) => continue,
         }
@@ -76,6 +77,8 @@ fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
         // An attempt whose end is being written still holds its lease, but no longer a slot.
         busy: running.min(options.concurrency.get()),
         quiet_since: None,
+        failure: pool.health.failure(),
+        schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
     }
 }
@@ -109,6 +112,8 @@ mod tests {
             slots: 8,
             busy,
             quiet_since: None,
+            failure: None,
+            schedules: Vec::new(),
             plugins: Vec::new(),
         };
         assert!(needs_publishing(None, &daemon(0, now), start));

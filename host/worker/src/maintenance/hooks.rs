@@ -103,14 +103,15 @@ fn body(hook: &HookOptions, message: &Message, daemon: &str) -> Value {
         };
         incidents.iter().rev().take(LISTED).map(one).collect()
     };
-    let late = message.late.as_ref();
+    let late_types: Vec<&String> = message.late.iter().take(LISTED).map(|(job_type, _)| job_type).collect();
+    let late = message.late.first();
     json!({
         "text": text(message),
         "hook": hook.name,
         "daemon": daemon,
         "dead": { "count": message.died.len(), "last": listed(&message.died, "id") },
         "quarantined": { "count": message.quarantined.len(), "last": listed(&message.quarantined, "digest") },
-        "late": late.map(|(job_type, age)| json!({ "type": job_type, "due_for_ms": age.as_millis() as u64 })),
+        "late": late.map(|(job_type, age)| json!({ "type": job_type, "due_for_ms": age.as_millis() as u64, "types": late_types })),
     })
 }
 
@@ -131,7 +132,7 @@ fn text(message: &Message) -> String {
         let digest = version.subject.get(..12).unwrap_or_default();
         parts.push(format!("version {digest} of {} is quarantined{}", version.job_type, error(version)));
     }
-    if let Some((job_type, age)) = &message.late {
+    for (job_type, age) in message.late.iter().take(LISTED) {
         let age = jobq_duration::format(Duration::from_secs(age.as_secs()));
         parts.push(format!("a job of {job_type} has been due for {age}"));
     }
@@ -156,7 +157,7 @@ mod tests {
         let message = Message {
             died: vec![died.clone(); 3],
             quarantined: vec![quarantined],
-            late: Some(("report".into(), Duration::from_millis(300_512))),
+            late: vec![("report".into(), Duration::from_millis(300_512))],
         };
         assert_eq!(
             text(&message),

@@ -4,6 +4,7 @@ use std::fmt;
 
 use jobq_queue::StoreError;
 
+use crate::machine::health::Call;
 use crate::state::PoolState;
 
 /// Logs an error once, until another one follows or the loop succeeds.
@@ -13,7 +14,9 @@ pub(crate) struct RepeatedError(Option<String>);
 impl RepeatedError {
     pub(crate) fn failed(&mut self, pool: &PoolState, what: impl fmt::Display, error: &StoreError) {
         let text = Some(error.to_string());
-        if self.0 != text {
+        if self.0 == text {
+            pool.health.failed(Call::Other, what, error);
+        } else {
             pool.store_failed(what, error);
         }
         self.0 = text;

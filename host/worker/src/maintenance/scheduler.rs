@@ -1,6 +1,6 @@
 //! Enqueues the jobs of schedules, and takes over the schedules of the settings.
 //!
-//! Every daemon does this. [`Scheduler::tick`](jobq_queue::Scheduler::tick) lets only the first one enqueue a slot.
+//! Several daemons may serve a schedule. [`Scheduler::tick`](jobq_queue::Scheduler::tick) lets only the first one enqueue a slot.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
+use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueSlots, decide};
 use crate::state::PoolState;
 
@@ -27,8 +28,8 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     let mut errors = RepeatedError::default();
     loop {
         let polled_at = Instant::now();
-        let settings = options.borrow_and_update().schedules.clone();
-        let next = match poll(&pool, &mut taken, settings).await {
+        let settings = options.borrow_and_update().clone();
+        let next = match poll(&pool, &mut taken, &settings).await {
             Ok(pause) => {
                 errors.succeeded();
                 pool.schedules_ready.cancel();
@@ -51,17 +52,38 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     }
 }
 
-/// Enqueues what is due, and returns how long nothing will be. Takes over the schedules of the settings if they are new.
+/// Reads the schedules, after writing those of the settings if they are new or missing. `taken` is what was last written.
+async fn synchronise(
+    pool: &PoolState,
+    taken: &mut Option<Vec<ScheduleSpec>>,
+    options: &WorkerOptions,
+) -> Result<Schedules, StoreError> {
+    let schedules = pool.store.schedules().await?;
+    let Some(specs) = &options.schedules else { return Ok(schedules) };
+    let are_new = taken.as_ref() != Some(specs);
+    if !are_new && !is_any_missing(&schedules.all, specs) {
+        return Ok(schedules);
+    }
+    let keep = if are_new && !options.keeps_schedules {
+        let mut others = pool.store.daemons().await?;
+        others.retain(|daemon| daemon.worker != pool.worker.as_str());
+        to_keep(&schedules.all, taken.as_deref().unwrap_or_default(), &others, schedules.now)
+    } else {
+        schedules.all.into_iter().map(|schedule| schedule.spec.name).collect()
+    };
+    log_changes(&pool.store.set_schedules(specs.clone(), keep).await?);
+    *taken = Some(specs.clone());
+    pool.store.schedules().await
+}
+
+/// Enqueues what is due, and returns how long nothing will be.
 async fn poll(
     pool: &Arc<PoolState>,
     taken: &mut Option<Vec<ScheduleSpec>>,
-    settings: Option<Vec<ScheduleSpec>>,
+    options: &WorkerOptions,
 ) -> Result<Duration, StoreError> {
-    if let Some(specs) = settings.filter(|specs| taken.as_ref() != Some(specs)) {
-        log_changes(&pool.store.set_schedules(specs.clone()).await?);
-        *taken = Some(specs);
-    }
-    let Schedules { now, all } = pool.store.schedules().await?;
+    let Schedules { now, mut all } = synchronise(pool, taken, options).await?;
+    all.retain(|schedule| is_served(schedule, options.schedules.as_deref()));
     let mut pause = MAX_POLL_INTERVAL;
     let mut ticks = JoinSet::new();
     for schedule in all {

@@ -90,6 +90,9 @@ async fn poll(
             Action::Passed(job_type, digest) => {
                 tracing::info!("type" = %job_type, digest = short(digest), "the new version has passed its trial");
             }
+            Action::Lifted(job_type, digest) => {
+                tracing::info!("type" = %job_type, digest = short(digest), "the quarantine is lifted, and the version is on trial again");
+            }
             Action::Report(job_type, digest) => {
                 if let Some(record) = record(&records, &job_type, digest) {
                     tracing::warn!("type" = %job_type, digest = short(digest), "version on trial: {}", evidence(record));

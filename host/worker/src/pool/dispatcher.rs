@@ -12,8 +12,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::WorkerOptions;
 use crate::attempt::{record, run};
-use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, default_share};
+use crate::machine::dispatch::{Action, Capacity, Dispatch, Event};
 use crate::machine::drain::{Drain, Step};
+use crate::machine::share::default_share;
 use crate::maintenance::type_limits;
 use crate::state::{DispatcherMessage, PoolState};
 
@@ -119,13 +120,8 @@ impl Dispatcher {
     }
 
     fn claimed(&mut self, number: u64, asked: Instant, reply: Result<Claims, StoreError>) {
-        let reply = match reply {
-            Ok(claims) => Some(claims),
-            Err(error) => {
-                self.pool.store_failed("claim", &error);
-                None
-            }
-        };
+        self.pool.claimed(&reply);
+        let reply = reply.ok();
         let lease = self.options.borrow().lease;
         for job in reply.iter().flat_map(|claims| &claims.jobs) {
             if let Some(earlier) = self.pool.leases().add(&job.lease, asked, lease) {
@@ -228,6 +224,7 @@ fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
         |job_type: &JobType| job_types.of(job_type.as_str()).concurrency.map_or(share, |limit| limit.get() as usize);
     Capacity {
         slots,
+        sharing: served.iter().filter(|name| job_types.of(name.as_str()).concurrency.is_none()).cloned().collect(),
         types: served.into_iter().map(|name| (name.clone(), limit(&name))).collect(),
         lease: options.lease,
         poll: (options.poll_interval, options.max_poll_interval),

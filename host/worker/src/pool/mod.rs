@@ -2,13 +2,12 @@
 
 pub(crate) mod dispatcher;
 pub(crate) mod final_flush;
+pub(crate) mod health;
 
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use futures_util::FutureExt;
 use jobq_queue::{ChangeCursor, Store, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -17,6 +16,7 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use self::dispatcher::Dispatcher;
 use self::final_flush::final_flush;
+use self::health::{Health, fail_on_panic};
 use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
@@ -118,6 +118,11 @@ impl Pool {
         self.state.fatal.get().cloned()
     }
 
+    /// Returns a handle that says whether the pool's calls to the store succeed.
+    pub fn health(&self) -> Health {
+        Health::new(self.state.clone())
+    }
+
     /// The attempts of this pool that fail and will be repeated.
     pub fn failures(&self) -> Failures {
         self.state.events.failures.clone()
@@ -213,13 +218,6 @@ impl Pool {
 }
 
 type BoxedTask = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
-
-/// Runs a task without which the pool would silently stop claiming jobs, renewing leases or the like.
-async fn fail_on_panic(state: Arc<PoolState>, task: impl Future<Output = ()>) {
-    if AssertUnwindSafe(task).catch_unwind().await.is_err() {
-        state.failed.cancel();
-    }
-}
 
 /// Wakes the pool after each write to the queue by any process.
 async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {

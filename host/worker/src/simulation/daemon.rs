@@ -92,7 +92,7 @@ impl Daemon {
     pub(super) fn new(name: String, script: &Script, slots: usize, wall: SystemTime, now: Instant) -> Self {
         let name = WorkerName::new(name);
         let types = TYPES.iter().map(|kind| (job_type(kind.name), kind.limit.unwrap_or(slots))).collect();
-        let capacity = Capacity { slots, types, lease: LEASE, poll: script.poll };
+        let capacity = Capacity { slots, types, sharing: Default::default(), lease: LEASE, poll: script.poll };
         Self {
             dispatch: Dispatch::new(name.clone(), capacity.clone(), 2, now),
             name,

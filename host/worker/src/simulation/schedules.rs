@@ -43,7 +43,7 @@ impl History {
             jitter_ms: 0,
         };
         let mut table = Table::new();
-        table.set_schedules(vec![spec]);
+        table.set_schedules(vec![spec], &[]);
         let clock = Timestamp::from_millis(1_800_000_000_000 + rng.i64(0..1_000));
         Self { table, clock, latest: clock, daemons: [None, None, None] }
     }

@@ -142,6 +142,7 @@ impl World {
                     Action::Admit(_, decision) => daemon.admitted = decision.versions,
                     Action::Refund(job_type, digest) => _ = self.table.refund_attempts(&job_type, digest),
                     Action::Passed(_, digest) => assert_eq!(digest, GOOD),
+                    Action::Lifted(..) => {}
                     Action::Report(..) => panic!("nobody asked for a report"),
                 }
             }

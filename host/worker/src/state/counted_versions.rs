@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use jobq_queue::{Claimed, Digest, TrialAttempt, VersionRecord, VersionState};
+use jobq_queue::{Claimed, Digest, Outcome, TrialAttempt, VersionRecord, VersionState};
 use tokio::sync::Notify;
 
 use crate::JobTypeOptions;
@@ -31,13 +31,7 @@ impl CountedVersions {
         let versions = self.versions.load();
         let digest =
             digest.filter(|digest| versions.get(job.job_type.as_str()).is_some_and(|it| it.contains(digest)))?;
-        Some(Box::new(TrialAttempt {
-            job_type: job.job_type.clone(),
-            digest,
-            scheduled_at: job.scheduled_at,
-            rules: type_options.trial.clone()?,
-            dead_on: type_options.policy.dead_on.clone(),
-        }))
+        trial_attempt(job, digest, type_options)
     }
 
     pub(crate) fn set(&self, records: &[VersionRecord]) {
@@ -47,4 +41,26 @@ impl CountedVersions {
         }
         self.versions.store(Arc::new(versions));
     }
+}
+
+/// What the store needs to count an attempt that ended with `outcome` on a good version. Only a bad attempt matters: it
+/// clears any later version that the same job has crashed.
+pub(crate) fn comparison(
+    job: &Claimed,
+    digest: Option<Digest>,
+    outcome: Outcome,
+    type_options: &JobTypeOptions,
+) -> Option<Box<TrialAttempt>> {
+    type_options.trial.as_ref().filter(|rules| rules.on.contains(&outcome))?;
+    trial_attempt(job, digest?, type_options)
+}
+
+fn trial_attempt(job: &Claimed, digest: Digest, type_options: &JobTypeOptions) -> Option<Box<TrialAttempt>> {
+    Some(Box::new(TrialAttempt {
+        job_type: job.job_type.clone(),
+        digest,
+        scheduled_at: job.scheduled_at,
+        rules: type_options.trial.clone()?,
+        dead_on: type_options.policy.dead_on.clone(),
+    }))
 }

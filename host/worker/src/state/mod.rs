@@ -4,6 +4,7 @@ mod capacity;
 pub(crate) mod counted_versions;
 pub(crate) mod cpu_runtime;
 pub(crate) mod demand;
+mod health;
 pub(crate) mod in_flight;
 
 use std::fmt;
@@ -23,8 +24,10 @@ use self::capacity::Capacity;
 use self::counted_versions::CountedVersions;
 use self::cpu_runtime::CpuRuntime;
 use self::demand::Demand;
+use self::health::StoreHealth;
 use self::in_flight::InFlight;
 use crate::machine::dispatch::Event;
+use crate::machine::health::Call;
 use crate::machine::leases::Leases;
 use crate::telemetry::events::JobEvents;
 use crate::telemetry::spans::AttemptTracer;
@@ -40,6 +43,7 @@ pub(crate) struct PoolState {
     pub(crate) attempts: TaskTracker,
     pub(crate) in_flight: Arc<InFlight>,
     pub(crate) capacity: Capacity,
+    pub(crate) health: StoreHealth,
     pub(crate) cpu_runtime: CpuRuntime,
     /// Held while a result with many follow-up jobs is written.
     pub(crate) large_write: tokio::sync::Mutex<()>,
@@ -107,6 +111,7 @@ impl PoolState {
             attempts: TaskTracker::new(),
             in_flight: Arc::default(),
             capacity: Capacity::default(),
+            health: StoreHealth::default(),
             cpu_runtime: CpuRuntime::default(),
             large_write: tokio::sync::Mutex::default(),
             counted_versions: CountedVersions::default(),
@@ -136,8 +141,25 @@ impl PoolState {
         self.leases.lock()
     }
 
-    /// Logs what the store could not do. While its database can't be reached, the store itself logs that, and nothing is added.
+    /// Counts and logs what the store could not do.
     pub(crate) fn store_failed(&self, what: impl fmt::Display, error: &StoreError) {
+        self.health.failed(Call::Other, &what, error);
+        self.log_error(what, error);
+    }
+
+    /// Records the response to a claim of this pool's, and logs it if it is an error.
+    pub(crate) fn claimed(&self, reply: &Result<Claims, StoreError>) {
+        match reply {
+            Ok(claims) => self.health.claimed(claims),
+            Err(error) => {
+                self.health.failed(Call::Claim, "claim", error);
+                self.log_error("claim", error);
+            }
+        }
+    }
+
+    /// While the database can't be reached, the store itself logs that, and nothing is added.
+    fn log_error(&self, what: impl fmt::Display, error: &StoreError) {
         match error {
             StoreError::Unreachable(_) => tracing::debug!("cannot {what}: {error}"),
             _ if error.is_transient() => tracing::warn!("cannot {what}, retrying: {error}"),

@@ -90,8 +90,8 @@ impl World<'_> {
             }
             StepOperation::Finish => {
                 let value = bytes(lease.token);
-                let finish = StepFinish { lease: lease.clone(), name, value, hold: LEASE };
-                let written = self.table.finish_step(finish, now);
+                let finish = StepFinish { lease: lease.clone(), name, value, hold: LEASE, follow_ups: Vec::new() };
+                let written = self.table.finish_step(finish, now).unwrap();
                 if written == StepWrite::Done {
                     self.check_recorded(lease, *step)?;
                 }

@@ -1,0 +1,39 @@
+//! Which of the queue's schedules belong to a daemon, when the daemons of one queue have different settings.
+//!
+//! A daemon enqueues jobs only for the configured schedules that its own settings declare. A schedule that nobody declares
+//! therefore does nothing, and deleting it is only housekeeping that can be skipped when in doubt.
+
+use std::time::Duration;
+
+use jobq_queue::{Daemon, Schedule, ScheduleSpec, Timestamp};
+
+/// How long an overdue schedule waits for a daemon that declares it.
+const GRACE: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// Returns whether a daemon with these settings enqueues the jobs of `schedule`.
+pub(crate) fn is_served(schedule: &Schedule, settings: Option<&[ScheduleSpec]>) -> bool {
+    !schedule.is_from_settings || settings.is_none_or(|settings| declares(settings, schedule))
+}
+
+/// Returns whether one of the schedules in `settings` is missing from the queue.
+pub(crate) fn is_any_missing(queue: &[Schedule], settings: &[ScheduleSpec]) -> bool {
+    settings.iter().any(|spec| !queue.iter().any(|schedule| schedule.spec.name == spec.name))
+}
+
+/// Returns the schedules that a daemon must not delete although its settings lack them.
+///
+/// `before` is what its settings had until now, and `others` are the other daemons. A schedule may belong to a daemon
+/// that is restarting, so it is also kept if deleting it would forget a pause or a missed occurrence.
+pub(crate) fn to_keep(queue: &[Schedule], before: &[ScheduleSpec], others: &[Daemon], now: Timestamp) -> Vec<String> {
+    let running = || others.iter().filter(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
+    let is_overdue = |schedule: &Schedule| schedule.next_at.is_some_and(|at| at <= now && now.since(at) < GRACE);
+    let is_kept = |schedule: &&Schedule| {
+        running().any(|daemon| daemon.schedules.contains(&schedule.spec.name))
+            || (schedule.paused_at.is_some() || is_overdue(schedule)) && !declares(before, schedule)
+    };
+    queue.iter().filter(is_kept).map(|schedule| schedule.spec.name.clone()).collect()
+}
+
+fn declares(settings: &[ScheduleSpec], schedule: &Schedule) -> bool {
+    settings.iter().any(|spec| spec.name == schedule.spec.name)
+}

@@ -1,0 +1,97 @@
+//! Decides whether a daemon counts as failing, from the errors of its calls to the store.
+
+use std::time::{Duration, Instant};
+
+use jobq_queue::Claims;
+
+/// Errors must go on for this long, so that a single one doesn't take the daemon out of a load balancer.
+const MIN_STREAK: Duration = Duration::from_secs(1);
+
+/// A streak is over after this long without an error. Failed calls are retried at least every five seconds.
+const MAX_GAP: Duration = Duration::from_secs(12);
+
+/// How long a claim that could lease only refused jobs counts, unless a later one leases a job.
+const REFUSAL: Duration = Duration::from_secs(60);
+
+/// The recent failures of a daemon.
+#[derive(Debug, Default)]
+pub(crate) struct Streaks {
+    claims: Option<Streak>,
+    writes: Option<Streak>,
+    refusal: Option<(Instant, String)>,
+}
+
+/// What has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Call {
+    Claim,
+    Other,
+}
+
+#[derive(Debug)]
+struct Streak {
+    first: Instant,
+    last: Instant,
+    message: String,
+}
+
+impl Streaks {
+    pub(crate) fn failed(&mut self, call: Call, message: String, now: Instant) {
+        let streak = if call == Call::Claim { &mut self.claims } else { &mut self.writes };
+        let first = streak.as_ref().filter(|streak| now < streak.last + MAX_GAP).map_or(now, |streak| streak.first);
+        *streak = Some(Streak { first, last: now, message });
+    }
+
+    pub(crate) fn claimed(&mut self, claims: &Claims, now: Instant) {
+        self.claims = None;
+        if !claims.jobs.is_empty() {
+            self.refusal = None;
+        } else if let Some(refusal) = &claims.refusal {
+            self.refusal = Some((now, refusal.clone()));
+        }
+    }
+
+    /// Returns the latest error if the daemon counts as failing.
+    pub(crate) fn failure(&self, now: Instant) -> Option<&str> {
+        let is_current = |streak: &&Streak| streak.last >= streak.first + MIN_STREAK && now < streak.last + MAX_GAP;
+        let streak = self.claims.iter().chain(&self.writes).find(is_current).map(|streak| &streak.message);
+        let refusal = self.refusal.as_ref().filter(|(at, _)| now < *at + REFUSAL).map(|(_, message)| message);
+        streak.or(refusal).map(String::as_str)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_errors_that_go_on_count() {
+        let (mut streaks, start) = (Streaks::default(), Instant::now());
+        for now in [start, start + MAX_GAP] {
+            streaks.failed(Call::Other, "blip".into(), now);
+            assert_eq!(streaks.failure(now), None);
+        }
+        let now = start + MAX_GAP + MIN_STREAK;
+        streaks.failed(Call::Other, "again".into(), now);
+        streaks.claimed(&Claims::default(), now);
+        assert_eq!([streaks.failure(now), streaks.failure(now + MAX_GAP)], [Some("again"), None]);
+    }
+
+    #[test]
+    fn a_claim_that_succeeds_ends_a_streak_of_claims() {
+        let (mut streaks, start) = (Streaks::default(), Instant::now());
+        let now = start + MIN_STREAK;
+        [start, now].into_iter().for_each(|at| streaks.failed(Call::Claim, "no".into(), at));
+        assert_eq!(streaks.failure(now), Some("no"));
+        streaks.claimed(&Claims::default(), now);
+        assert_eq!(streaks.failure(now), None);
+    }
+
+    #[test]
+    fn a_refusal_outlasts_claims_that_find_nothing() {
+        let (mut streaks, now) = (Streaks::default(), Instant::now());
+        streaks.claimed(&Claims { refusal: Some("refused".into()), ..Claims::default() }, now);
+        streaks.claimed(&Claims::default(), now);
+        assert_eq!([streaks.failure(now), streaks.failure(now + REFUSAL)], [Some("refused"), None]);
+    }
+}

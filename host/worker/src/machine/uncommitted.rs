@@ -1,0 +1,248 @@
+//! The follow-up jobs that an attempt has enqueued, and what will commit each: a step or the completion (I21).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jobq_queue::{Id, NewJob};
+use jobq_sandbox::{FollowUpError, Owner, StepError};
+
+/// The follow-up jobs of one attempt that aren't in the queue yet.
+#[derive(Debug, Default)]
+pub struct Uncommitted {
+    /// The steps that have begun and not finished.
+    open: BTreeMap<String, Commit>,
+    /// How many steps have begun.
+    begun: u64,
+    jobs: Vec<Entry>,
+}
+
+/// A transaction that can commit jobs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Commit {
+    /// The end of the nth step that began. A step that is forgotten and begun again gets a new number.
+    Step(u64),
+    Completion,
+}
+
+/// The transactions that may commit a job. The first one to happen does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Commits(BTreeSet<Commit>);
+
+impl Commits {
+    /// Returns whether the job can be committed before the attempt completes.
+    pub fn include_step(&self) -> bool {
+        self.0.iter().any(|commit| *commit != Commit::Completion)
+    }
+}
+
+#[derive(Debug)]
+struct Entry {
+    /// The id that the guest was given. If the job overwrites another, it is the id of that one.
+    id: Id,
+    job: NewJob,
+    commits: Commits,
+}
+
+impl Uncommitted {
+    /// Opens a step whose work is about to run.
+    pub fn begun(&mut self, step: &str) {
+        self.begun += 1;
+        self.open.insert(step.to_owned(), Commit::Step(self.begun));
+    }
+
+    /// Closes a step without committing its jobs.
+    pub fn forgotten(&mut self, step: &str) {
+        self.open.remove(step);
+    }
+
+    /// Returns what would commit a job that is enqueued now.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`FollowUpError::Invalid`] if `owner` names a step that isn't open.
+    pub fn commits(&self, owner: &Owner) -> Result<Commits, FollowUpError> {
+        Ok(Commits(match owner {
+            Owner::Attempt => [Commit::Completion].into(),
+            Owner::Step(name) => {
+                // The name isn't repeated, because it hasn't been checked for length or secrets.
+                let closed =
+                    || FollowUpError::Invalid("the job's step isn't open: it hasn't begun, or has finished".into());
+                [*self.open.get(name).ok_or_else(closed)?].into()
+            }
+            // A step whose error was caught stays open, so the innermost step may never finish.
+            Owner::Innermost => self.open.values().copied().chain([Commit::Completion]).collect(),
+        }))
+    }
+
+    /// Returns the id of the uncommitted job that has the type and key of `job`.
+    ///
+    /// That job may never be committed, so `job` stands in for it under the same id. The first to be committed wins.
+    pub fn share_holder(&mut self, job: &NewJob, commits: &Commits) -> Option<Id> {
+        let holder = self.jobs.iter().find(|entry| entry.job.shares_key_with(job))?;
+        let id = holder.id.clone();
+        // A job that overwrites another stands for one that already exists.
+        if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
+            self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
+        }
+        Some(id)
+    }
+
+    /// Adds a job that the guest knows as `id`.
+    pub fn add(&mut self, id: Id, job: NewJob, commits: Commits) {
+        self.jobs.push(Entry { id, job, commits });
+    }
+
+    /// Returns whether the guest was given this id for a job that isn't committed.
+    pub fn contains(&self, id: &Id) -> bool {
+        self.jobs.iter().any(|entry| entry.id == *id)
+    }
+
+    /// Returns the jobs to commit with `step`, in the order in which they were enqueued.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::Invalid`] if one of them waits for a job that would only be committed later.
+    pub fn of_step(&self, step: &str) -> Result<Vec<NewJob>, StepError> {
+        let Some(commit) = self.open.get(step) else { return Ok(Vec::new()) };
+        let (now, later): (Vec<&Entry>, Vec<&Entry>) =
+            self.jobs.iter().partition(|entry| entry.commits.0.contains(commit));
+        // A job that overwrites another stands for one that already exists.
+        let mut later: BTreeSet<&Id> = later.into_iter().map(|entry| &entry.job.id).collect();
+        let mut seen = BTreeSet::new();
+        let now: Vec<&Entry> = now.into_iter().filter(|entry| seen.insert(&entry.job.id)).collect();
+        later.retain(|id| !seen.contains(id));
+        match now.iter().flat_map(|entry| &entry.job.after).find(|after| later.contains(&after.parent)) {
+            Some(after) => Err(StepError::Invalid(format!(
+                "one of its jobs waits for job {}, which was enqueued outside the step and doesn't exist yet; enqueue that \
+                 job in this step or an earlier one",
+                after.parent
+            ))),
+            None => Ok(now.into_iter().map(|entry| entry.job.clone()).collect()),
+        }
+    }
+
+    /// Closes a step that has `committed` the jobs from [`of_step`](Self::of_step).
+    pub fn finished(&mut self, step: &str, committed: &[NewJob]) {
+        self.open.remove(step);
+        let committed: BTreeSet<&Id> = committed.iter().map(|job| &job.id).collect();
+        self.jobs.retain(|entry| !committed.contains(&entry.job.id));
+    }
+
+    /// Removes all jobs. Returns those that the completion commits, and those whose step hasn't finished.
+    pub fn take(&mut self) -> (Vec<NewJob>, Vec<NewJob>) {
+        let (kept, dropped): (Vec<Entry>, Vec<Entry>) =
+            self.jobs.drain(..).partition(|entry| entry.commits.0.contains(&Commit::Completion));
+        let mut seen = BTreeSet::new();
+        let mut jobs = |entries: Vec<Entry>| {
+            entries.into_iter().map(|entry| entry.job).filter(|job| seen.insert(job.id.clone())).collect()
+        };
+        (jobs(kept), jobs(dropped))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jobq_queue::{Dependency, JobType, Key, Payload};
+
+    use super::*;
+
+    fn job(id: &str) -> NewJob {
+        let payload = Payload::parse("{}".to_owned(), 2).unwrap();
+        NewJob { id: Id::stored(id), ..NewJob::new(JobType::parse("mail").unwrap(), payload) }
+    }
+
+    fn step(name: &str) -> Owner {
+        Owner::Step(name.to_owned())
+    }
+
+    fn ids(jobs: &[NewJob]) -> String {
+        jobs.iter().map(|job| job.id.as_str()).collect()
+    }
+
+    impl Uncommitted {
+        fn enqueue(&mut self, job: NewJob, owner: &Owner) {
+            let commits = self.commits(owner).unwrap();
+            if self.share_holder(&job, &commits).is_none() {
+                self.add(job.id.clone(), job, commits);
+            }
+        }
+
+        fn finish(&mut self, name: &str) -> String {
+            let jobs = self.of_step(name).unwrap();
+            self.finished(name, &jobs);
+            ids(&jobs)
+        }
+    }
+
+    #[test]
+    fn overlapping_steps_commit_only_their_own_jobs() {
+        let mut jobs = Uncommitted::default();
+        ["one", "two", "failed"].into_iter().for_each(|name| jobs.begun(name));
+        for (id, owner) in [("a", step("two")), ("b", Owner::Attempt), ("c", step("one")), ("d", step("failed"))] {
+            jobs.enqueue(job(id), &owner);
+        }
+        assert_eq!([jobs.finish("one"), jobs.finish("two")], ["c", "a"]);
+        assert!(jobs.commits(&step("one")).is_err() && jobs.commits(&step("other")).is_err());
+        let (kept, dropped) = jobs.take();
+        assert_eq!([ids(&kept), ids(&dropped)], ["b", "d"]);
+    }
+
+    #[test]
+    fn a_job_without_a_named_owner_survives_a_step_that_failed() {
+        let mut jobs = Uncommitted::default();
+        jobs.enqueue(job("a"), &Owner::Innermost);
+        for (name, id) in [("outer", "b"), ("inner", "c")] {
+            jobs.begun(name);
+            jobs.enqueue(job(id), &Owner::Innermost);
+        }
+        assert_eq!(jobs.finish("inner"), "c");
+        jobs.begun("failed");
+        jobs.enqueue(job("d"), &Owner::Innermost);
+        assert_eq!(jobs.finish("outer"), "bd");
+        jobs.enqueue(job("e"), &Owner::Innermost);
+        assert_eq!(ids(&jobs.take().0), "ae");
+    }
+
+    #[test]
+    fn a_step_that_begins_again_does_not_commit_the_jobs_of_its_first_run() {
+        let mut jobs = Uncommitted::default();
+        for id in ["a", "b"] {
+            jobs.forgotten("mail");
+            jobs.begun("mail");
+            jobs.enqueue(job(id), &step("mail"));
+        }
+        assert_eq!(jobs.finish("mail"), "b");
+    }
+
+    #[test]
+    fn the_holder_of_a_key_is_committed_by_either_owner() {
+        let keyed = |id: &str| {
+            let payload = Payload::parse(format!("\"{id}\""), 9).unwrap();
+            NewJob { key: Key::parse("k").ok(), payload, ..job(id) }
+        };
+        let mut jobs = Uncommitted::default();
+        jobs.begun("mail");
+        jobs.enqueue(keyed("a"), &Owner::Attempt);
+        jobs.enqueue(keyed("b"), &step("mail"));
+        assert_eq!(jobs.finish("mail"), "a");
+        jobs.begun("failed");
+        jobs.enqueue(keyed("c"), &step("failed"));
+        jobs.enqueue(keyed("d"), &Owner::Attempt);
+        let (kept, dropped) = jobs.take();
+        assert_eq!(
+            (ids(&kept).as_str(), &kept[0].payload),
+            ("c", &keyed("d").payload),
+            "not the failed step's payload"
+        );
+        assert!(dropped.is_empty());
+    }
+
+    #[test]
+    fn a_step_cannot_commit_a_job_before_its_parent() {
+        let mut jobs = Uncommitted::default();
+        jobs.enqueue(job("a"), &Owner::Attempt);
+        jobs.begun("mail");
+        let after = vec![Dependency { parent: Id::stored("a"), any_end: false }];
+        jobs.enqueue(NewJob { after, ..job("b") }, &step("mail"));
+        assert!(jobs.of_step("mail").unwrap_err().to_string().contains("waits for job a, which was enqueued outside"));
+    }
+}

@@ -1,0 +1,67 @@
+//! A handle through which the rest of a daemon shares the health of its pool.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt;
+use jobq_queue::StoreError;
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use crate::machine::health::Call;
+use crate::state::PoolState;
+
+/// The minimum time between two log lines about failed requests.
+const LOG_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The health of a [`Pool`](crate::Pool).
+#[derive(Clone)]
+pub struct Health {
+    pool: Arc<PoolState>,
+    logged_at: Arc<Mutex<Option<Instant>>>,
+}
+
+impl Health {
+    pub(super) fn new(pool: Arc<PoolState>) -> Self {
+        Self { pool, logged_at: Arc::default() }
+    }
+
+    /// Returns the latest error if claims or writes have been failing for at least a second, or if the last job that
+    /// could have been claimed was refused by the database.
+    pub fn failure(&self) -> Option<String> {
+        self.pool.health.failure()
+    }
+
+    /// Returns how many calls to the store have failed.
+    pub fn errors(&self) -> u64 {
+        self.pool.health.errors()
+    }
+
+    /// Counts a client's request that the store has failed, and logs at most one each second.
+    pub fn request_failed(&self, error: &StoreError) {
+        const WHAT: &str = "serve a request";
+        match error {
+            // A client can wait for a lock of its own making, which says nothing about the daemon.
+            StoreError::Busy => self.pool.health.count_error(),
+            _ => self.pool.health.failed(Call::Other, WHAT, error),
+        }
+        let mut logged_at = self.logged_at.lock();
+        if logged_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) && !matches!(error, StoreError::Unreachable(_)) {
+            *logged_at = Some(Instant::now());
+            tracing::warn!("cannot {WHAT}: {error}");
+        }
+    }
+
+    /// Spawns a task that the daemon can't do without. If it panics, [`Pool::gone`](crate::Pool::gone) completes.
+    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+        tokio::spawn(fail_on_panic(self.pool.clone(), task))
+    }
+}
+
+/// Runs a task without which the pool would silently stop claiming jobs, renewing leases or the like.
+pub(super) async fn fail_on_panic(state: Arc<PoolState>, task: impl Future<Output = ()>) {
+    if AssertUnwindSafe(task).catch_unwind().await.is_err() {
+        state.failed.cancel();
+    }
+}
