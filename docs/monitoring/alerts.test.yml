@@ -157,3 +157,26 @@ tests:
               description: Jobs wait, and the outcomes of those that ran wait to be recorded. The `/readyz` response and the log say why.
       - { eval_time: 30m, alertname: JobqDiskFull }
       - { eval_time: 30m, alertname: JobqWritesFail }
+
+  - name: a trigger rejects all claims for five minutes, and two jobs for longer
+    interval: 1m
+    input_series:
+      - { series: 'jobq_failing{job="jobq", instance="a"}', values: "1x4 0x20" }
+      - { series: 'jobq_set_aside_jobs{job="jobq", instance="a"}', values: "2x25" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: JobqFailing
+        exp_alerts:
+          - exp_labels: { severity: critical, job: jobq, instance: a }
+            exp_annotations:
+              summary: The claims or writes of a keep failing
+              description: The daemon's log has the error.
+      - { eval_time: 2m, alertname: JobqJobsSetAside }
+      - { eval_time: 12m, alertname: JobqFailing }
+      - eval_time: 12m
+        alertname: JobqJobsSetAside
+        exp_alerts:
+          - exp_labels: { severity: warning, job: jobq }
+            exp_annotations:
+              summary: The database rejects updates to 2 jobs
+              description: The daemon's log names the jobs, and `jobq why ID` shows the error.

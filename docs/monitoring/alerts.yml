@@ -82,6 +82,22 @@ groups:
           summary: "{{ $labels.instance }} can't write to the database"
           description: Jobs wait, and the outcomes of those that ran wait to be recorded. The `/readyz` response and the log say why.
 
+      - alert: JobqFailing
+        expr: max by (job, instance) (jobq_failing) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The claims or writes of {{ $labels.instance }} keep failing
+          description: The daemon's log has the error.
+
+      - alert: JobqJobsSetAside
+        expr: max by (job) (jobq_set_aside_jobs) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The database rejects updates to {{ $value }} jobs
+          description: The daemon's log names the jobs, and `jobq why ID` shows the error.
+
       - alert: JobqWritesSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(jobq_write_seconds_bucket[5m]))) > 1
         for: 5m

@@ -289,6 +289,8 @@ export interface components {
         };
         /** @description A step that has done its work. */
         FinishedWorkStep: {
+            /** @description Jobs to add in the same transaction. Needs the role `enqueue` too. */
+            enqueue?: components["schemas"]["NewJob"][];
             lease: components["schemas"]["WorkLease"];
             name: string;
             /**

@@ -9,9 +9,9 @@ use jobq_daemon::config::{credentials, suggest};
 
 use crate::args::parse;
 use crate::commands::{
-    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, init, list, logs,
-    man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, status, token, top, types, wait,
-    why,
+    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, import, init, list,
+    logs, man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, status, token, top, types,
+    wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -101,6 +101,9 @@ enum Command {
     /// Print the SQL that creates the tables of the queue
     #[command(after_help = schema::HELP)]
     Schema,
+    /// Turn your application's own job table into a queue
+    #[command(after_help = import::HELP)]
+    Import,
     /// Move a queue from SQLite to PostgreSQL
     #[command(after_help = move_queue::HELP)]
     Move(move_queue::Args),
@@ -234,6 +237,7 @@ fn dispatch(
         Command::Cleanup(args) => cleanup::run(&args, context),
         Command::Backup(args) => backup::run(&args, context),
         Command::Schema => schema::run(context),
+        Command::Import => import::run(context),
         Command::Move(args) => move_queue::run(args, context),
         Command::Health(args) => health::run(&args, context),
         Command::Check(args) => check::run(&args, context),

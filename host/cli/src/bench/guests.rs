@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use jobq_queue::Id;
 use jobq_sandbox::plugins::{Admission, Cache, Compiler, PluginOptions, Registry, Source, State, Version, load_file};
 use jobq_sandbox::{
-    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Sandbox, Services,
+    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Owner, Sandbox, Services,
 };
 use jobq_worker::{Handlers, JobTypeOptions, PluginHandlers, WorkerOptions};
 use tokio::task::JoinSet;
@@ -176,7 +176,7 @@ struct DiscardFollowUps;
 
 #[async_trait]
 impl FollowUps for DiscardFollowUps {
-    async fn enqueue(&self, _: FollowUp) -> Result<String, FollowUpError> {
+    async fn enqueue(&self, _: FollowUp, _: Owner) -> Result<String, FollowUpError> {
         Ok(Id::generate().to_string())
     }
 }

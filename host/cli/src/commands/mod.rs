@@ -12,6 +12,7 @@ pub(crate) mod demo;
 pub(crate) mod edit;
 pub(crate) mod enqueue;
 pub(crate) mod health;
+pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod list;
 pub(crate) mod logs;

@@ -91,11 +91,8 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
         opened = open_queue(&settings, !args.drain) => opened?,
         () = signals.stop() => return Ok(()),
     };
-    let options = DaemonOptions {
-        compiler: compiler::child_process(),
-        shared_cache_dir: users_cache(),
-        serves_http: !args.drain,
-    };
+    let options =
+        DaemonOptions { compiler: compiler::child_process(), shared_cache_dir: users_cache(), is_one_off: args.drain };
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
     log_ready(&daemon);
     let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
@@ -141,20 +138,20 @@ async fn run_to_end(
     let mut drained = std::pin::pin!(daemon.drained());
     loop {
         tokio::select! {
-                    error = daemon.supervise() => return End::Failed(error),
-                    () = &mut drained, if args.drain => return End::Drained,
-                    request = signals.next() => match request {
-                        Request::Stop => return End::Stopped,
-                        Request::Reload => match read(context, exposure.clone(), signals).await {
-                            Some(Ok((settings, admitted))) => {
-         exposure = admitted;
-         daemon.reload(settings);
+            error = daemon.supervise() => return End::Failed(error),
+            () = &mut drained, if args.drain => return End::Drained,
+            request = signals.next() => match request {
+                Request::Stop => return End::Stopped,
+                Request::Reload => match read(context, exposure.clone(), signals).await {
+                    Some(Ok((settings, admitted))) => {
+                        exposure = admitted;
+                        daemon.reload(settings);
+                    }
+                    Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
+                    None => return End::Stopped,
+                },
+            },
         }
-                            Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
-                            None => return End::Stopped,
-                        },
-                    },
-                }
     }
 }
 

@@ -138,6 +138,7 @@ async fn serve(
         settings: settings.clone(),
         worker: pool.worker().to_owned(),
         failures: pool.failures(),
+        health: pool.health(),
         external: pool.external_workers(),
         plugins,
     };

@@ -29,12 +29,13 @@ pub struct DaemonOptions {
     pub compiler: Compiler,
     /// A second cache to look in for compiled plugins.
     pub shared_cache_dir: Option<PathBuf>,
-    /// If `false`, `server.listen` is ignored.
-    pub serves_http: bool,
+    /// Whether the daemon only runs the due jobs, as in `jobq run --drain`. It then serves no HTTP and deletes no schedules.
+    pub is_one_off: bool,
 }
 
 /// A running daemon. It handles no signals: its owner calls [`reload`](Self::reload) and [`stop`](Self::stop).
 pub struct Daemon {
+    is_one_off: bool,
     started_with: Settings,
     settings: Settings,
     store: Arc<dyn Store>,
@@ -57,23 +58,24 @@ impl Daemon {
     pub async fn start(settings: Settings, store: Arc<dyn Store>, options: DaemonOptions) -> Result<Self, StartError> {
         let plugins = PluginOptions { shared_cache_dir: options.shared_cache_dir, ..settings.plugins.clone() };
         let (handlers, registry) = start_plugins(&settings, plugins, options.compiler)?;
-        let sync = settings.plugins.fetches.then(|| plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
-        let sync = sync.map(|sync| AbortOnDropHandle::new(tokio::spawn(sync)));
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;
         let sandbox = handlers.sandbox().clone();
         let pool = Pool::start(Setup {
             store: store.clone(),
             handlers,
-            options: settings.worker.clone(),
+            options: WorkerOptions { keeps_schedules: options.is_one_off, ..settings.worker.clone() },
             #[cfg(feature = "otlp")]
             tracer: exporter.as_ref().map(SpanExporter::tracer),
             #[cfg(not(feature = "otlp"))]
             tracer: None,
         });
-        let mut http = Http::at(settings.server.listen.filter(|_| options.serves_http), registry.clone(), sandbox);
+        let sync = settings.plugins.fetches.then(|| plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
+        let sync = sync.map(|sync| AbortOnDropHandle::new(pool.health().spawn(sync)));
+        let mut http = Http::at(settings.server.listen.filter(|_| !options.is_one_off), registry.clone(), sandbox);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
+            is_one_off: options.is_one_off,
             started_with: settings.clone(),
             settings,
             store,
@@ -109,6 +111,7 @@ impl Daemon {
         loop {
             tokio::select! {
                 () = self.pool.gone() => return self.pool.fatal_error(),
+                () = self.registry.stopped() => return None,
                 () = self.http.pause() => self.http.start(&self.settings, &self.store, &self.pool).await,
             }
         }
@@ -149,7 +152,7 @@ impl Daemon {
         preflight::log_warnings(&new);
         self.registry.reconfigure(new.plugins.clone());
         let concurrency = new.worker.concurrency.min(self.started_with.worker.concurrency);
-        self.pool.reconfigure(WorkerOptions { concurrency, ..new.worker.clone() });
+        self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
         let mut changes = self.settings.changes(&new);
         changes.extend(self.http.reconfigure(&new));
         match &changes[..] {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jobq_queue::{Counts, Overview, Status, Store, StoreError};
 use jobq_sandbox::plugins::Registry;
-use jobq_worker::{ExternalWorkers, Failures};
+use jobq_worker::{ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -30,6 +30,8 @@ pub(crate) struct Setup {
     pub(crate) worker: String,
     /// The attempts of the daemon that fail.
     pub(crate) failures: Failures,
+    /// Whether the daemon's calls to the store succeed.
+    pub(crate) health: Health,
     /// The external workers.
     pub(crate) external: ExternalWorkers,
     /// The plugins of the daemon.
@@ -60,6 +62,7 @@ pub(super) struct App {
     /// What clients of `/v1/events` read.
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
+    pub(super) health: Health,
     /// The external workers.
     pub(super) external: ExternalWorkers,
     /// The plugins of the daemon.
@@ -68,9 +71,9 @@ pub(super) struct App {
 
 impl App {
     pub(super) fn new(setup: Setup) -> Self {
-        let Setup { store, reads, settings, worker, failures, external, plugins } = setup;
+        let Setup { store, reads, settings, worker, failures, health, external, plugins } = setup;
         Self {
-            notifier: ChangeNotifier::start(reads.clone()),
+            notifier: ChangeNotifier::start(reads.clone(), &health),
             store,
             reads,
             settings: watch::Sender::new(Arc::new(settings)),
@@ -82,6 +85,7 @@ impl App {
             backlog: Backlog::default(),
             feed: Arc::default(),
             failures,
+            health,
             external,
             plugins,
         }

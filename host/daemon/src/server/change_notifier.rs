@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{ChangeCursor, Inspector};
+use jobq_worker::Health;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -26,9 +27,9 @@ pub(super) struct ChangeNotifier {
 }
 
 impl ChangeNotifier {
-    pub(super) fn start(store: Arc<dyn Inspector>) -> Self {
+    pub(super) fn start(store: Arc<dyn Inspector>, health: &Health) -> Self {
         let (beat, beats) = watch::channel(0);
-        Self { beats, _task: AbortOnDropHandle::new(tokio::spawn(follow(store, beat))) }
+        Self { beats, _task: AbortOnDropHandle::new(health.spawn(follow(store, beat))) }
     }
 
     /// The beats from now on.

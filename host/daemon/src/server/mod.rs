@@ -56,8 +56,8 @@ impl Server {
         let tls = Arc::new(ArcSwapOption::new(certificate.map(Arc::new)));
         let (app, stop) = (Arc::new(App::new(setup)), CancellationToken::new());
         let router = routes::router(app.clone());
-        let accepting = tokio::spawn(connections::accept(listener, tls.clone(), router, stop.clone()));
-        let announcing = AbortOnDropHandle::new(tokio::spawn(announcer::run(app.clone())));
+        let accepting = app.health.spawn(connections::accept(listener, tls.clone(), router, stop.clone()));
+        let announcing = AbortOnDropHandle::new(app.health.spawn(announcer::run(app.clone())));
         Ok(Self { app, address, tls, stop, accepting, _announcing: announcing })
     }
 

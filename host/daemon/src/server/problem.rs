@@ -27,7 +27,7 @@ pub(crate) struct Problem {
     /// For programs: `bad_request`, `not_found`, `wrong_state` and others.
     code: &'static str,
     /// For people: what is wrong.
-    pub(super) detail: String,
+    pub(super) detail: Box<str>,
     /// What to do about it.
     hint: Option<Box<str>>,
     /// Of many jobs, those that are wrong.
@@ -36,6 +36,9 @@ pub(crate) struct Problem {
     /// Seconds until it is worth trying again.
     #[serde(skip)]
     retry_after: Option<u32>,
+    /// The failure of the store behind it, for the daemon to report.
+    #[serde(skip)]
+    cause: Option<Box<StoreError>>,
 }
 
 /// What is wrong with one of many jobs.
@@ -55,9 +58,10 @@ impl Problem {
             title: status.canonical_reason().unwrap_or_default(),
             status: status.as_u16(),
             code,
-            detail,
+            detail: detail.into(),
             hint: None,
             errors: Box::default(),
+            cause: None,
             retry_after: None,
         }
     }
@@ -90,16 +94,23 @@ impl Problem {
         Self { retry_after: Some(seconds), ..problem }
     }
 
+    pub(super) fn is_forbidden(&self) -> bool {
+        self.status == StatusCode::FORBIDDEN
+    }
+
     pub(super) fn hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into().into()), ..self }
     }
 }
 
 impl IntoResponse for Problem {
-    fn into_response(self) -> Response {
+    fn into_response(mut self) -> Response {
         let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        let retry_after = self.retry_after;
+        let (retry_after, cause) = (self.retry_after, self.cause.take());
         let mut response = (status, Json(self)).into_response();
+        if let Some(cause) = cause {
+            response.extensions_mut().insert(*cause);
+        }
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
         if status == StatusCode::UNAUTHORIZED {
@@ -127,8 +138,8 @@ impl From<Failure> for Problem {
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
         let detail = error.to_string();
-        match error {
-            StoreError::Refused(_) => Self::bad_request(detail),
+        let problem = match error {
+            StoreError::Refused(_) => return Self::bad_request(detail),
             StoreError::Busy => Self::unavailable(detail, 1),
             StoreError::Unreachable(_) => Self::unavailable(detail, 5),
             StoreError::Full(_) | StoreError::ReadOnly(_) => Self::unavailable(detail, 30),
@@ -136,7 +147,8 @@ impl From<StoreError> for Problem {
                 Self::unavailable(detail, 10)
             }
             StoreError::Failed(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", detail),
-        }
+        };
+        Self { cause: Some(Box::new(error)), ..problem }
     }
 }
 
@@ -153,7 +165,7 @@ impl From<Interrupted> for Problem {
     fn from(error: Interrupted) -> Self {
         let so_far = error.to_string();
         let problem = Self::from(error.source);
-        Self { detail: format!("{}; {so_far}", problem.detail), ..problem }
+        Self { detail: format!("{}; {so_far}", problem.detail).into(), ..problem }
     }
 }
 

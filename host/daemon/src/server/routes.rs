@@ -256,8 +256,8 @@ fn working(routes: Routes) -> Routes {
         )
         .post(
             "/v1/work/step/finish",
-            "Store the result of a step",
-            |it| it.scoped().for_role(Role::Work),
+            "Store the result of a step, and perhaps add new jobs",
+            |it| it.scoped().max_body(work_steps::max_finish).for_role(Role::Work),
             work_steps::finish,
         )
         .post(

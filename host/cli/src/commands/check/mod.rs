@@ -179,7 +179,8 @@ fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
 fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, findings: &mut Findings) {
     match &settings.queue.database {
         Database::File(database) => {
-            if let Some(Obstacle { message, help }) = requirements::database_obstacle(database) {
+            let in_file = || requirements::table_obstacle(settings.file_options(database.clone(), None));
+            if let Some(Obstacle { message, help }) = requirements::database_obstacle(database).or_else(in_file) {
                 findings.problems.push(written.problem(&["queue", "database"], message, "cannot be used", &help));
             }
         }

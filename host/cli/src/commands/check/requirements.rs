@@ -9,7 +9,7 @@ use std::time::Duration;
 use jobq_daemon::api::format::when;
 use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
-use jobq_queue::{PostgresOptions, Timestamp, UnownedFile};
+use jobq_queue::{PostgresOptions, QueueOptions, Timestamp, UnownedFile};
 
 use super::memory_limit;
 use super::memory_limit::MemoryLimit;
@@ -50,6 +50,13 @@ pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
     }
     let help = "`jobq run` needs write access to the database and its directory; `queue.database` names the file";
     database_problem(database).map(|message| Obstacle { message, help: help.to_owned() })
+}
+
+/// Why `jobq run` would refuse the tables in the file; `None` if it would use, upgrade or create them. Changes nothing.
+pub(crate) fn table_obstacle(options: QueueOptions) -> Option<Obstacle> {
+    let text = jobq_queue::check_tables(options).err()?.to_string();
+    let (message, help) = text.split_once("\nhint: ").unwrap_or((&text, ""));
+    Some(Obstacle { message: message.to_owned(), help: help.to_owned() })
 }
 
 /// The obstacle as a sentence.

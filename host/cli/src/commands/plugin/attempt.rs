@@ -4,21 +4,17 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
-use async_trait::async_trait;
 use bytesize::ByteSize;
-use jobq_queue::{
-    AttemptFailure, Due, Id, JobType, NewJob, Next, OnHeldKey, Outcome, Payload, Timestamp, Tries, snooze_delay,
-};
+use jobq_queue::{AttemptFailure, Due, Id, JobType, NewJob, Next, Outcome, Payload, Timestamp, Tries, snooze_delay};
 use jobq_sandbox::plugins::Version;
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Limits, Line, Sandbox,
-    Services, Source,
+    AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Line, MemorySteps, Sandbox, Services, Source, Steps,
 };
 use jobq_worker::{AttemptEnd, JobTypeOptions, JobTypes, decide};
-use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::follow_ups::{Collector, Fate};
 use super::steps_file::StepsFile;
 use crate::exit::{Code, Failure};
 use crate::print::output::{cell, print_stderr};
@@ -85,7 +81,7 @@ struct LogLine {
     message: String,
 }
 
-/// A job that the guest asked for. It is only created if the attempt completes.
+/// A job that the guest asked for.
 #[derive(Debug, Serialize)]
 struct RequestedJob {
     r#type: String,
@@ -94,6 +90,8 @@ struct RequestedJob {
     delay_ms: u64,
     max_attempts: Option<u32>,
     key: Option<String>,
+    #[serde(skip)]
+    fate: Fate,
 }
 
 impl Setup<'_> {
@@ -130,16 +128,11 @@ impl Setup<'_> {
             trace_parent: None,
         };
         let handle = Arc::new(AttemptHandle::default());
-        let collected = Arc::new(Collected {
-            parent: self.job_type.clone(),
-            rules: Arc::clone(&self.rules),
-            jobs: Mutex::default(),
-        });
+        let stored: Arc<dyn Steps> =
+            steps.map_or_else(|| Arc::new(MemorySteps::default()) as _, |file| file.clone() as _);
+        let collector = Arc::new(Collector::new(self.job_type.clone(), Arc::clone(&self.rules), stored));
         let (plugin, grants) = (self.version.plugin(), &self.rule().grants);
-        let mut services = Services::without_steps(collected.clone());
-        if let Some(steps) = steps {
-            services.steps = steps.clone();
-        }
+        let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
         let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
         let mut ctrl_c = signal(SignalKind::interrupt()).context("cannot listen to signals")?;
         let mut polls = tokio::time::interval(POLL_INTERVAL);
@@ -163,7 +156,7 @@ impl Setup<'_> {
         if let GuestOutcome::HostShortage(reason) = report.outcome {
             return Err(Failure::new(Code::TryLater, reason).into());
         }
-        let follow_ups = collected.take();
+        let follow_ups = collector.take().into_iter().map(RequestedJob::from).collect();
         let log = lines.into_iter().map(LogLine::from).collect();
         let attempt = self.finished(number, max_attempts, report, log, progress, follow_ups);
         Ok(match steps.and_then(|steps| steps.crash_message()) {
@@ -295,12 +288,14 @@ impl Attempt {
 
     /// Prints the jobs that the guest asked for to stderr.
     pub(super) fn print_follow_ups(&self) {
-        let prefix = if self.outcome == Outcome::Completed {
-            "would enqueue"
-        } else {
-            "would not enqueue, because the attempt did not complete:"
-        };
         for job in &self.follow_ups {
+            let prefix = match job.fate {
+                Fate::Dropped => "would not enqueue, because its step did not finish:",
+                Fate::OnCompletion if self.outcome != Outcome::Completed => {
+                    "would not enqueue, because the attempt did not complete:"
+                }
+                Fate::Committed | Fate::OnCompletion => "would enqueue",
+            };
             print_stderr(format!("{prefix} {}", job.text()));
         }
     }
@@ -331,8 +326,8 @@ impl RequestedJob {
     }
 }
 
-impl From<NewJob> for RequestedJob {
-    fn from(job: NewJob) -> Self {
+impl From<(NewJob, Fate)> for RequestedJob {
+    fn from((job, fate): (NewJob, Fate)) -> Self {
         let delay = match job.due {
             Due::In(delay) => delay,
             Due::At(_) => Duration::ZERO,
@@ -343,6 +338,7 @@ impl From<NewJob> for RequestedJob {
             priority: job.priority,
             delay_ms: u64::try_from(delay.as_millis()).unwrap_or(u64::MAX),
             max_attempts: job.max_attempts,
+            fate,
             key: job.key.map(|key| key.to_string()),
         }
     }
@@ -376,39 +372,6 @@ const fn source(source: Source) -> &'static str {
         Source::Log => "log",
         Source::Stdout => "stdout",
         Source::Stderr => "stderr",
-    }
-}
-
-/// Checks follow-ups by the daemon's rules and collects them.
-struct Collected {
-    parent: JobType,
-    rules: Arc<JobTypes>,
-    jobs: Mutex<Vec<NewJob>>,
-}
-
-impl Collected {
-    fn take(&self) -> Vec<RequestedJob> {
-        let jobs = std::mem::take(&mut *self.jobs.lock());
-        jobs.into_iter().map(RequestedJob::from).collect()
-    }
-}
-
-#[async_trait]
-impl FollowUps for Collected {
-    async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
-        let job = self.rules.follow_up(job)?;
-        self.rules.check_follow_up(self.parent.as_str(), &job)?;
-        let mut jobs = self.jobs.lock();
-        if let Some(holder) = jobs.iter_mut().find(|other| other.shares_key_with(&job)) {
-            let id = holder.id.clone();
-            if job.on_held_key != OnHeldKey::Keep {
-                *holder = NewJob { id: id.clone(), ..job };
-            }
-            return Ok(id.to_string());
-        }
-        let id = job.id.to_string();
-        jobs.push(job);
-        Ok(id)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod attempt;
 mod cases;
+mod follow_ups;
 mod inspect;
 mod list;
 pub(crate) mod needs;

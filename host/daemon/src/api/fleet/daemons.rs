@@ -198,6 +198,8 @@ mod tests {
             slots: 1,
             busy: 0,
             quiet_since: None,
+            failure: None,
+            schedules: Vec::new(),
             plugins: plugins.iter().map(report).collect(),
         }
     }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Display;
 use std::time::Duration;
 
-use jobq_queue::{Dependency, Due, Enqueued, Id, Inspector, JobType, Key, NewJob, Payload, Priority, Status};
+use jobq_queue::{Dependency, Due, Enqueued, Id, Inspector, NewJob, Priority};
 use jobq_worker::job_options;
-use jobq_worker::job_options::{JobOptionError, JobOptions};
+use jobq_worker::job_options::{JobOptionError, JobOptions, JobRequest, require_completable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
@@ -96,20 +96,16 @@ impl JobFields {
 
     /// Checks the fields and makes the job, without its parents.
     pub fn job(&self, payload: String, settings: &Settings) -> Result<NewJob, Failure> {
-        let job_type = JobType::parse(&self.r#type).map_err(usage)?;
-        let rule = settings.worker.job_types.of(job_type.as_str());
-        let payload = Payload::parse(payload, settings.worker.job_types.max_payload).map_err(usage)?;
-        if self.max_attempts == Some(0) {
-            return Err(Failure::usage("max attempts is 0: expected at least 1"));
-        }
-        let job = NewJob {
-            priority: self.priority.unwrap_or(rule.priority),
+        let request = JobRequest {
+            job_type: self.r#type.clone(),
+            payload,
+            priority: self.priority,
             due: due(self.at.as_deref(), self.r#in.as_deref())?.unwrap_or(Due::In(Duration::ZERO)),
             max_attempts: self.max_attempts,
-            key: self.key.as_deref().map(Key::parse).transpose().map_err(usage)?,
-            ..NewJob::new(job_type, payload)
+            key: self.key.clone(),
+            options: self.options(),
         };
-        let job = self.options().apply(job, &settings.worker.job_types).map_err(refused)?;
+        let job = request.validate(&settings.worker.job_types).map_err(refused)?;
         Ok(NewJob { after: Vec::new(), ..job })
     }
 
@@ -143,10 +139,9 @@ impl JobFields {
         for (typed, any_end) in self.parents() {
             let parent = job_id(store, &Id::parse(typed).map_err(usage)?).await?;
             let status = store.find(&parent).await?.ok_or_else(|| no_such_job(&parent))?.status;
-            if !any_end {
-                require_completable(&parent, status)?;
-            }
-            found.push(Dependency { parent, any_end });
+            let dependency = Dependency { parent, any_end };
+            require_completable(&dependency, status).map_err(refused)?;
+            found.push(dependency);
         }
         Ok(found)
     }
@@ -158,22 +153,14 @@ impl JobFields {
 /// When a parent has ended so that its child could never start.
 pub async fn check_parents(jobs: &[NewJob], store: &dyn Inspector) -> Result<(), RequestError> {
     let mut checked: HashSet<&Id> = jobs.iter().map(|job| &job.id).collect();
-    for Dependency { parent, .. } in jobs.iter().flat_map(|job| &job.after).filter(|after| !after.any_end) {
-        if checked.insert(parent)
-            && let Some(job) = store.find(parent).await?
+    for after in jobs.iter().flat_map(|job| &job.after).filter(|after| !after.any_end) {
+        if checked.insert(&after.parent)
+            && let Some(job) = store.find(&after.parent).await?
         {
-            require_completable(parent, job.status)?;
+            require_completable(after, job.status).map_err(refused)?;
         }
     }
     Ok(())
-}
-
-fn require_completable(parent: &Id, status: Status) -> Result<(), Failure> {
-    if !matches!(status, Status::Dead | Status::Cancelled) {
-        return Ok(());
-    }
-    let failure = Failure::new(Code::Conflict, format!("job {parent} is {status} and won't complete"));
-    Err(failure.hint("retry it first, or use `--after-settled`"))
 }
 
 /// Makes many jobs that are enqueued together.
@@ -238,7 +225,8 @@ pub(crate) fn timeout(text: &str, max: Duration) -> Result<Duration, Failure> {
 }
 
 fn refused(error: JobOptionError) -> Failure {
-    let failure = usage(&error);
+    let code = if matches!(error, JobOptionError::FinishedParent(..)) { Code::Conflict } else { Code::Usage };
+    let failure = Failure::new(code, error.to_string());
     match error.hint() {
         Some(hint) => failure.hint(hint),
         None => failure,

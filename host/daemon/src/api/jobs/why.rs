@@ -6,7 +6,7 @@ use jobq_queue::{
     CancelledBy, Daemon, DependencyState, Filter, Id, Job, Obstacle, PluginReport, Quota, Relative, Status, Store,
     Timestamp,
 };
-use jobq_worker::default_share;
+use jobq_worker::{default_share, reserved_slots};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -66,6 +66,7 @@ impl Why {
     pub(crate) fn without_other_types(self) -> Self {
         let message = match self.reason {
             "parents" => "it waits for other jobs to end",
+            "failing" => "the daemons that serve its type can't write to the database",
             "no_plugin" => "no running daemon serves its type",
             _ => return self,
         };
@@ -126,7 +127,7 @@ impl Reason {
 
 /// The first thing that keeps the job from running.
 fn decide(facts: &Facts) -> Reason {
-    let obstacles = [state, parents, due, service, pause_or_limit, external, isolation, slots];
+    let obstacles = [state, set_aside, parents, due, service, pause_or_limit, failing, external, isolation, slots];
     obstacles.into_iter().find_map(|obstacle| obstacle(facts)).unwrap_or_else(|| next(facts))
 }
 
@@ -183,6 +184,16 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
         }
         Status::Pending | Status::Failed => return None,
     })
+}
+
+/// The database refuses to change its row.
+fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
+    let Some(Obstacle::SetAside { error, retry_at }) = obstacle else { return None };
+    let (error, at) = (first_line(error, MAX_ERROR), when::both(*retry_at, *now));
+    let message = format!(
+        "it is set aside ({error}) and tried again {at}: fix the trigger or constraint that refuses it, or delete the job"
+    );
+    Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
 }
 
 /// Other jobs have to end first.
@@ -263,7 +274,18 @@ fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
             let message = format!("a job of the group `{group}` was told to try again later, so all wait until {end}");
             Reason { until: Some(*until), ..Reason::new("group_held", message) }
         }
+        Obstacle::SetAside { .. } => return None,
     })
+}
+
+/// The claims or writes of every daemon that serves its type are failing.
+fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
+    let failures: Option<Vec<_>> = daemons::serving(&job.job_type, daemons)
+        .map(|daemon| Some((&daemon.worker, daemon.failure.as_ref()?)))
+        .collect();
+    let (worker, failure) = failures?.into_iter().next()?;
+    let (worker, failure) = (cell(worker, 80), first_line(failure, MAX_ERROR));
+    Some(Reason::new("failing", format!("the claims or writes of {worker} are failing ({failure}): see its log")))
 }
 
 /// It waits for a program outside the daemon.
@@ -313,7 +335,12 @@ fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Rea
         None => default_share(daemon.slots as usize, daemon.plugins.len()),
     };
     let max_attempts: usize = serving.iter().map(share).sum();
-    (*running >= max_attempts).then(|| {
+    let has_only_reserved = |daemon: &&Daemon| {
+        let idle_types = daemon.plugins.len().saturating_sub(1);
+        daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)
+    };
+    let leaves_reserve = concurrency.is_none() && *running > 0 && serving.iter().all(has_only_reserved);
+    (*running >= max_attempts || leaves_reserve).then(|| {
         let message = format!(
             "{running} jobs of `{job_type}` run, as many as one type may: raise `jobs.{job_type}.concurrency`, or wait \
              until one ends"
@@ -366,6 +393,8 @@ mod tests {
             slots: 2,
             busy: 1,
             quiet_since: None,
+            failure: None,
+            schedules: Vec::new(),
             plugins: vec![plugin("serving", Some("1"))],
         };
         let job = table.jobs().next().unwrap().clone();
@@ -385,7 +414,7 @@ mod tests {
 
     #[test]
     fn the_first_obstacle_is_named() {
-        let changes: [(&str, Change); 26] = [
+        let changes: [(&str, Change); 28] = [
             ("next", |_| ()),
             ("completed", |facts| facts.job.status = Status::Completed),
             ("dead", |facts| facts.job.status = Status::Dead),
@@ -429,6 +458,10 @@ mod tests {
             ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin("refused", None)]),
             ("compiling", |facts| facts.daemons[0].plugins = vec![plugin("compiling", None)]),
             ("external_worker", |facts| facts.daemons[0].plugins = vec![plugin(PluginReport::EXTERNAL, None)]),
+            ("set_aside", |facts| {
+                facts.obstacle = Some(Obstacle::SetAside { error: "no".into(), retry_at: facts.now })
+            }),
+            ("failing", |facts| facts.daemons[0].failure = Some("cannot claim".into())),
             ("slots_full", |facts| facts.daemons[0].busy = 2),
             ("type_full", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 3)),
             ("next", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 2)),

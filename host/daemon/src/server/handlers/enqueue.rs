@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
-use jobq_queue::{Enqueued, Id, NewJob, TraceParent};
+use jobq_queue::{NewJob, TraceParent};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -17,7 +17,7 @@ use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::body::{RawBody, require_type};
-use crate::server::request::idempotency::RequestKey;
+use crate::server::request::idempotency;
 use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
 use crate::server::response::Created;
@@ -49,28 +49,31 @@ pub(crate) async fn add(
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(&body.headers, &client)?, trace_of(&body.headers));
-    let fields = JobFields::parse(body.json()?).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
-    client.check_type(&fields.r#type)?;
-    let settings = app.settings();
-    let mut job = fields.job(fields.payload(), &settings)?;
-    known(force, FORCE, &client, &settings).require(&job.job_type, &settings)?;
-    if !client.may_read_all() {
-        for (parent, _) in fields.parents() {
-            View::new(&app, &client).resolve(parent).await?;
-        }
-    }
-    job.after = fields.find_parents(&*app.reads).await?;
-    job.trace_parent = job.trace_parent.or(trace);
-    let mut jobs = vec![job];
-    key.iter().for_each(|key| key.name(&mut jobs, &body.bytes));
-    let (results, is_replay) = enqueue(&app, jobs, key).await?;
+    let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
+    let jobs = validate_one(&app, &client, force, &body).await.map(|job| vec![job]);
+    let (results, is_replay) = idempotency::enqueue(&app, key, jobs).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
     let mut headers = replay_headers(is_replay);
     headers.extend(location.ok().map(|location| (LOCATION, location)));
     Ok((headers, Created { is_new: object.added, object }))
+}
+
+async fn validate_one(app: &App, client: &Client, force: bool, body: &RawBody<JobFields>) -> Result<NewJob, Problem> {
+    let fields = JobFields::parse(body.json()?).map_err(|error| Problem::bad_request(format!("the body: {error}")))?;
+    client.check_type(&fields.r#type)?;
+    let settings = app.settings();
+    let mut job = fields.job(fields.payload(), &settings)?;
+    known(force, FORCE, client, &settings).require(&job.job_type, &settings)?;
+    if !client.may_read_all() {
+        for (parent, _) in fields.parents() {
+            View::new(app, client).resolve(parent).await?;
+        }
+    }
+    job.after = fields.find_parents(&*app.reads).await?;
+    job.trace_parent = job.trace_parent.or_else(|| trace_of(&body.headers));
+    Ok(job)
 }
 
 /// Enqueue many jobs in one transaction, all or none
@@ -84,26 +87,36 @@ pub(crate) async fn add_many(
 ) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
     let force = force(&mut parameters)?;
     parameters.end()?;
-    let (key, trace) = (RequestKey::of(&body.headers, &client)?, trace_of(&body.headers));
+    // Hashing and parsing can take a second each, which would delay other requests on an async thread.
+    let (headers, bytes, owner) = (body.headers.clone(), body.bytes.clone(), client.clone());
+    let key = tokio::task::spawn_blocking(move || idempotency::key_of(&headers, &bytes, &owner)).await??;
+    let jobs = validate_many(&app, &client, force, body).await;
+    let (results, is_replay) = idempotency::enqueue(&app, key, jobs).await?;
+    let jobs = results.iter().map(EnqueuedObject::from).collect();
+    Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
+}
+
+async fn validate_many(
+    app: &App,
+    client: &Client,
+    force: bool,
+    body: RawBody<Vec<JobFields>>,
+) -> Result<Vec<NewJob>, Problem> {
     let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
-    let settings = app.settings();
-    let known = known(force, FORCE, &client, &settings);
-    // This can take a second, which would delay other requests on an async thread.
+    let (settings, trace) = (app.settings(), trace_of(&body.headers));
+    let known = known(force, FORCE, client, &settings);
     let parse = move || -> Result<_, Problem> {
         let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, &settings, &known)?;
         jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
-        key.iter().for_each(|key| key.name(&mut jobs, &body.bytes));
         Ok(jobs)
     };
     let jobs = tokio::task::spawn_blocking(parse).await??;
     if client.is_limited() {
-        View::new(&app, &client).check_new(&jobs).await?;
+        View::new(app, client).check_new(&jobs).await?;
     }
     new_job::check_parents(&jobs, &*app.reads).await?;
-    let (results, is_replay) = enqueue(&app, jobs, key).await?;
-    let jobs = results.iter().map(EnqueuedObject::from).collect();
-    Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
+    Ok(jobs)
 }
 
 /// The maximum size of a body with many jobs, in bytes.
@@ -127,27 +140,4 @@ pub(super) fn known(force: bool, remedy: &'static str, client: &Client, settings
 
 fn replay_headers(is_replay: bool) -> HeaderMap {
     HeaderMap::from_iter(is_replay.then_some((REPLAYED, HeaderValue::from_static("true"))))
-}
-
-/// Adds the jobs, unless the same request has done so before. Returns whether it had.
-async fn enqueue(app: &App, jobs: Vec<NewJob>, key: Option<RequestKey>) -> Result<(Vec<Enqueued>, bool), Problem> {
-    let Some(key) = key else { return Ok((insert(app, jobs).await?, false)) };
-    let ids: Vec<Id> = jobs.iter().map(|job| job.id.clone()).collect();
-    if let Some(results) = key.replay(&*app.store, &ids).await? {
-        return Ok((results, true));
-    }
-    match insert(app, jobs).await {
-        Ok(results) => Ok((results, false)),
-        // The same request may have arrived twice at the same time.
-        Err(problem) => key.replay(&*app.store, &ids).await?.map(|results| (results, true)).ok_or(problem),
-    }
-}
-
-/// Adds the jobs if `max_pending` leaves room for all of them.
-async fn insert(app: &App, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, Problem> {
-    let _room = match app.settings().server.max_pending {
-        Some(limit) => Some(app.backlog.reserve(app.reads.clone(), jobs.len() as u64, limit).await?),
-        None => None,
-    };
-    Ok(app.store.enqueue(jobs).await?)
 }

@@ -15,7 +15,7 @@ pub(crate) async fn livez() -> String {
     "ok\n".to_owned()
 }
 
-/// Whether the daemon runs jobs: the database can be written, the plugins are loaded, and it is neither stopping nor quiet
+/// Whether the daemon runs jobs: its claims and writes succeed, the plugins are loaded, and it is neither stopping nor quiet
 pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (StatusCode, String)> {
     match obstacle(&app).await {
         None => Ok("ok\n".to_owned()),
@@ -36,6 +36,9 @@ async fn obstacle(app: &App) -> Option<&'static str> {
         Ok(reports) => reports,
         Err(error) => return Some(describe(&error)),
     };
+    if app.health.failure().is_some() {
+        return Some("its claims or writes are failing; see the daemon's log");
+    }
     let Some(own) = reports.into_iter().find(|daemon| daemon.worker == app.worker) else {
         return Some("the daemon is starting");
     };

@@ -1,7 +1,7 @@
 //! `/metrics`: the queue in the text format of Prometheus.
 //!
 //! The numbers are those of the queue, read when they are asked for. So they survive restarts and include the jobs of other
-//! programs, and every daemon of a queue reports the same, except for the times of its own writes.
+//! programs, and every daemon of a queue reports the same, except for its own health and writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -41,6 +41,8 @@ struct Facts {
     versions: Vec<VersionRecord>,
     loads: BTreeMap<(String, LoadResult), u64>,
     storage: Storage,
+    is_failing: bool,
+    store_errors: u64,
 }
 
 impl Facts {
@@ -55,6 +57,8 @@ impl Facts {
             loads: app.plugins.loads(),
             // The other connection of the daemon writes nothing.
             storage: app.store.storage().await?,
+            is_failing: app.health.failure().is_some(),
+            store_errors: app.health.errors(),
         })
     }
 
@@ -65,6 +69,7 @@ impl Facts {
         families.extend(of_gates(&self.states));
         families.extend(self.of_daemons());
         families.push(self.of_loads());
+        families.extend(self.of_health());
         families.extend(of_storage(&self.storage));
         // A family without a metric has no text form.
         families.retain(|family| !family.get_metric().is_empty());
@@ -105,6 +110,29 @@ impl Facts {
                 "jobq_oldest_due_age_seconds",
                 "How long the job that waits longest has been due.",
                 ages,
+            ),
+        ]
+    }
+
+    fn of_health(&self) -> [MetricFamily; 3] {
+        [
+            family(
+                MetricType::GAUGE,
+                "jobq_failing",
+                "1 while the claims or writes of this daemon keep failing.",
+                [gauge(&[], f64::from(self.is_failing))],
+            ),
+            family(
+                MetricType::COUNTER,
+                "jobq_store_errors_total",
+                "Database calls of this daemon that failed.",
+                [counter(&[], self.store_errors)],
+            ),
+            family(
+                MetricType::GAUGE,
+                "jobq_set_aside_jobs",
+                "Jobs that are skipped because the database refuses to change their rows.",
+                [gauge(&[], self.storage.set_aside as f64)],
             ),
         ]
     }

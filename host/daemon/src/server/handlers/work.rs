@@ -21,7 +21,7 @@ use crate::api::fleet::known_types::known_types;
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
 use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{JobFields, deserialize_some};
+use crate::api::jobs::new_job::{JobFields, check_parents, deserialize_some};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -42,7 +42,7 @@ const MAX_TYPES: usize = 100;
 /// The most leases that are renewed together.
 const MAX_LEASES: usize = 1_000;
 
-/// The maximum number of jobs that a completion can enqueue.
+/// The maximum number of jobs that a step or a completion can enqueue.
 const MAX_FOLLOW_UPS: usize = 10_000;
 
 /// The room for follow-up jobs in a completion, in bytes, as for plugins, unless `max_payload` allows a larger single job.
@@ -347,8 +347,12 @@ pub(crate) struct CompleteBody {
 pub(crate) fn max_completion(settings: &Settings) -> usize {
     let job_types = &settings.worker.job_types;
     let result = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
-    let follow_ups = JobFields::max_len(settings).max(MAX_FOLLOW_UP_BYTES);
-    result.unwrap_or(job_types.default.limits.max_result).saturating_add(follow_ups)
+    result.unwrap_or(job_types.default.limits.max_result).saturating_add(max_follow_ups(settings))
+}
+
+/// The maximum size of the follow-ups in one request, in bytes.
+pub(super) fn max_follow_ups(settings: &Settings) -> usize {
+    JobFields::max_len(settings).max(MAX_FOLLOW_UP_BYTES)
 }
 
 /// End an attempt with a result
@@ -359,12 +363,19 @@ pub(crate) async fn complete(
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
-    let follow_ups = follow_ups(enqueue.as_deref().map_or("[]", RawValue::get), &app, &client).await?;
+    let follow_ups = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
     to_response(app.external.report(&lease, Report::Completed(result, follow_ups)).await?)
 }
 
-/// Checks the jobs that are added with the end of an attempt. Otherwise the table would refuse the end too.
-async fn follow_ups(array: &str, app: &App, client: &Client) -> Result<Vec<NewJob>, Problem> {
+/// Checks the jobs that are added with the end of a step or an attempt. Otherwise the table would refuse the end too.
+pub(super) async fn follow_ups(
+    array: Option<&RawValue>,
+    lease: &jobq_queue::Lease,
+    step: Option<&str>,
+    app: &App,
+    client: &Client,
+) -> Result<Vec<NewJob>, Problem> {
+    let array = array.map_or("[]", RawValue::get);
     let is_empty = serde_json::from_str::<[(); 0]>(array).is_ok();
     if is_empty {
         return Ok(Vec::new());
@@ -373,8 +384,16 @@ async fn follow_ups(array: &str, app: &App, client: &Client) -> Result<Vec<NewJo
     let settings = app.settings();
     let known = known(false, "add it to jobq.toml", client, &settings);
     let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, &settings, &known)?;
-    View::new(app, client).check_new(&jobs).await?;
-    Ok(jobs)
+    let checked: Result<(), Problem> = async {
+        View::new(app, client).check_new(&jobs).await?;
+        Ok(check_parents(&jobs, &*app.reads).await?)
+    }
+    .await;
+    match checked {
+        // A repeated request gets the original response, whatever has become of the parents since.
+        Err(_) if app.external.has_ended(lease, step).await? => Ok(Vec::new()),
+        checked => checked.map(|()| jobs),
+    }
 }
 
 /// Why an attempt has failed.

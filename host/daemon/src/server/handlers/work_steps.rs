@@ -4,15 +4,18 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::NoContent;
+use jobq_sandbox::{StepError, StepLimits};
 use jobq_worker::StepResponse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::lease_lost;
+use super::work::{follow_ups, lease_lost, max_follow_ups};
 use super::work_lease::WorkLease;
-use crate::api::jobs::new_job::deserialize_some;
+use crate::api::jobs::new_job::{JobFields, deserialize_some};
+use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -61,23 +64,36 @@ pub(crate) struct FinishBody {
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     value: Option<Box<RawValue>>,
+    /// Jobs to add in the same transaction. Needs the role `enqueue` too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<JobFields>")]
+    enqueue: Option<Box<RawValue>>,
+}
+
+/// The maximum size of a finished step in bytes: its value, plus the follow-ups.
+pub(crate) fn max_finish(settings: &Settings) -> usize {
+    max_follow_ups(settings).saturating_add(StepLimits::VALUE)
 }
 
 /// Store the result of a step
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(FinishBody { lease, name, value }): JsonBody<FinishBody>,
+    JsonBody(FinishBody { lease, name, value, enqueue }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let value = value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned());
-    to_response(app.external.finish_step(&lease, &name, value).await?).map(|()| NoContent)
+    let follow_ups = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
+    to_response(app.external.finish_step(&lease, &name, value, follow_ups).await?).map(|()| NoContent)
 }
 
 fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {
     match response {
         StepResponse::Done(value) => Ok(value),
         StepResponse::LeaseEnded(reason) => Err(lease_lost(reason)),
-        StepResponse::Refused(reason) => Err(Problem::bad_request(reason)),
+        StepResponse::Refused(error @ StepError::Duplicate) => {
+            Err(Problem::new(StatusCode::BAD_REQUEST, "duplicate_step", error.to_string()))
+        }
+        StepResponse::Refused(error) => Err(Problem::bad_request(error.to_string())),
     }
 }
