@@ -1,6 +1,9 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+
 import { JobCancelled } from './errors.js'
 import { valueOf } from './job.js'
 import { fieldsOf } from './new-job.js'
+import { Fatal } from './outcomes.js'
 
 /** @import { JobOptions } from './new-job.js' */
 
@@ -14,6 +17,9 @@ const MAX_LINES = 10_000
 /** The most characters of log lines that are sent at once. */
 const MAX_SENT_CHARS = 100_000
 
+/** The step whose work is running. @type {AsyncLocalStorage<{ job: object, name: string, jobs: object[], isOpen: boolean }>} */
+const currentStep = new AsyncLocalStorage()
+
 /**
  * A job while its handler runs.
  * @template [Payload=any]
@@ -24,6 +30,8 @@ export class RunningJob {
   #lines = []
   /** @type {Progress | null} */
   #progress = null
+  /** @type {Set<string>} */
+  #begun = new Set()
 
   #send
 
@@ -73,27 +81,41 @@ export class RunningJob {
   /**
    * Runs `work` and stores its result, as JSON. If an earlier attempt has done so, returns that result instead. `work` is told
    * how many earlier attempts have begun the step and not finished it: its effect may have happened.
+   *
+   * Jobs that `work` enqueues are added together with the result. Throws `Fatal` if this attempt has already used `name`.
    * @template Result
    * @param {string} name
    * @param {(interrupted: number) => Result | Promise<Result>} work
    * @returns {Promise<Result>}
    */
   async step(name, work) {
+    if (this.#begun.has(name)) throw new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`)
+    this.#begun.add(name)
     const begun = await this.#send('step/begin', { name })
     if (begun.value !== null) return JSON.parse(begun.value)
-    const value = await work(begun.interrupted)
-    await this.#send('step/finish', { name, value: value ?? null })
+    const step = { job: this, name, jobs: [], isOpen: true }
+    let value
+    try {
+      value = await currentStep.run(step, work, begun.interrupted)
+    } finally {
+      step.isOpen = false
+    }
+    await this.#send('step/finish', { name, value: value ?? null, enqueue: step.jobs })
     return value
   }
 
   /**
-   * Adds a job when this one completes, in the same transaction. If it doesn't complete, nothing is added.
+   * Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction.
    * @param {string} type
    * @param {unknown} [payload] default: `{}`
    * @param {JobOptions} [options]
    */
   enqueue(type, payload, options = {}) {
-    this.followUps.push(fieldsOf({ ...options, type, payload }))
+    const fields = fieldsOf({ ...options, type, payload })
+    const step = currentStep.getStore()
+    if (step?.job !== this) this.followUps.push(fields)
+    else if (step.isOpen) step.jobs.push(fields)
+    else throw new Fatal(`step \`${step.name}\` enqueued a job after it had ended; await everything that the step starts`)
   }
 
   /**

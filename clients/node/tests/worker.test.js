@@ -116,6 +116,32 @@ test('a step runs once and follow-ups are added at the end', async (t) => {
   assert.equal((await ended(added[0].id)).result, 'sent')
 })
 
+test('overlapping steps add only their own jobs, and a name cannot be used again', async (t) => {
+  start(t, async (job) => {
+    const add = (/** @type {string} */ name) => job.enqueue('work', {}, { in: '1h', tags: { of: job.id, name } })
+    const [began, added] = [signal(), signal()]
+    const done = job.step('done', async () => {
+      await began.promise
+      add('done')
+      await added.promise
+    })
+    const failed = job.step('failed', () => {
+      began.resolve()
+      add('failed')
+      added.resolve()
+      throw new Error('no')
+    })
+    await Promise.allSettled([done, failed])
+    add('outside')
+    if (job.attempt === 1) throw new Retry('', { after: '20ms' })
+    await job.step('done', () => null)
+  })
+  const { id } = await client.enqueue('work')
+  assert.match((await ended(id)).error ?? '', /duplicate step: `done`/)
+  const { jobs } = await client.request('GET', `/v1/jobs?tag=of=${id}`)
+  assert.deepEqual(jobs.map((/** @type {any} */ job) => job.tags.name), ['done'])
+})
+
 test('log and progress are recorded', async (t) => {
   const shown = signal()
   const proxy = new Proxy(daemon.port)

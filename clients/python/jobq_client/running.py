@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from .job import Progress, instant, value
 from .new_job import JobOptions, NewJob
+from .outcomes import Fatal
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -30,6 +31,9 @@ MAX_LINES = 10_000
 MAX_SENT_CHARS = 100_000
 
 current_job: ContextVar["RunningJob | None"] = ContextVar("current_job", default=None)
+
+# The jobs of the step whose work is running.
+_step_jobs: ContextVar["list[dict[str, Any]] | None"] = ContextVar("step_jobs", default=None)
 
 
 class RunningJob:
@@ -65,6 +69,9 @@ class RunningJob:
         self._lock = threading.Lock()
         self._lines: list[dict[str, str]] = []
         self._progress: Progress | None = None
+        self._begun: set[str] = set()
+        # The jobs of each step that is running, innermost last.
+        self._open_steps: dict[str, list[dict[str, Any]]] = {}
 
     def log(self, message: object, level: Level = "info") -> None:
         """Adds a line to the log of the job. It arrives within about a second."""
@@ -73,20 +80,45 @@ class RunningJob:
             del self._lines[:-MAX_LINES]
 
     def step(self, name: str, work: Callable[[], T]) -> T:
-        """Runs `work` and stores its result, as JSON. If an earlier attempt has done so, returns that result instead."""
+        """Runs `work` and stores its result, as JSON. If an earlier attempt has done so, returns that result instead.
+
+        Jobs that `work` enqueues are added together with the result. Raises `Fatal` if this attempt has already used `name`.
+        """
+        with self._lock:
+            if name in self._begun:
+                raise Fatal(f"duplicate step: `{name}` was begun twice in this attempt; give each step its own name")
+            self._begun.add(name)
         step = {"lease": self.lease, "name": name}
         begun = self._client.request("POST", "/v1/work/step/begin", step)
         if begun["value"] is not None:
             stored: T = json.loads(begun["value"])
             return stored
         self.interrupted = begun["interrupted"]
-        result = work()
-        self._client.request("POST", "/v1/work/step/finish", {**step, "value": result})
+        with self._lock:
+            jobs = self._open_steps[name] = []
+        token = _step_jobs.set(jobs)
+        try:
+            result = work()
+        finally:
+            _step_jobs.reset(token)
+            with self._lock:
+                del self._open_steps[name]
+        self._client.request("POST", "/v1/work/step/finish", {**step, "value": result, "enqueue": jobs})
         return result
 
     def enqueue(self, type: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
-        """Adds a job when this one completes, in the same transaction. If it doesn't complete, nothing is added."""
-        self.follow_ups.append(NewJob(type, payload, **options).fields)
+        """Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction."""
+        fields = NewJob(type, payload, **options).fields
+        with self._lock:
+            self._owner().append(fields)
+
+    def _owner(self) -> list[dict[str, Any]]:
+        running = list(self._open_steps.values())
+        for jobs in running:
+            if jobs is _step_jobs.get():
+                return jobs
+        # A thread that a step has started doesn't inherit its context.
+        return running[-1] if running and current_job.get() is not self else self.follow_ups
 
     def progress(self, percent: float, message: str | None = None) -> None:
         """Says how far the job is, in percent. The latest one is shown."""

@@ -113,6 +113,35 @@ class WorkerTest(DaemonTest):
         self.assertEqual(len(added), 1)
         self.assertEqual(self.ended(added[0]["id"]).result, "sent")
 
+    def test_only_a_finished_step_adds_its_jobs_and_its_name_cannot_be_used_again(self) -> None:
+        def handler(job: RunningJob) -> Any:
+            def add(name: str) -> None:
+                job.enqueue("work", {}, in_="1h", tags={"of": job.id, "name": name})
+
+            def in_a_thread() -> None:
+                thread = threading.Thread(target=add, args=["thread"])
+                thread.start()
+                thread.join()
+
+            def fail() -> None:
+                add("failed")
+                raise ValueError
+
+            job.step("done", lambda: add("done"))
+            job.step("thread", in_a_thread)
+            with self.assertRaises(ValueError):
+                job.step("failed", fail)
+            add("outside")
+            if job.attempt == 1:
+                raise Retry(after="20ms")
+            job.step("done", lambda: None)
+
+        self.start(handler)
+        id = self.client.enqueue("work", {}).id
+        self.assertIn("duplicate step: `done`", self.ended(id).error or "")
+        added = self.client.request("GET", "/v1/jobs", params={"tag": f"of={id}"})["jobs"]
+        self.assertEqual(sorted(job["tags"]["name"] for job in added), ["done", "thread"])
+
     def test_log_and_progress_are_recorded(self) -> None:
         logger = logging.getLogger("application")
         logger.addHandler(JobLogHandler())
