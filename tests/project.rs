@@ -188,6 +188,16 @@ impl TestProject {
         assert!(output.status.success(), "{output:?}");
     }
 
+    /// SQL for a point in time, given in milliseconds since 1970.
+    pub(crate) fn instant(&self, millis: i64) -> String {
+        if self.server.is_some() { format!("to_timestamp({millis} / 1000.0)") } else { millis.to_string() }
+    }
+
+    /// SQL for the milliseconds since 1970 of a time.
+    pub(crate) fn millis(&self, time: &str) -> String {
+        if self.server.is_some() { format!("(extract(epoch FROM {time}) * 1000)::bigint") } else { time.to_owned() }
+    }
+
     /// The result of a query that returns one number.
     pub(crate) fn count(&self, query: &str) -> i64 {
         match &self.server {

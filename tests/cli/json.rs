@@ -100,6 +100,9 @@ fn every_documented_object_has_the_keys_that_are_printed() {
     add("Jobs deleted by a filter", one(&project, &["delete", "--status", "cancelled", "--type", "report"]));
     add("Deleted jobs", one(&project, &["cleanup"]));
     add("Backup", one(&project, &["backup", "copy.db"]));
+    let plain = TestProject::new("");
+    plain.execute(super::import::TABLE);
+    add("Import", one(&plain, &["import"]));
     add("New token", one(&project, &["token", "new", "shop", "--role", "read"]));
     let demo = project.jobq(&["demo", "-o", "ndjson"]);
     add("Demo job", serde_json::from_str(demo.stdout.lines().next().unwrap()).unwrap());

@@ -1,11 +1,11 @@
 //! A connection string never has its password printed, never becomes a file, and never loses its TLS settings.
 
 use std::fs;
+use std::io::{Read, Write};
 use std::path::Path;
 use std::process::Command;
 
 use jobq::config::{Environment, check, keys};
-use jobq_harness::postgres;
 
 use crate::project::{CommandOutput, TestProject};
 
@@ -97,9 +97,17 @@ fn the_log_omits_the_password_of_a_collector() {
 #[test]
 fn a_demand_for_tls_in_the_environment_is_not_ignored() {
     let project = TestProject::new("");
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("postgres://jobq@{}/app", server.local_addr().unwrap());
+    // Declines the request for TLS, as PostgreSQL does with `ssl = off`.
+    std::thread::spawn(move || {
+        for mut client in server.incoming().flatten() {
+            let _ = client.read_exact(&mut [0; 8]).and_then(|()| client.write_all(b"N"));
+        }
+    });
     for (name, value, expected) in [("PGSSLMODE", "verify-full", "TLS"), ("PGSSLCRL", "revoked.pem", "PGSSLCRL")] {
         let mut command = project.command(&["list"]);
-        let error = fails_without_the_password(command.env("JOBQ_QUEUE__DATABASE", postgres::url()).env(name, value));
+        let error = fails_without_the_password(command.env("JOBQ_QUEUE__DATABASE", &url).env(name, value));
         assert!(error.contains(expected), "{error}");
     }
 }

@@ -19,8 +19,7 @@ fn a_cancelled_guest_is_notified_and_its_result_changes_nothing() {
     let next = project.enqueue("polite", "{}", &["--key", "k", "--in", "1h"]);
     assert_ne!(next, id, "its key is free");
     eventually("its slot to be free", || {
-        let daemons = project.sql().query_row("SELECT busy FROM jobs__daemons", [], |row| row.get::<_, i64>(0));
-        (daemons.unwrap() == 0).then_some(())
+        (project.count("SELECT count(*) FROM jobs__daemons WHERE busy = 0") == 1).then_some(())
     });
     let job = eventually("what the guest has used", || {
         let job = project.show(&id);

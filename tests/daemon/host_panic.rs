@@ -14,7 +14,7 @@ use jobq_queue::prelude::*;
 use jobq_queue::{Digest, JobType, NewJob, Outcome, Payload, PluginReport};
 use jobq_sandbox::plugins::{Admission, Compiler, PluginOptions, Registry};
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, Limits, Metering, Sandbox,
+    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, Limits, Metering, Owner, Sandbox,
     SandboxOptions, Services,
 };
 use jobq_worker::{Handler, Handlers, PluginHandlers, Pool, Setup, WorkerOptions};
@@ -67,7 +67,7 @@ impl Handler for Faulty {
 
 #[async_trait]
 impl FollowUps for Faulty {
-    async fn enqueue(&self, _: FollowUp) -> Result<String, FollowUpError> {
+    async fn enqueue(&self, _: FollowUp, _: Owner) -> Result<String, FollowUpError> {
         std::panic::resume_unwind(Box::new("a bug in a host function"))
     }
 }

@@ -24,6 +24,7 @@ mod settings;
 mod shipped;
 mod shortage;
 mod shutdown;
+mod step_follow_ups;
 mod steps;
 mod suspects;
 mod trial;

@@ -184,3 +184,21 @@ fn jobs_claimed_ahead_of_a_long_job_are_unclaimed_without_a_trace() {
     assert_eq!(project.count("SELECT count(*) FROM jobs__attempts"), 200, "no attempt was recorded for them");
     daemon.kill();
 }
+
+#[test]
+fn busy_types_leave_a_slot_to_a_third() {
+    let project = TestProject::new(
+        "[worker]\nconcurrency = 8\n[defaults]\ntimeout = '1h'\n[jobs.sleep]\n[jobs.single]\nplugin = 'sleep.wasm'\nconcurrency = 1\n",
+    );
+    project.plugin("sleep", "sleep").plugin("echo", "echo");
+    let daemon = project.daemon();
+    ["sleep", "single", "echo"].into_iter().for_each(|job_type| _ = project.await_plugin(job_type, "serving"));
+    for (job_type, running) in [("sleep", 6), ("single", 7)] {
+        let line = format!("{{\"type\": \"{job_type}\", \"payload\": {{\"ms\": 3000000}}}}\n");
+        assert_eq!(project.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(20).as_bytes()).code, 0);
+        let is_busy = || project.count("SELECT count(*) FROM jobs WHERE status = 'running'") >= running;
+        eventually("its jobs to run", || is_busy().then_some(()));
+    }
+    project.await_status(&project.enqueue("echo", "1", &[]), "completed");
+    daemon.kill();
+}

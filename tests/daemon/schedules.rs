@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use jobq_harness::eventually;
+use serde_json::Value;
 
 use crate::project::{Daemon, TestProject};
 
@@ -10,9 +11,14 @@ const SECONDLY: &str = "[schedules.tick]\ntype = \"echo\"\nevery = \"1s\"\n";
 
 /// The slots that have jobs, in seconds. A retry moves the time of a job, so nothing may serve them.
 fn slots(project: &TestProject) -> Vec<i64> {
-    let connection = project.sql();
-    let mut slots = connection.prepare("SELECT scheduled_at / 1000 FROM jobs ORDER BY scheduled_at").unwrap();
-    slots.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
+    let listed = project.jobq(&["list", "--limit", "1000", "-o", "ndjson"]).stdout;
+    let slot = |line| {
+        let job: Value = serde_json::from_str(line).unwrap();
+        job["scheduled_at"].as_str().unwrap().parse::<jiff::Timestamp>().unwrap().as_second()
+    };
+    let mut slots: Vec<i64> = listed.lines().map(slot).collect();
+    slots.sort_unstable();
+    slots
 }
 
 /// `tests/drill/schedules` does this for minutes.
@@ -46,8 +52,11 @@ fn a_reload_adds_changes_and_removes_schedules() {
     daemon.signal("HUP");
     daemon.await_line("schedules of the settings added: tock");
     daemon.await_line("schedules of the settings changed: tick");
-    let next = "SELECT count(*) FROM jobs__schedules WHERE next_at > 1000 * unixepoch() AND name = 'tick' AND next_at % 86400000 = 0";
-    eventually("the next new year", || (project.count(next) == 1).then_some(()));
+    let next = format!(
+        "SELECT count(*) FROM jobs__schedules WHERE name = 'tick' AND {} % 86400000 = 0",
+        project.millis("next_at")
+    );
+    eventually("the next new year", || (project.count(&next) == 1).then_some(()));
     project.configure("");
     daemon.signal("HUP");
     daemon.await_line("schedules of the settings removed: tick, tock");
@@ -62,14 +71,14 @@ fn rows_by_sql_are_served_and_a_bad_one_stops_no_other() {
     let mut daemon = project.daemon();
     let insert = "INSERT INTO jobs__schedules (name, type, cron, zone) VALUES
         ('bad', 'echo', '61 * * * *', 'UTC'), ('lost', 'echo', '* * * * *', 'Atlantis'), ('good', 'echo', '* * * * * *', 'UTC')";
-    project.sql().execute(insert, []).unwrap();
+    project.execute(insert);
     daemon.await_line("schedule `bad` enqueues nothing: cron `61 * * * *`: `61` is not the minute");
     daemon.await_line("schedule `lost` enqueues nothing: zone: `Atlantis` is not a time zone");
     let completed = "SELECT count(*) FROM jobs WHERE status = 'completed'";
     eventually("the jobs of the good one", || (project.count(completed) > 1).then_some(()));
     assert_eq!(project.count("SELECT count(*) FROM jobs__schedules WHERE error IS NOT NULL"), 2);
     assert_eq!(daemon.log().matches("schedule `bad`").count(), 1);
-    project.sql().execute("UPDATE jobs__schedules SET cron = '0 0 1 1 *' WHERE name = 'bad'", []).unwrap();
+    project.execute("UPDATE jobs__schedules SET cron = '0 0 1 1 *' WHERE name = 'bad'");
     let corrected = "SELECT count(*) FROM jobs__schedules WHERE name = 'bad' AND error IS NULL AND next_at IS NOT NULL";
     eventually("the corrected one", || (project.count(corrected) == 1).then_some(()));
     daemon.stop();
@@ -82,8 +91,8 @@ fn slots_do_not_overlap_if_the_schedule_says_so() {
     );
     project.plugin("sleep", "sleep");
     let daemon = project.daemon();
-    let passed =
-        "SELECT coalesce(max(last_at), 0) - coalesce((SELECT min(scheduled_at) FROM jobs), 0) FROM jobs__schedules";
+    let (last, first) = (project.millis("max(last_at)"), project.millis("(SELECT min(scheduled_at) FROM jobs)"));
+    let passed = &format!("SELECT coalesce({last} - {first}, 0) FROM jobs__schedules");
     eventually("three slots", || {
         (project.count("SELECT count(*) FROM jobs") > 0 && project.count(passed) >= 3_000).then_some(())
     });
@@ -96,10 +105,67 @@ fn a_drain_runs_a_slot_that_was_missed() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     project.enqueue("echo", "1", &[]);
-    let insert =
-        "INSERT INTO jobs__schedules (name, type, cron, next_at) VALUES ('yearly', 'echo', '0 0 1 1 *', 1700000000000)";
-    project.sql().execute(insert, []).unwrap();
+    let missed = project.instant(1_700_000_000_000);
+    let insert = &format!(
+        "INSERT INTO jobs__schedules (name, type, cron, next_at) VALUES ('yearly', 'echo', '0 0 1 1 *', {missed})"
+    );
+    project.execute(insert);
     let output = project.jobq(&["run", "--drain"]);
     assert!(output.stderr.contains("drained; no job is left"), "{output:?}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed'"), 2);
+}
+
+#[test]
+fn a_daemon_leaves_the_schedules_of_others_alone() {
+    let yearly = |name: &str| format!("[schedules.{name}]\ntype = 'echo'\ncron = '0 0 1 1 *'\n");
+    let settings = yearly("active") + &yearly("paused");
+    let project = TestProject::new(&settings);
+    project.plugin("echo", "echo");
+    let count = |condition: &str| project.count(&format!("SELECT count(*) FROM {condition}"));
+    let await_count =
+        |condition: &str, expected| eventually(condition, || (count(condition) == expected).then_some(()));
+    let owner = project.daemon();
+    await_count("jobs__daemons WHERE schedules = 'active paused'", 1);
+    await_count("jobs__schedules WHERE next_at IS NOT NULL", 2);
+    assert_eq!(project.jobq(&["schedule", "pause", "paused"]).code, 0);
+    let paused = "jobs__schedules WHERE name = 'paused' AND paused_at IS NOT NULL";
+
+    project.configure(&yearly("other"));
+    let mut other = project.daemon();
+    other.await_line("schedules of the settings added: other");
+    assert!(!other.log().contains("removed"), "{}", other.log());
+    other.stop();
+    project.execute("DELETE FROM jobs__schedules WHERE name = 'active'");
+    project.configure(&settings);
+    owner.signal("HUP");
+    await_count("jobs__schedules WHERE name = 'active'", 1);
+    owner.stop();
+
+    project.configure("");
+    project.execute(&format!("UPDATE jobs__schedules SET next_at = {}", project.instant(1_700_000_000_000)));
+    let before = count("jobs__schedules");
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    assert_eq!((count("jobs__schedules"), count("jobs")), (before, 0), "a drain neither deletes nor serves them");
+    let _last = project.daemon();
+    await_count("jobs__schedules", 1);
+    assert_eq!(count(paused), 1);
+}
+
+#[test]
+fn a_missed_slot_survives_another_daemon_starting_first() {
+    let settings = "[schedules.yearly]\ntype = 'echo'\ncron = '0 0 1 1 *'\n";
+    let project = TestProject::new(settings);
+    project.plugin("echo", "echo");
+    let owner = project.daemon();
+    let computed = "SELECT count(*) FROM jobs__schedules WHERE next_at IS NOT NULL";
+    eventually("its next time", || (project.count(computed) == 1).then_some(()));
+    owner.stop();
+    let missed = project.instant(jiff::Timestamp::now().as_millisecond() - 3_600_000);
+    project.execute(&format!("UPDATE jobs__schedules SET next_at = {missed}"));
+    project.configure(&settings.replace("yearly", "other"));
+    let mut other = project.daemon();
+    other.await_line("schedules of the settings added: other");
+    project.configure(settings);
+    let _owner = project.daemon();
+    eventually("the missed job", || (project.count("SELECT count(*) FROM jobs") == 1).then_some(()));
 }

@@ -64,7 +64,7 @@ fn a_retry_skips_the_steps_that_are_done() {
     assert_eq!(effects(&project), ["a 1 0", "b 1 0", "c 2 0", "d 3 0"]);
     assert_eq!(job["steps"], json!([]), "they are deleted with the completion");
     assert_eq!(project.count("SELECT count(*) FROM jobs__steps"), 0);
-    assert_eq!(project.count("SELECT sum(has_steps) FROM jobs"), 0);
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE has_steps"), 0);
     daemon.stop();
 }
 
@@ -105,7 +105,7 @@ fn a_killed_daemon_leaves_an_interrupted_step_that_the_next_one_repeats() {
     assert_eq!(states(&project.show(&id)), [("a", "finished"), ("b", "running")]);
     daemon.kill();
     let edited = json!([begin("a"), begin("b"), finish("b", "2")]).to_string();
-    project.sql().execute("UPDATE jobs SET payload = ?1", [edited]).unwrap();
+    project.execute(&format!("UPDATE jobs SET payload = '{edited}'"));
     let next = project.daemon();
     let job = project.await_status(&id, "completed");
     assert_eq!(results(&job), ["1", "interrupted 1", "ok"]);
@@ -132,7 +132,7 @@ fn steps_that_a_new_version_no_longer_has_are_logged() {
     let daemon = project.daemon();
     let id = project.enqueue("steps", &json!([run("a"), run("b"), fail(1)]).to_string(), &["--max-attempts", "1"]);
     project.await_status(&id, "dead");
-    project.sql().execute("UPDATE jobs SET payload = ?1", [json!([run("b")]).to_string()]).unwrap();
+    project.execute(&format!("UPDATE jobs SET payload = '{}'", json!([run("b")])));
     assert_eq!(project.jobq(&["retry", &id]).code, 0);
     project.await_status(&id, "completed");
     let logs = project.jobq(&["logs", &id]).stdout;

@@ -68,9 +68,10 @@ fn a_version_that_crashes_on_every_job_is_replaced_by_the_one_before() {
         assert!(text.contains("in a row ended badly, the first trapped: ") && text.contains("no address"), "{text}");
         assert!(text.contains("inner_step"), "it names the function: {text}");
     }
-    let crashed = "SELECT id FROM jobs JOIN jobs__attempts USING (seq) WHERE outcome = 'trapped' LIMIT 1";
-    let crashed: String = project.sql().query_row(crashed, [], |row| row.get(0)).unwrap();
-    let job = project.show(&crashed);
+    let listed = project.jobq(&["list", "-o", "ndjson"]).stdout;
+    let mut jobs =
+        listed.lines().map(|line| project.show(serde_json::from_str::<Value>(line).unwrap()["id"].as_str().unwrap()));
+    let job = jobs.find(|job| job["attempts_log"][0]["outcome"] != "completed").unwrap();
     assert_eq!(
         (job["attempts_log"][0]["outcome"].as_str(), &job["attempts_log"][1]["digest"]),
         (Some("trapped"), &good)
@@ -213,4 +214,32 @@ fn a_pinned_type_is_served_by_no_other_version() {
     let daemon = project.daemon();
     assert_eq!(project.result("v"), "version one", "from its copy");
     daemon.stop();
+}
+
+#[test]
+fn bad_payloads_take_no_version_out_of_service() {
+    let project = TestProject::new("[defaults]\nmax_attempts = 2\nbackoff = { base = '0s', max = '0s' }\n");
+    project.plugin("v", "steps");
+    let mut daemon = project.daemon();
+    let poison = r#"{"type": "v", "payload": [{"op": "trap", "attempt": 1}, {"op": "trap", "attempt": 2}]}"#;
+    for deployments in 1..=3 {
+        assert_eq!(project.jobq(&["enqueue", "v", "[]", "--wait=5m"]).code, 0);
+        let digest = project.await_plugin("v", "serving")["digest"].clone();
+        assert_eq!(
+            project.jobq_with_input(&["enqueue", "--bulk", "-"], format!("{poison}\n").repeat(3).as_bytes()).code,
+            0
+        );
+        eventually("the bad jobs to die and the newest version to serve", || {
+            let is_over = project.count("SELECT count(*) FROM jobs WHERE status = 'dead' AND attempts = 2")
+                == 3 * deployments
+                && project.count("SELECT count(*) FROM jobs__versions WHERE state = 'quarantined'") == 0;
+            (is_over && project.await_plugin("v", "serving")["digest"] == digest).then_some(())
+        });
+        let mut wasm = fs::read(project.path("plugins/v.wasm")).unwrap();
+        // A custom section named `x`.
+        wasm.extend([0, 2, 1, b'x']);
+        project.plugin_bytes("v", &wasm);
+        eventually("the new version", || (project.await_plugin("v", "serving")["digest"] != digest).then_some(()));
+    }
+    daemon.await_line("the quarantine is lifted");
 }

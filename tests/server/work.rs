@@ -206,9 +206,10 @@ fn a_killed_daemon_takes_no_lease_with_it() {
     let Served { project, daemon, .. } = served;
     daemon.kill();
     // As if nobody had answered renewals for longer than the lease.
-    project.sql().execute("UPDATE jobs SET lease_until = 1", []).unwrap();
+    project.execute(&format!("UPDATE jobs SET lease_until = {}", project.instant(1)));
     let served = Served::start(project);
-    eventually("the lease to be renewed", || (served.project.count("SELECT lease_until FROM jobs") > 1).then_some(()));
+    let renewed = format!("SELECT count(*) FROM jobs WHERE lease_until > {}", served.project.instant(1));
+    eventually("the lease to be renewed", || (served.project.count(&renewed) == 1).then_some(()));
     assert_eq!(served.renew(&[&lease])["held"], json!([lease]));
     served.done("complete", &lease, &json!({ "result": 1 }));
     assert_eq!(served.outcomes(&id), ["completed"]);
@@ -394,7 +395,8 @@ fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
     assert!(check.stdout.contains("types that can be served: echo; by external workers: invoice"), "{check:?}");
 
     // An hour without any worker.
-    served.project.sql().execute("UPDATE jobs__plugins SET since = since - 3600000", []).unwrap();
+    let hour = if served.project.server.is_some() { "interval '1 hour'" } else { "3600000" };
+    served.project.execute(&format!("UPDATE jobs__plugins SET since = since - {hour}"));
     let types = served.get("/v1/types")["types"].clone();
     let invoice = types.as_array().unwrap().iter().find(|found| found["type"] == "invoice").unwrap().clone();
     let expected = "`invoice` is served by external workers, and none has asked for jobs for 1h";
@@ -443,6 +445,7 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)), "the answer may have been lost");
     served.done("step/finish", &first, &json!({ "name": "charge", "value": { "paid": 1.0 } }));
     served.done("step/finish", &first, &json!({ "name": "charge", "value": "the first one stays" }));
+    served.report("step/begin", &first, &json!({ "name": "charge" })).problem(400, "duplicate_step");
     begin(&first, "mail");
     served.report("step/finish", &first, &json!({ "name": "never" })).problem(400, "bad_request");
     served.report("step/begin", &first, &json!({ "name": "" })).problem(400, "bad_request");
@@ -455,4 +458,40 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     assert_eq!(served.job(&id)["steps"][0]["name"], "charge");
     served.done("complete", &second, &json!({}));
     assert_eq!(served.job(&id)["steps"], json!([]), "a completed job needs none");
+}
+
+#[test]
+fn the_jobs_of_a_step_are_added_with_it_once() {
+    let served = Served::external("");
+    let cancelled = served.add(&json!({ "in": "1h" }));
+    served.post(&format!("/v1/jobs/{cancelled}/cancel"), "{}");
+    served.add(&json!({}));
+    let lease = served.lease();
+    let step = |job: Value| json!({ "name": "mail", "enqueue": [job] });
+    served.report("step/begin", &lease, &json!({ "name": "mail" }));
+    served
+        .report("step/finish", &lease, &step(json!({ "type": "invoice", "after": [cancelled] })))
+        .problem(409, "wrong_state");
+    for _ in 0..2 {
+        served.done("step/finish", &lease, &step(json!({ "type": "invoice", "payload": 7 })));
+    }
+    served.done("fail", &lease, &json!({ "error": "crashed", "retry": false }));
+    let payloads: Vec<Value> = served.claim("0s", 9).into_iter().map(|job| job["payload"].clone()).collect();
+    assert_eq!(payloads, ["7"]);
+}
+
+#[test]
+fn a_report_can_be_repeated_after_a_parent_of_its_jobs_was_cancelled() {
+    let served = Served::external("");
+    served.add(&json!({}));
+    let lease = served.lease();
+    assert_eq!(served.post("/v1/work/step/begin", &json!({ "lease": lease, "name": "a" }).to_string()).status, 200);
+    for (request, mut body) in [("step/finish", json!({ "name": "a" })), ("complete", json!({}))] {
+        let parent = served.add(&json!({}));
+        body["enqueue"] = json!([{ "type": "invoice", "after": [parent] }]);
+        served.done(request, &lease, &body);
+        assert_eq!(served.project.jobq(&["cancel", &parent]).code, 0);
+        served.done(request, &lease, &body);
+    }
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 5);
 }

@@ -37,7 +37,7 @@ fn state_machines_read_no_clock_and_do_not_wait() {
     let model = sources("tests/memory-store/src").into_iter().filter(|(path, _)| path != "store.rs");
     for (path, code) in ["host/worker/src/machine", "host/queue/src/policy"].into_iter().flat_map(sources).chain(model)
     {
-        let code = code.split("#[cfg(test)]").next().unwrap_or_default();
+        let code = code.split("#[cfg(test)]").next().filter(|_| !path.ends_with("/tests.rs")).unwrap_or_default();
         broken.extend(IMPURE.iter().filter(|word| code.contains(**word)).map(|word| format!("{path}: {word}")));
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
