@@ -16,7 +16,7 @@ INSERT INTO jobs (id, type, status, attempts, scheduled_at, completed_at, result
   ('later', 'echo', 'pending', 0, '2999-01-01T02:00:00.250+02:00', NULL, NULL),
   ('running', 'echo', 'running', 0, '2026-01-01T00:00:00Z', NULL, NULL),
   ('failed', 'echo', 'failed', 1, '2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z', NULL),
-  ('dead', 'echo', 'dead', 3, '2026-01-01T00:00:00Z', NULL, NULL),
+  ('dead', 'echo', 'failed', 3, '2026-01-01T00:00:00Z', NULL, NULL),
   ('done', 'echo', 'completed', 1, '2026-01-01T00:00:00Z', strftime('%Y-%m-%dT%H:%M:%SZ', 'now'), '[1]');
 INSERT INTO orders VALUES ('done');";
 

@@ -165,6 +165,7 @@ fn a_missed_slot_survives_another_daemon_starting_first() {
     project.configure(&settings.replace("yearly", "other"));
     let mut other = project.daemon();
     other.await_line("schedules of the settings added: other");
+    assert!(other.log().contains("schedule `yearly` enqueues nothing"), "{}", other.log());
     project.configure(settings);
     let _owner = project.daemon();
     eventually("the missed job", || (project.count("SELECT count(*) FROM jobs") == 1).then_some(()));

@@ -67,7 +67,17 @@ async fn synchronise(
     let keep = if are_new && !options.keeps_schedules {
         let mut others = pool.store.daemons().await?;
         others.retain(|daemon| daemon.worker != pool.worker.as_str());
-        to_keep(&schedules.all, taken.as_deref().unwrap_or_default(), &others, schedules.now)
+        let keep = to_keep(&schedules.all, taken.as_deref().unwrap_or_default(), &others, schedules.now);
+        for schedule in schedules.all.iter().filter(|schedule| !is_served(schedule, Some(specs))) {
+            let name = &schedule.spec.name;
+            if keep.contains(name) && !others.iter().any(|daemon| daemon.schedules.contains(name)) {
+                tracing::warn!(
+                    "schedule `{name}` enqueues nothing, because no running daemon defines it; it is kept in case its daemon \
+                     returns. To remove it, delete its row from the table of schedules"
+                );
+            }
+        }
+        keep
     } else {
         schedules.all.into_iter().map(|schedule| schedule.spec.name).collect()
     };

@@ -21,14 +21,16 @@ SELECT rowid, CAST(id AS TEXT), (
     WHERE time <> '' AND (time NOT LIKE '____-__-__%' OR unixepoch(time) IS NULL)) AS invalid_time
 FROM "jobs_before_import" AS old ORDER BY rowid"#;
 
-/// A job that was running is pending again. A due time before 2001, such as Go's zero time, means "at once".
+/// A job that was running is pending again, and one that failed its last attempt is dead. A due time before 2001, such as Go's zero time, means "at once".
 const COPY: &str = r#"
 INSERT INTO "jobs" (id, type, payload, status, priority, attempts, max_attempts, scheduled_at, started_at, completed_at,
     result, error, created_at, cancelled_by)
-SELECT id, type, CAST(payload AS TEXT), iif(status = 'running', 'pending', status), priority, attempts, max_attempts,
-    max(due, 1000000000000), started, iif(status IN ('completed', 'dead', 'cancelled'), coalesce(ended, started, created), NULL),
+SELECT id, type, CAST(payload AS TEXT), new_status, priority, attempts, max_attempts,
+    max(due, 1000000000000), started, iif(new_status IN ('completed', 'dead', 'cancelled'), coalesce(ended, started, created), NULL),
     CAST(result AS TEXT), nullif(error, ''), created, iif(status = 'cancelled', 'operator', NULL)
-FROM (SELECT *, CAST(round(unixepoch(scheduled_at, 'subsec') * 1000) AS INTEGER) AS due,
+FROM (SELECT *, CASE WHEN status = 'running' THEN 'pending' WHEN status = 'failed' AND attempts >= max_attempts THEN 'dead'
+                     ELSE status END AS new_status,
+             CAST(round(unixepoch(scheduled_at, 'subsec') * 1000) AS INTEGER) AS due,
              CAST(round(unixepoch(started_at, 'subsec') * 1000) AS INTEGER) AS started,
              CAST(round(unixepoch(completed_at, 'subsec') * 1000) AS INTEGER) AS ended,
              CAST(round(unixepoch(created_at, 'subsec') * 1000) AS INTEGER) AS created
@@ -42,9 +44,7 @@ pub enum ImportError {
     #[error("`{0}` is already a queue")]
     Queue(TableName),
     /// One of the table's rows can't be a job.
-    #[error(
-        "cannot import job `{id}`: {reason}\nhint: correct or delete the row, and try again; times must be RFC 3339 text"
-    )]
+    #[error("cannot import job `{id}`: {reason}\nhint: correct or delete the row, and try again")]
     Row {
         /// The row's id.
         id: String,
@@ -97,7 +97,10 @@ fn copy(connection: &Connection, table: &TableName) -> Result<usize, ImportError
         let (rowid, id, invalid_time) = row?;
         let id = id.unwrap_or_default();
         if let Some(column) = invalid_time {
-            return Err(ImportError::Row { id, reason: format!("its `{column}` isn't a valid time") });
+            return Err(ImportError::Row {
+                id,
+                reason: format!("its `{column}` isn't a valid time, such as 2026-01-31T12:00:00Z"),
+            });
         }
         jobs += copy.execute([rowid]).map_err(|error| match crate::StoreError::from(error) {
             crate::StoreError::Refused(reason) => ImportError::Row { id, reason },
