@@ -16,7 +16,7 @@ const settings = (port: number) => `
 listen = "127.0.0.1:${port}"
 
 [worker]
-concurrency = 4
+concurrency = 5
 
 [plugins]
 cache_dir = ${JSON.stringify(CACHE)}

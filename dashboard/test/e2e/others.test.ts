@@ -32,7 +32,7 @@ test('a schedule is run now, paused and resumed', async ({ page, daemon }) => {
 test('daemons show their slots', async ({ page }) => {
   await page.goto('/daemons');
   await expect(page.getByRole('meter')).toBeVisible();
-  await expect(page.getByRole('cell', { name: /\/ 4$/ })).toBeVisible();
+  await expect(page.getByRole('cell', { name: /\/ 5$/ })).toBeVisible();
 });
 
 test('a daemon is quieted and resumed', async ({ page, daemon }) => {
