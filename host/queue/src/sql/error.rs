@@ -14,3 +14,10 @@ pub(crate) enum Error {
     #[error(transparent)]
     Database(Box<dyn std::error::Error + Send + Sync>),
 }
+
+impl Error {
+    /// An application's trigger has left out a row without raising an error, by `RAISE(IGNORE)` or `RETURN NULL`.
+    pub(crate) fn skipped_by_trigger() -> Self {
+        Self::Refused("a trigger on the table skipped the row".to_owned())
+    }
+}

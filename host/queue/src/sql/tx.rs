@@ -4,7 +4,7 @@ use std::cell::RefMut;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use super::error::Result;
+use super::error::{Error, Result};
 use super::row::Row;
 use super::statement::Sql;
 use super::value::Params;
@@ -56,6 +56,11 @@ impl dyn Tx + '_ {
     /// Returns how many rows the statement changed.
     pub(crate) async fn execute(&self, sql: Sql, params: Params<'_>) -> Result<usize> {
         self.run(sql, params, None).await
+    }
+
+    /// Runs a statement that matches `rows` rows, which are new or locked. Fails if a trigger skips any of them.
+    pub(crate) async fn execute_on(&self, rows: usize, sql: Sql, params: Params<'_>) -> Result<()> {
+        if self.run(sql, params, None).await? < rows { Err(Error::skipped_by_trigger()) } else { Ok(()) }
     }
 
     /// Returns whether the query has any rows.

@@ -1,16 +1,16 @@
 //! A row that an application's trigger refuses to change stops no other job, and recovers when the trigger is gone (I22).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_queue::{
-    AttemptWrite, Claimed, Dependency, Due, Group, Id, ManualClock, NewJob, Obstacle, Progress, Status, StoreError,
-    Timestamp,
+    AttemptFailure, AttemptWrite, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob,
+    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Status, StoreError, Timestamp, TrialAttempt, TrialRules,
 };
 
 use crate::model::backend::{self, Application};
-use crate::store::{DAY, HOUR, Queue, claim, job, policies, receipt};
+use crate::store::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// What a trigger does, on SQLite and on PostgreSQL.
 type Fault = (&'static str, &'static str);
@@ -26,6 +26,11 @@ const ROLLBACK: Fault = ("SELECT RAISE(ROLLBACK, 'not this one')", RAISE.1);
 /// Skips the row without an error.
 const IGNORE: Fault = ("SELECT RAISE(IGNORE)", "RETURN NULL");
 
+const FAULTS: [Fault; 4] = [RAISE, BUG, ROLLBACK, IGNORE];
+
+/// The faults that repeating a write can't fix.
+const REFUSALS: [Fault; 3] = [RAISE, ROLLBACK, IGNORE];
+
 struct Poisoned {
     queue: Queue,
     clock: ManualClock,
@@ -36,6 +41,17 @@ fn bad() -> NewJob {
     NewJob { id: Id::stored("bad"), ..job("work") }
 }
 
+/// Returns the SQL for both databases that creates a trigger for the job `bad`. `row` is `old` or `new`.
+fn trigger(event: &str, row: &str, (sqlite, postgres): Fault) -> (String, String) {
+    let sqlite =
+        format!(r#"CREATE TRIGGER poison BEFORE {event} ON "Order" WHEN {row}.id = 'bad' BEGIN {sqlite}; END"#);
+    let postgres = format!(
+        r#"CREATE FUNCTION poison() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {postgres}; RETURN new; END $$;
+           CREATE TRIGGER poison BEFORE {event} ON "Order" FOR EACH ROW WHEN ({row}.id = 'bad') EXECUTE FUNCTION poison()"#
+    );
+    (sqlite, postgres)
+}
+
 impl Poisoned {
     async fn new() -> Self {
         let clock = ManualClock::new(Timestamp::now());
@@ -44,13 +60,8 @@ impl Poisoned {
     }
 
     /// Makes every update of the job `bad` fail.
-    async fn poison(&self, (sqlite, postgres): Fault) {
-        let sqlite =
-            format!(r#"CREATE TRIGGER poison BEFORE UPDATE ON "Order" WHEN old.id = 'bad' BEGIN {sqlite}; END"#);
-        let postgres = format!(
-            r#"CREATE FUNCTION poison() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {postgres}; RETURN new; END $$;
-               CREATE TRIGGER poison BEFORE UPDATE ON "Order" FOR EACH ROW WHEN (old.id = 'bad') EXECUTE FUNCTION poison()"#
-        );
+    async fn poison(&self, fault: Fault) {
+        let (sqlite, postgres) = trigger("UPDATE", "old", fault);
         self.application.execute(&sqlite, &postgres).await;
     }
 
@@ -85,9 +96,7 @@ impl Poisoned {
 async fn claims_skip_it_and_say_so_once() {
     let variants: [fn(NewJob) -> NewJob; 3] =
         [|job| job, |job| NewJob { group: Group::parse("g").ok(), ..job }, |job| NewJob { due: Due::In(HOUR), ..job }];
-    for (variant, fault) in
-        variants.into_iter().flat_map(|variant| [RAISE, BUG, ROLLBACK].map(|fault| (variant, fault)))
-    {
+    for (variant, fault) in variants.into_iter().flat_map(|variant| FAULTS.map(|fault| (variant, fault))) {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
         store.enqueue([bad(), job("work"), job("work"), job("work")].map(variant).into()).await.unwrap();
@@ -107,18 +116,6 @@ async fn claims_skip_it_and_say_so_once() {
 }
 
 #[test]
-async fn a_row_that_is_silently_skipped_does_not_hide_the_next() {
-    let it = Poisoned::new().await;
-    it.queue.store.enqueue(vec![bad(), job("work")]).await.unwrap();
-    it.poison(IGNORE).await;
-    let mut claimed = 0;
-    for _ in 0..2 {
-        claimed += it.queue.store.claim(claim("work", 1)).await.unwrap().jobs.len();
-    }
-    assert_eq!(claimed, 1);
-}
-
-#[test]
 async fn a_write_that_rolls_its_transaction_back_fails_alone() {
     let it = Poisoned::new().await;
     let store = &it.queue.store;
@@ -134,23 +131,27 @@ async fn a_write_that_rolls_its_transaction_back_fails_alone() {
 
 #[test]
 async fn other_leases_are_renewed_and_rescued() {
-    let it = Poisoned::new().await;
-    let store = &it.queue.store;
-    store.enqueue(vec![bad(), job("work")]).await.unwrap();
-    let running = it.claim_all().await;
-    it.poison(RAISE).await;
-    let leases = running.iter().map(|job| job.lease.clone());
-    let progress = leases.clone().map(|lease| Progress { lease, lines: Vec::new(), progress: Some((5, "on".into())) });
-    store.save_progress(progress.collect()).await.unwrap();
-    assert!(store.renew(leases.collect(), DAY).await.unwrap().is_empty());
-    assert_eq!(it.queue.job(&running[1].id).await.lease_until, Some(it.clock.now().after(DAY)));
-    it.wait(2 * DAY).await;
-    let rescue = async || {
-        store.rescue(policies(), Some(9 * DAY), 9).await.unwrap().into_iter().map(|job| job.id).collect::<Vec<_>>()
-    };
-    assert_eq!(rescue().await, [running[1].id.clone()]);
-    it.cure().await;
-    assert_eq!(rescue().await, [bad().id]);
+    for fault in FAULTS {
+        let it = Poisoned::new().await;
+        let store = &it.queue.store;
+        store.enqueue(vec![bad(), job("work")]).await.unwrap();
+        let running = it.claim_all().await;
+        it.poison(fault).await;
+        let leases = running.iter().map(|job| job.lease.clone());
+        let progress =
+            leases.clone().map(|lease| Progress { lease, lines: Vec::new(), progress: Some((5, "on".into())) });
+        store.save_progress(progress.collect()).await.unwrap();
+        assert!(store.renew(leases.collect(), DAY).await.unwrap().is_empty());
+        assert_eq!(it.set_aside().await, 1, "{fault:?}");
+        assert_eq!(it.queue.job(&running[1].id).await.lease_until, Some(it.clock.now().after(DAY)));
+        it.wait(2 * DAY).await;
+        let rescue = async || {
+            store.rescue(policies(), Some(9 * DAY), 9).await.unwrap().into_iter().map(|job| job.id).collect::<Vec<_>>()
+        };
+        assert_eq!((rescue().await, it.set_aside().await), (vec![running[1].id.clone()], 1), "{fault:?}");
+        it.cure().await;
+        assert_eq!(rescue().await, [bad().id]);
+    }
 }
 
 #[test]
@@ -168,27 +169,113 @@ async fn other_results_of_the_same_transaction_are_stored() {
 
 #[test]
 async fn other_jobs_expire() {
-    let it = Poisoned::new().await;
-    it.queue
-        .store
-        .enqueue([bad(), job("work")].map(|job| NewJob { start_within: Some(HOUR), ..job }).into())
-        .await
-        .unwrap();
-    it.poison(RAISE).await;
-    assert_eq!(it.wait(DAY).await, 1);
-    it.cure().await;
-    assert_eq!(it.queue.job(&bad().id).await.status, Status::Cancelled);
+    for fault in FAULTS {
+        let it = Poisoned::new().await;
+        it.queue
+            .store
+            .enqueue([bad(), job("work")].map(|job| NewJob { start_within: Some(HOUR), ..job }).into())
+            .await
+            .unwrap();
+        it.poison(fault).await;
+        assert_eq!((it.wait(DAY).await, it.set_aside().await), (1, 1), "{fault:?}");
+        it.cure().await;
+        assert_eq!(it.queue.job(&bad().id).await.status, Status::Cancelled);
+    }
 }
 
 #[test]
 async fn its_siblings_are_released() {
+    for fault in FAULTS {
+        let it = Poisoned::new().await;
+        let parent = it.queue.running().await;
+        let child = |job| NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job };
+        it.queue.store.enqueue([bad(), job("work")].map(child).into()).await.unwrap();
+        it.poison(fault).await;
+        it.queue.store.complete(receipt(&parent), String::new(), Vec::new()).await.unwrap();
+        assert_eq!((it.claim_all().await.len(), it.set_aside().await), (1, 1), "{fault:?}");
+        it.cure().await;
+        assert_eq!(it.claim_all().await[0].id, bad().id);
+    }
+}
+
+#[test]
+async fn the_end_of_its_attempt_is_refused_rather_than_taken_for_a_lost_lease() {
+    for fault in REFUSALS {
+        let it = Poisoned::new().await;
+        let store = &it.queue.store;
+        store.enqueue(vec![bad()]).await.unwrap();
+        let running = it.claim_all().await.remove(0);
+        it.poison(fault).await;
+        for written in [
+            store.complete(receipt(&running), String::new(), Vec::new()).await,
+            store.complete(receipt(&running), String::new(), vec![job("work")]).await,
+            store.fail(receipt(&running), failure(Next::Dead)).await,
+            store.snooze(receipt(&running), HOUR).await,
+            store.requeue(receipt(&running)).await,
+            store.expire_claimed(running.lease.clone()).await,
+        ] {
+            assert!(matches!(written, Err(StoreError::Refused(_))), "{fault:?}: {written:?}");
+        }
+        store.unclaim(vec![running.lease]).await.unwrap();
+        assert_eq!(it.set_aside().await, 1, "{fault:?}");
+    }
+}
+
+#[test]
+async fn a_change_that_was_not_made_is_not_reported_as_made() {
+    for fault in REFUSALS {
+        let it = Poisoned::new().await;
+        let (store, id) = (&it.queue.store, bad().id);
+        store.enqueue(vec![NewJob { id: id.clone(), ..keyed("key") }]).await.unwrap();
+        it.poison(fault).await;
+        let replace =
+            || vec![NewJob { priority: 2, on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("key") }];
+        let mut results = vec![
+            store.cancel(&id).await.map(drop),
+            store.edit(&id, Edit { priority: Some(1), ..Edit::default() }).await.map(drop),
+            store.enqueue(replace()).await.map(drop),
+        ];
+        it.cure().await;
+        store.fail(receipt(&it.claim_all().await[0]), failure(Next::Retry(HOUR))).await.unwrap();
+        it.poison(fault).await;
+        results.push(store.retry(&id, policies(), DropSteps::default()).await.map(drop));
+        results.push(store.enqueue(replace()).await.map(drop));
+        assert!(results.iter().all(|result| matches!(result, Err(StoreError::Refused(_)))), "{fault:?}: {results:?}");
+    }
+}
+
+#[test]
+async fn a_job_that_a_trigger_drops_is_not_reported_as_enqueued() {
     let it = Poisoned::new().await;
-    let parent = it.queue.running().await;
-    let child = |job| NewJob { after: vec![Dependency { parent: parent.id.clone(), any_end: false }], ..job };
-    it.queue.store.enqueue([bad(), job("work")].map(child).into()).await.unwrap();
-    it.poison(RAISE).await;
-    it.queue.store.complete(receipt(&parent), String::new(), Vec::new()).await.unwrap();
-    assert_eq!((it.claim_all().await.len(), it.set_aside().await), (1, 1));
-    it.cure().await;
-    assert_eq!(it.claim_all().await[0].id, bad().id);
+    let (sqlite, postgres) = trigger("INSERT", "new", IGNORE);
+    it.application.execute(&sqlite, &postgres).await;
+    let store = &it.queue.store;
+    let (dropped, other) = tokio::join!(store.enqueue(vec![job("work"), bad()]), store.enqueue(vec![job("work")]));
+    let keyed = store.enqueue(vec![NewJob { id: bad().id, ..keyed("key") }]).await;
+    for refused in [dropped, keyed] {
+        assert!(refused.as_ref().is_err_and(|error| error.to_string().contains("a trigger")), "{refused:?}");
+    }
+    assert_eq!((other.unwrap().len(), it.queue.all().await.len()), (1, 1));
+}
+
+#[test]
+async fn other_jobs_get_their_attempts_refunded() {
+    for fault in FAULTS {
+        let it = Poisoned::new().await;
+        let (store, digest) = (&it.queue.store, Digest([7; 32]));
+        store.activate_version(job_type("work"), digest).await.unwrap();
+        store.enqueue(vec![bad(), job("work")]).await.unwrap();
+        for job in it.claim_all().await {
+            let rules = TrialRules { trip: 2, ..TrialRules::default() };
+            let (job_type, scheduled_at) = (job.job_type.clone(), job.scheduled_at);
+            let trial = TrialAttempt { job_type, digest, scheduled_at, rules, dead_on: BTreeSet::new() };
+            let crash = AttemptFailure { outcome: Outcome::Trapped, ..failure(Next::Dead) };
+            store.fail(Receipt { trial: Some(Box::new(trial)), ..receipt(&job) }, crash).await.unwrap();
+        }
+        it.poison(fault).await;
+        let revived = async || store.refund_attempts(job_type("work"), digest).await.unwrap().revived;
+        assert_eq!((revived().await, it.set_aside().await), (1, 1), "{fault:?}");
+        it.cure().await;
+        assert_eq!(revived().await, 1);
+    }
 }

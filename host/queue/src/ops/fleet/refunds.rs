@@ -1,6 +1,7 @@
 //! The attempts that jobs have spent on a version on trial. They are refunded if the version is quarantined.
 
 use crate::ops::lifecycle::{dependencies, holders};
+use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Digest, JobType, Lease, Refund, Status, TrialAttempt};
@@ -15,8 +16,10 @@ const FORGET: Sql = sql!(r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest
 
 const IS_DUE: Sql = sql!(
     r#"
-    SELECT 1 FROM "jobs__spent" AS spent
-    WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = spent.seq AND status = 'running') LIMIT 1"#
+    SELECT 1 FROM "jobs__spent" AS job
+    WHERE type = $1 AND digest = $2 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = job.seq AND status = 'running')"#,
+    not_set_aside!(),
+    "LIMIT 1"
 );
 
 /// Rows that another transaction has locked are left for a later call.
@@ -63,31 +66,37 @@ pub(crate) async fn is_due(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
 pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<Refund> {
     let (mut refund, mut refunded) = (Refund::default(), Vec::new());
     for (spent, status, token) in tx.all(SPENT, &[job_type, &digest], read).await? {
-        let SpentAttempts { job, attempts, scheduled_at, .. } = spent;
-        match spent.restore(status, token) {
-            Restore::Later => continue,
-            Restore::Position if status == Status::Dead && holders::rival(tx, job).await?.is_some() => {
-                refund.key_taken += 1
-            }
-            Restore::Position => {
-                tx.execute(RESTORE, &[&job, &attempts, &scheduled_at]).await?;
-                if status == Status::Dead {
-                    dependencies::rejoin(tx, job).await?;
-                }
-                refund.attempts += u64::from(attempts);
-                refund.revived += u64::from(status == Status::Dead);
-            }
-            Restore::Count => {
-                tx.execute(LOWER_COUNT, &[&job, &attempts]).await?;
-                refund.attempts += u64::from(attempts);
-            }
-            Restore::Nothing => {}
-        }
-        refunded.push(job);
+        let restore = restore(tx, &spent, status, token);
+        let Some(Some(one)) = set_aside::one(tx, "refund its attempts", spent.job, restore).await? else { continue };
+        refund.attempts += one.attempts;
+        refund.revived += one.revived;
+        refund.key_taken += one.key_taken;
+        refunded.push(spent.job);
     }
     tx.execute(REFUNDED, &[job_type, &digest, &refunded]).await?;
     tx.execute(FORGET_DELETED, &[job_type, &digest]).await?;
     Ok(refund)
+}
+
+/// Refunds the attempts of one job. Returns `None` if that has to wait.
+async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64) -> Result<Option<Refund>> {
+    let (SpentAttempts { job, attempts, scheduled_at, .. }, is_dead) = (spent, status == Status::Dead);
+    let refund = Refund { attempts: u64::from(*attempts), ..Refund::default() };
+    Ok(Some(match spent.restore(status, token) {
+        Restore::Later => return Ok(None),
+        Restore::Position if is_dead && holders::rival(tx, *job).await?.is_some() => {
+            Refund { key_taken: 1, ..Refund::default() }
+        }
+        Restore::Position => {
+            tx.execute_on(1, RESTORE, &[job, attempts, scheduled_at]).await?;
+            if is_dead {
+                dependencies::rejoin(tx, *job).await?;
+            }
+            Refund { revived: u64::from(is_dead), ..refund }
+        }
+        Restore::Count => tx.execute(LOWER_COUNT, &[job, attempts]).await.map(|_| refund)?,
+        Restore::Nothing => Refund::default(),
+    }))
 }
 
 /// Returns what a job has spent, and its current status and token.

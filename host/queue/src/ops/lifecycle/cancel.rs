@@ -36,7 +36,7 @@ async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
         return Ok(Cancelled::Forbidden(status));
     }
-    tx.execute(CANCEL, &[&job]).await?;
+    tx.execute_on(1, CANCEL, &[&job]).await?;
     dependencies::parents_changed(tx, &[job]).await?;
     if status == Status::Running {
         Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Cancelled, None).await?;

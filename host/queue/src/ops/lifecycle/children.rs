@@ -168,20 +168,22 @@ struct Child {
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
-    let (mut cancelled, mut revived, mut changed) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut cancelled, mut revived, mut to_revive, mut changed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for child in children {
         let Child { job, consequence, was_blocked, is_blocked, timing, .. } = child;
         let is_revived = consequence == Consequence::Revive && (!child.is_exclusive || take_key(tx, job).await?);
         match consequence {
             Consequence::Cancel => cancelled.push(job),
             Consequence::Waive => _ = tx.execute(WAIVE, &[&job]).await?,
-            Consequence::Revive | Consequence::Nothing => revived.extend(is_revived.then_some(job)),
+            Consequence::Revive if child.is_exclusive => revived.extend(is_revived.then_some(job)),
+            Consequence::Revive => to_revive.push(job),
+            Consequence::Nothing => {}
         }
         let waits = consequence == Consequence::Nothing && matches!(child.status, Status::Pending | Status::Failed);
-        if !is_blocked && (is_revived || waits && was_blocked) {
-            changed.push((job, false, timing.released(tx.now())));
-        } else if is_blocked != was_blocked {
-            changed.push((job, is_blocked, timing));
+        let is_released = !is_blocked && (is_revived || waits && was_blocked);
+        let new_timing = if is_released { timing.released(tx.now()) } else { timing };
+        if (is_blocked, new_timing) != (was_blocked, timing) {
+            changed.push((job, is_blocked, new_timing));
         }
     }
     let rows: Params<'_> = &[
@@ -190,9 +192,10 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
         &column(&changed, |(.., timing)| timing.scheduled_at),
         &column(&changed, |(.., timing)| timing.start_by),
     ];
-    tx.execute(SET_BLOCKED, rows).await?;
+    tx.execute_on(changed.len(), SET_BLOCKED, rows).await?;
     cancel(tx, &cancelled, CancelledBy::Parent, error).await?;
-    tx.execute(REVIVE, &[&revived]).await?;
+    tx.execute_on(to_revive.len(), REVIVE, &[&to_revive]).await?;
+    revived.append(&mut to_revive);
     dependencies::parents_reopened(tx, &revived).await
 }
 
@@ -201,12 +204,13 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
 async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     match holders::rival(tx, job).await? {
         Some(holder) => cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await.map(|()| false),
-        None => tx.execute(REVIVE, &[&vec![job]]).await.map(|_| true),
+        None => tx.execute_on(1, REVIVE, &[&vec![job]]).await.map(|()| true),
     }
 }
 
+/// Cancels waiting jobs, which the caller has locked.
 pub(super) async fn cancel(tx: &dyn Tx, jobs: &[JobRef], by: CancelledBy, error: &str) -> Result<()> {
-    tx.execute(CANCEL, &[&jobs, &by, &error]).await?;
+    tx.execute_on(jobs.len(), CANCEL, &[&jobs, &by, &error]).await?;
     dependencies::parents_changed(tx, jobs).await
 }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{attempts, dependencies, enqueue, steps};
+use super::{attempts, dependencies, enqueue, fence, steps};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::{incidents, versions};
 use crate::policy::crash::Verdict;
@@ -58,8 +58,9 @@ pub(crate) async fn complete(
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite> {
     let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
-    let changed = tx.execute(COMPLETE, &[job, token, worker, &started_at, &receipt.attempt, &AnyText(result)]).await?;
-    let written = record(tx, changed > 0, receipt, Outcome::Completed, None).await?;
+    let is_held =
+        fence::update(tx, COMPLETE, &[job, token, worker, &started_at, &receipt.attempt, &AnyText(result)]).await?;
+    let written = record(tx, is_held, receipt, Outcome::Completed, None).await?;
     if written == AttemptWrite::Done {
         completed(tx, &[receipt]).await?;
         enqueue::enqueue(tx, follow_ups).await?;
@@ -96,15 +97,16 @@ pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailur
 /// running → pending, due after `delay`. The attempt doesn't count.
 pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> Result<AttemptWrite> {
     let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
-    let changed = tx.execute(SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
-    record(tx, changed > 0, receipt, Outcome::Snoozed, None).await
+    let is_held =
+        fence::update(tx, SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
+    record(tx, is_held, receipt, Outcome::Snoozed, None).await
 }
 
 /// running → pending at the same position, for a guest that a shutdown or a crash interrupted.
 pub(crate) async fn requeue(tx: &dyn Tx, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
     let Lease { job, token, worker } = &receipt.lease;
-    let changed = tx.execute(REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
-    record(tx, changed > 0, receipt, Outcome::Requeued, error).await
+    let is_held = fence::update(tx, REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
+    record(tx, is_held, receipt, Outcome::Requeued, error).await
 }
 
 /// running → pending or dead, for an attempt that a worker's crash interrupted.
@@ -122,7 +124,7 @@ pub(crate) async fn crashed(tx: &dyn Tx, verdict: &Verdict) -> Result<AttemptWri
 
 /// running → pending, as if the job had not been claimed. For a guest that never started.
 pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<()> {
-    tx.execute(UNCLAIM, &[job, token, worker]).await.map(drop)
+    fence::update(tx, UNCLAIM, &[job, token, worker]).await.map(drop)
 }
 
 /// Records the attempt and counts it towards its version's trial, if its lease was still held.
@@ -163,7 +165,7 @@ impl FailedAttempt<'_> {
         let (status, due) = (next.status(), next.due(tx.now()));
         let completed_at = status.is_terminal().then(|| tx.now());
         let row: Params<'_> = &[job, token, worker, &status, &due, &completed_at, started_at, attempt, &AnyText(error)];
-        let is_held = tx.execute(FAIL, row).await? > 0;
+        let is_held = fence::update(tx, FAIL, row).await?;
         if is_held && status.is_terminal() {
             incidents::job_died(tx, *job).await?;
             dependencies::parents_changed(tx, &[*job]).await?;

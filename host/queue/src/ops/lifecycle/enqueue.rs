@@ -126,7 +126,7 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
             return Ok(outcome);
         }
     }
-    Err(Error::Refused("the holder of its key changes all the time".to_owned()))
+    Err(Error::Refused("the holder of its key keeps changing, or a trigger on the table skips the row".to_owned()))
 }
 
 /// Returns `None` if a concurrent transaction has finished the key's holder.

@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::dependencies;
+use super::{children, dependencies, fence};
 use crate::ops::indexes::from_index;
 use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{AttemptWrite, Expired, JobRef, JobType, Lease, Priority};
+use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority};
 
 const BY_OWN_DEADLINE: Sql = sql!(
     r#"
@@ -45,13 +45,11 @@ const GROUPED: Sql = sql!(by_type!(grouped, ""));
 const DEFERRED: Sql = sql!("{sqlite:", by_type!(deferred, ""), "}");
 
 /// Checks again, because the job may have changed since it was found. A claim that has locked it keeps it.
-const EXPIRE: Sql = sql!(
+const LOCK: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'expiry', completed_at = $now, error = $2
-    WHERE seq IN (SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND status = 'pending' AND started_at IS NULL
-                    AND blocked IS NOT TRUE AND coalesce(start_by, scheduled_at) < $now
-                  {postgres: FOR NO KEY UPDATE SKIP LOCKED})
-    RETURNING seq, id, type"#
+    SELECT seq, id, type FROM "jobs"
+    WHERE seq = ANY ($1) AND status = 'pending' AND started_at IS NULL AND blocked IS NOT TRUE
+      AND coalesce(start_by, scheduled_at) < $now {postgres: FOR NO KEY UPDATE SKIP LOCKED}"#
 );
 
 const EXPIRE_CLAIMED: Sql = sql!(
@@ -91,16 +89,16 @@ pub(crate) async fn expire(
     let read =
         |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, Expired { id: row.get("id")?, job_type: row.get("type")? }));
     let overdue = overdue(tx, start_within, limit).await?;
-    let expire = async |jobs: &[JobRef]| tx.all(EXPIRE, &[&jobs, &Expired::ERROR], read).await;
-    let (jobs, expired): (Vec<JobRef>, _) =
-        set_aside::each(tx, "expire it", &overdue, |job| *job, expire).await?.into_iter().unzip();
-    dependencies::parents_changed(tx, &jobs).await?;
-    Ok(expired)
+    let expire = async |jobs: &[JobRef]| {
+        let (jobs, expired): (Vec<_>, _) = tx.all(LOCK, &[&jobs], read).await?.into_iter().unzip();
+        children::cancel(tx, &jobs, CancelledBy::Expiry, Expired::ERROR).await.map(|()| expired)
+    };
+    set_aside::each(tx, "expire it", &overdue, |job| *job, expire).await
 }
 
 /// running → cancelled, for a guest that has not started.
 pub(crate) async fn claimed(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<AttemptWrite> {
-    if tx.execute(EXPIRE_CLAIMED, &[job, token, worker, &Expired::ERROR]).await? == 0 {
+    if !fence::update(tx, EXPIRE_CLAIMED, &[job, token, worker, &Expired::ERROR]).await? {
         return Ok(AttemptWrite::LeaseLost);
     }
     dependencies::parents_changed(tx, &[*job]).await?;

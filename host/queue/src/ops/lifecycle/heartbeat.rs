@@ -1,11 +1,11 @@
 //! What a heartbeat writes about running attempts: longer leases, log lines and progress.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use super::logs;
 use crate::ops::set_aside;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Error, Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Lease, Progress, StaleLease, Status};
 
 /// Renews a lease even after it has expired, as long as no daemon has rescued the job.
@@ -34,7 +34,14 @@ pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Resu
     let (jobs, tokens) = (column(leases, |lease| lease.job), column(leases, |lease| lease.token));
     let workers = column(leases, |lease| &lease.worker);
     let renewed = tx.execute(RENEW, &[&jobs, &tokens, &workers, &tx.now().after(hold)]).await?;
-    if renewed == leases.len() { Ok(Vec::new()) } else { stale(tx, leases).await }
+    if renewed == leases.len() {
+        return Ok(Vec::new());
+    }
+    let stale = stale(tx, leases).await?;
+    // A lease can be listed twice.
+    let is_held = |lease: &&Lease| stale.iter().all(|stale| stale.lease != **lease);
+    let held: HashSet<JobRef> = leases.iter().filter(is_held).map(|lease| lease.job).collect();
+    if renewed < held.len() { Err(Error::skipped_by_trigger()) } else { Ok(stale) }
 }
 
 /// Returns the leases that are no longer valid.

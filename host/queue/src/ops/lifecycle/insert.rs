@@ -1,7 +1,7 @@
 //! Inserts the rows of new jobs.
 
 use crate::NewJob;
-use crate::sql::{Result, Sql, Tx, column, sql};
+use crate::sql::{Error, Result, Sql, Tx, column, sql};
 
 macro_rules! insert {
     ($on_conflict:literal) => {
@@ -26,7 +26,11 @@ const INSERT_UNLESS_HELD: Sql = sql!(insert!(
 
 /// Inserts jobs in order. Fails if a key is held.
 pub(super) async fn all(tx: &dyn Tx, jobs: &[&NewJob]) -> Result<()> {
-    if jobs.is_empty() { Ok(()) } else { run(tx, INSERT, jobs).await.map(drop) }
+    if jobs.is_empty() || run(tx, INSERT, jobs).await? == jobs.len() {
+        Ok(())
+    } else {
+        Err(Error::skipped_by_trigger())
+    }
 }
 
 /// Returns `false` if an unfinished job holds the key.

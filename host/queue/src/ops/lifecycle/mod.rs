@@ -9,6 +9,7 @@ pub(crate) mod edit;
 pub(crate) mod end_attempt;
 pub(crate) mod enqueue;
 pub(crate) mod expire;
+pub(crate) mod fence;
 pub(crate) mod heartbeat;
 pub(crate) mod holders;
 mod insert;

@@ -67,7 +67,7 @@ pub(super) async fn replace(
             job
         }
         Replacement::Succeed => {
-            tx.execute(FREE_KEY, &[&old]).await?;
+            tx.execute_on(1, FREE_KEY, &[&old]).await?;
             let job = insert(tx, new).await?;
             dependencies::add(tx, &new.id, &found.holder, true).await?;
             job
@@ -90,12 +90,12 @@ async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Re
         &new.trace_parent,
         &due,
     ];
-    tx.execute(OVERWRITE, row).await.map(|_| job)
+    tx.execute_on(1, OVERWRITE, row).await.map(|()| job)
 }
 
 /// No other transaction can take the key first: it would wait for this one, which has just freed it.
 async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
     insert::all(tx, &[new]).await?;
     let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;
-    job.ok_or_else(|| Error::Refused("a trigger of the table has dropped the job".to_owned()))
+    job.ok_or_else(|| Error::Refused("a trigger on the table deleted the job".to_owned()))
 }

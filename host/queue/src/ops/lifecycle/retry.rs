@@ -59,7 +59,7 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     if let Some(names) = steps::drop_for_retry(tx, job, steps).await? {
         return Ok(Retried::NoStep(names));
     }
-    tx.execute(RETRY, &[&job, &policies.of(&job_type).limit_for_retry(attempts, max_attempts)]).await?;
+    tx.execute_on(1, RETRY, &[&job, &policies.of(&job_type).limit_for_retry(attempts, max_attempts)]).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;
     }

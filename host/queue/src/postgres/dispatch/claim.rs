@@ -332,7 +332,7 @@ async fn run_lease(db: &Session, statement: Sql, params: Params<'_>, claim: &Cla
     let locked = rows.first().map_or(0, |(locked, _)| *locked);
     let leased: Vec<Leased> = rows.into_iter().filter_map(|(_, leased)| leased).collect();
     if (leased.len() as u64) < locked {
-        return Err(sql::Error::Refused("a trigger skipped the update".to_owned()));
+        return Err(sql::Error::skipped_by_trigger());
     }
     Ok(leased)
 }

@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
-use crate::ops::lifecycle::{attempts, end_attempt};
+use crate::ops::lifecycle::{attempts, end_attempt, fence};
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
-use crate::{AttemptWrite, Outcome, Receipt};
+use crate::{AttemptWrite, Lease, Outcome, Receipt};
 
 const COMPLETE_MANY: Sql = sql!(
     r#"
@@ -54,6 +54,8 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
             completed.push(receipt);
             written.push(AttemptWrite::Done);
         } else {
+            let Lease { job, token, worker } = &receipt.lease;
+            fence::ensure_lost(tx, &[job, token, worker]).await?;
             attempts::complete_cancelled(tx, receipt).await?;
             written.push(AttemptWrite::LeaseLost);
         }

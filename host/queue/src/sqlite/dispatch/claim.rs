@@ -66,7 +66,7 @@ WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type 
 );
 
 /// The row keeps its size, so SQLite overwrites it in place.
-const SET_DEFERRED: Sql = sql!(r#"UPDATE "jobs" SET deferred = ?2 WHERE seq = ?1 AND status IN ('pending', 'failed')"#);
+const SET_DEFERRED: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = $1"#);
 
 /// The most jobs that one claim promotes or defers, earliest first: some milliseconds. If more are due at once, the order of
 /// claims holds among those promoted.
@@ -234,7 +234,7 @@ fn defer_not_due(db: &Session<'_>, types: &[TypeClaim]) -> Result<()> {
 }
 
 fn set_deferred(db: &Session<'_>, seq: i64, is_deferred: bool) -> Result<()> {
-    let set = async { Ok(db.execute(SET_DEFERRED, (seq, is_deferred))?) };
+    let set = async { <dyn Tx>::execute_on(db, 1, SET_DEFERRED, &[&seq, &is_deferred]).await };
     block_on(set_aside::one(db, "schedule it", JobRef::from_seq(seq), set)).map(drop)
 }
 
@@ -444,7 +444,7 @@ async fn lease(db: &Session<'_>, claim: &Claim, want: &Want, row: JobRef) -> sql
     let Some(job) = job else { return claimed::cancel_unleasable(db, &[row]).await.map(|()| None) };
     let until = now.after(claim.lease).as_millis();
     match db.execute(LEASE, params![row.seq(), job.lease.token, until, claim.worker.as_str(), now.as_millis()])? {
-        0 => Err(sql::Error::Refused("a trigger has skipped the update".to_owned())),
+        0 => Err(sql::Error::skipped_by_trigger()),
         _ => Ok(Some(job)),
     }
 }
