@@ -4,6 +4,8 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
+use smallvec::SmallVec;
+
 use crate::model::value::timestamp::millis;
 use crate::{
     CancelledBy, DependencyState, Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status,
@@ -94,35 +96,33 @@ impl<T: Param> Param for Option<T> {
     }
 }
 
-impl<T: Param> Param for [T] {
-    fn value(&self) -> Value<'_> {
-        Value::List(self.iter().map(Param::value).collect())
-    }
+macro_rules! list_param {
+    ($($type:ty),+) => {$(
+        impl<T: Param> Param for $type {
+            fn value(&self) -> Value<'_> {
+                Value::List(self.iter().map(Param::value).collect())
+            }
 
-    fn list_len(&self) -> Option<usize> {
-        Some(self.len())
-    }
+            fn list_len(&self) -> Option<usize> {
+                Some(self.len())
+            }
 
-    fn element(&self, index: usize) -> Value<'_> {
-        self[index].value()
-    }
+            fn element(&self, index: usize) -> Value<'_> {
+                self[index].value()
+            }
+        }
+    )+};
 }
 
-impl<T: Param> Param for Vec<T> {
-    fn value(&self) -> Value<'_> {
-        self[..].value()
-    }
+list_param!([T], Vec<T>, Column<T>);
 
-    fn list_len(&self) -> Option<usize> {
-        Some(self.len())
-    }
-
-    fn element(&self, index: usize) -> Value<'_> {
-        self[index].value()
-    }
-}
+/// A list parameter. Most have a single element, which needs no allocation.
+pub(crate) type Column<T> = SmallVec<[T; 1]>;
 
 /// Builds a list parameter by extracting one value from each item.
-pub(crate) fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {
-    items.iter().map(value).collect()
+pub(crate) fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Column<T> {
+    match items {
+        [item] => Column::from_buf([value(item)]),
+        _ => Column::from_vec(items.iter().map(value).collect()),
+    }
 }

@@ -27,15 +27,15 @@ const QUEUE: JobRef = JobRef::from_seq(0);
 const KEPT_FOR_QUEUE: usize = 10_000;
 
 pub(crate) async fn add(tx: &dyn Tx, job: JobRef, action: &str, detail: &str) -> Result<()> {
-    add_rows(tx, job, action, vec![AnyText(detail)], ManualChange::KEPT).await
+    add_rows(tx, job, action, &[AnyText(detail)], ManualChange::KEPT).await
 }
 
 /// Records one change to the queue as a whole for each of `details`.
 pub(crate) async fn add_to_queue(tx: &dyn Tx, action: &str, details: &[String]) -> Result<()> {
-    add_rows(tx, QUEUE, action, column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
+    add_rows(tx, QUEUE, action, &column(details, |detail| AnyText(detail)), KEPT_FOR_QUEUE).await
 }
 
-async fn add_rows(tx: &dyn Tx, job: JobRef, action: &str, details: Vec<AnyText<'_>>, kept: usize) -> Result<()> {
+async fn add_rows(tx: &dyn Tx, job: JobRef, action: &str, details: &[AnyText<'_>], kept: usize) -> Result<()> {
     tx.execute(ADD, &[&job, &tx.author(), &action, &details]).await?;
     tx.execute(TRIM, &[&job, &kept]).await.map(drop)
 }

@@ -23,9 +23,9 @@ const REMOVE: Sql = sql!(
 
 const RECORD_CHANGES: Sql = sql!(
     r#"
-    INSERT {sqlite: OR IGNORE} INTO "jobs__changed_parents" (parent) SELECT changed.parent
-    FROM {sqlite: (SELECT $1 AS parent) AS changed} {postgres: unnest($1::bigint[]) AS changed (parent)}
-    WHERE EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = changed.parent)"#
+    {sqlite: INSERT OR IGNORE INTO "jobs__changed_parents" (parent) SELECT parent FROM "jobs__after" WHERE parent = $1 LIMIT 1}
+    {postgres: INSERT INTO "jobs__changed_parents" (parent) SELECT parent FROM unnest($1::bigint[]) AS changed (parent)
+               WHERE EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = changed.parent)}"#
 );
 
 const WAIT_AGAIN: Sql = sql!(

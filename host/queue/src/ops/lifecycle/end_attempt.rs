@@ -8,7 +8,7 @@ use super::{attempts, dependencies, enqueue, fence, steps};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::{incidents, versions};
 use crate::policy::crash::Verdict;
-use crate::sql::{AnyText, Params, Result, Sql, Tx, sql};
+use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
 
 const COMPLETE: Sql = sql!(
@@ -73,7 +73,7 @@ pub(crate) async fn completed(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> 
     for receipt in receipts.iter().filter(|receipt| receipt.drops_steps) {
         steps::delete_all(tx, receipt.lease.job).await?;
     }
-    dependencies::parents_changed(tx, &receipts.iter().map(|receipt| receipt.lease.job).collect::<Vec<_>>()).await
+    dependencies::parents_changed(tx, &column(receipts, |receipt| receipt.lease.job)).await
 }
 
 /// running → failed or dead.

@@ -31,7 +31,7 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
     let mut sorted: Vec<(usize, &Receipt, &str)> =
         calls.iter().enumerate().map(|(call, (receipt, result))| (call, receipt, result.as_str())).collect();
     sorted.sort_by_key(|(_, receipt, _)| receipt.lease.job);
-    let receipts: Vec<&Receipt> = column(&sorted, |(_, receipt, _)| *receipt);
+    let receipts = column(&sorted, |(_, receipt, _)| *receipt);
     let rows: Params<'_> = &[
         &column(&receipts, |receipt| receipt.lease.job),
         &column(&receipts, |receipt| receipt.lease.token),

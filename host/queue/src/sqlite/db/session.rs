@@ -1,9 +1,8 @@
 //! A connection for the operations: cached statements, the queue's table name, one timestamp for each transaction.
 
 use std::cell::{Cell, RefCell, RefMut};
-use std::collections::BTreeMap;
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,10 +23,10 @@ pub(crate) struct Session<'c> {
     table: &'c TableName,
     clock: Option<ManualClock>,
     now: Cell<Timestamp>,
-    /// By address of the SQL constant, which is cheaper to hash than its text.
-    statements: RefCell<HashMap<(usize, usize), Prepared<'c>>>,
+    /// By address of the SQL constant, which is cheaper to look up than its text.
+    statements: RefCell<BTreeMap<(usize, usize), Prepared<'c>>>,
     /// The same for the statements that both databases share.
-    shared: RefCell<HashMap<(usize, usize), Option<Statement<'c>>>>,
+    shared: RefCell<BTreeMap<(usize, usize), Option<Statement<'c>>>>,
     /// Who has sent the command that runs.
     author: RefCell<Arc<str>>,
     /// Where the round-robin of each type continues. Only a hint: it is lost with the connection.
