@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::lifecycle::dependencies;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
+use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Obstacle, Timestamp};
 
 /// A condition that leaves out the skipped rows of the table `job`.
@@ -77,7 +77,7 @@ pub(crate) async fn one<T>(
     if !tx.is_isolating() {
         return work.await.map(Some);
     }
-    match attempt(tx, Some(job), work).await? {
+    match attempt(tx, &[job], work).await? {
         Ok(done) => Ok(Some(done)),
         Err(reason) => add(tx, job, &format!("cannot {action}: {reason}")).await.map(|()| None),
     }
@@ -94,7 +94,7 @@ pub(crate) async fn each<I, T>(
     if !tx.is_isolating() {
         return work(items).await;
     }
-    if let Ok(done) = attempt(tx, None, work(items)).await? {
+    if let Ok(done) = attempt(tx, &column(items, &job_of), work(items)).await? {
         return Ok(done);
     }
     let mut done = Vec::new();
@@ -105,13 +105,9 @@ pub(crate) async fn each<I, T>(
 }
 
 /// Returns the result of `work`, or why it was refused and undone.
-async fn attempt<T>(
-    tx: &dyn Tx,
-    job: Option<JobRef>,
-    work: impl Future<Output = Result<T>>,
-) -> Result<Result<T, String>> {
+async fn attempt<T>(tx: &dyn Tx, jobs: &[JobRef], work: impl Future<Output = Result<T>>) -> Result<Result<T, String>> {
     let (tally, mut done) = (tx.tally().clone(), None);
-    let refusal = tx.unless_refused(job, Box::pin(async { work.await.map(|value| done = Some(value)) })).await?;
+    let refusal = tx.unless_refused(jobs, Box::pin(async { work.await.map(|value| done = Some(value)) })).await?;
     if refusal.is_some() {
         (*tx.tally(), done) = (tally, None);
     }

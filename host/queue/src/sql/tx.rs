@@ -43,11 +43,10 @@ pub(crate) trait Tx {
     /// Returns whether this transaction repeats one that failed, in order to find out what was at fault.
     fn is_isolating(&self) -> bool;
 
-    /// Runs `work` in a savepoint. If the database refuses its rows, undoes it and returns the reason. `job` is the
-    /// job that it changes, or `None` for several.
+    /// Runs `work`, which changes `jobs`, in a savepoint. If the database refuses it, undoes it and returns the reason.
     fn unless_refused<'a>(
         &'a self,
-        job: Option<JobRef>,
+        jobs: &'a [JobRef],
         work: LocalFuture<'a, Result<()>>,
     ) -> LocalFuture<'a, Result<Option<String>>>;
 }

@@ -66,7 +66,7 @@ impl Tx for Session {
 
     fn unless_refused<'a>(
         &'a self,
-        _job: Option<JobRef>,
+        _jobs: &'a [JobRef],
         work: LocalFuture<'a, Result<()>>,
     ) -> LocalFuture<'a, Result<Option<String>>> {
         Box::pin(async {

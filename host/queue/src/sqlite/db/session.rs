@@ -37,9 +37,9 @@ pub(crate) struct Session<'c> {
     next_upkeep: Cell<Timestamp>,
     /// See [`Tx::is_isolating`](sql::Tx::is_isolating).
     pub(crate) is_isolating: Cell<bool>,
-    /// The jobs for which a trigger has rolled back the current batch with `RAISE(ROLLBACK)`, which no savepoint can
-    /// contain, and its message. `None` stands for an update of several jobs. The next try skips them.
-    pub(crate) rollbacks: RefCell<BTreeMap<Option<JobRef>, String>>,
+    /// The updates in the current batch that a trigger has ended with `RAISE(ROLLBACK)`, which no savepoint can contain:
+    /// the jobs of each, and the message. The next run of the batch skips them.
+    pub(crate) rollbacks: RefCell<BTreeMap<Vec<JobRef>, String>>,
 }
 
 type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;

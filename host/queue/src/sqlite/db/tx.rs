@@ -39,11 +39,11 @@ impl Tx for Session<'_> {
 
     fn unless_refused<'a>(
         &'a self,
-        job: Option<JobRef>,
+        jobs: &'a [JobRef],
         work: LocalFuture<'a, Result<()>>,
     ) -> LocalFuture<'a, Result<Option<String>>> {
         Box::pin(async move {
-            if let Some(reason) = self.rollbacks.borrow().get(&job) {
+            if let Some(reason) = self.rollbacks.borrow().get(jobs) {
                 return Ok(Some(reason.clone()));
             }
             self.execute(sql!("SAVEPOINT unless_refused"), [])?;
@@ -51,7 +51,7 @@ impl Tx for Session<'_> {
                 Ok(()) => None,
                 Err(error) if error::concerns_one_command(&error) => {
                     if self.connection().is_autocommit() {
-                        self.rollbacks.borrow_mut().insert(job, error.to_string());
+                        self.rollbacks.borrow_mut().insert(jobs.to_vec(), error.to_string());
                         return Err(error.into());
                     }
                     self.execute(sql!("ROLLBACK TO unless_refused"), [])?;

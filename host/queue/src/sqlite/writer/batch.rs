@@ -157,15 +157,25 @@ impl From<rusqlite::Error> for BatchError {
     }
 }
 
+/// How a run of a batch ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Run {
+    /// Every command has a result.
+    Finished,
+    /// A trigger rolled back the transaction. The next run skips the command or the jobs that fired it.
+    RolledBack,
+}
+
+/// A way to run a batch in the open transaction.
+pub(crate) type Runner = fn(&Session<'_>, &mut Batch) -> Result<Run>;
+
 /// Runs the commands until one fails.
-pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
-    batch.iter_mut().try_for_each(|step| step.write(session))
+pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
+    batch.iter_mut().try_for_each(|step| step.write(session)).map(|()| Run::Finished)
 }
 
 /// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
-///
-/// If a trigger rolls back the whole transaction, this records the [culprit](culprits) and fails.
-pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<()> {
+pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
     session.is_isolating.set(true);
     for step in batch.iter_mut().filter(|step| !step.is_refused()) {
         let rollbacks = session.rollbacks.borrow().len();
@@ -173,11 +183,11 @@ pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> R
         match step.write(session).and_then(|()| activity::write(session)) {
             Ok(()) => {}
             Err(error) if error::concerns_one_command(&error) && session.connection().is_autocommit() => {
-                let reason = error.to_string();
-                if session.rollbacks.borrow().len() == rollbacks {
+                let can_skip_jobs = session.rollbacks.borrow().len() > rollbacks;
+                if !can_skip_jobs {
                     step.refuse(error);
                 }
-                return Err(crate::sql::Error::Refused(reason).into());
+                return Ok(Run::RolledBack);
             }
             Err(error) if error::concerns_one_command(&error) => {
                 session.execute(sql!("ROLLBACK TO one"), [])?;
@@ -188,10 +198,5 @@ pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> R
         }
         session.execute(sql!("RELEASE one"), [])?;
     }
-    Ok(())
-}
-
-/// Returns how many commands and jobs the next try of `batch` would skip.
-pub(crate) fn culprits(session: &Session<'_>, batch: &Batch) -> usize {
-    batch.iter().filter(|step| step.is_refused()).count() + session.rollbacks.borrow().len()
+    Ok(Run::Finished)
 }

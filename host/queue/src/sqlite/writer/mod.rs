@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use self::batch::{
-    Batch, BatchError, Command, Precheck, Replies, Step, Write, all_or_none, culprits, each_on_a_savepoint,
+    Batch, BatchError, Command, Precheck, Replies, Run, Runner, Step, Write, all_or_none, each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
@@ -291,13 +291,10 @@ impl<'c> WriterLoop<'c> {
 
     fn write(&self, mut batch: Batch) {
         let changes = self.changes_if_failing();
-        let mut committed = self.transact(&mut batch, all_or_none);
-        let mut skipped = None;
-        while matches!(committed, Err(BatchError::Command(_))) && skipped < Some(culprits(&self.session, &batch)) {
-            skipped = Some(culprits(&self.session, &batch));
-            committed = self.transact(&mut batch, each_on_a_savepoint);
-        }
-        self.session.rollbacks.take();
+        let committed = match self.transact(&mut batch, all_or_none) {
+            Err(BatchError::Command(_)) => self.isolate_failures(&mut batch),
+            ended => ended.map(drop),
+        };
         let committed = committed.map_err(|error| self.files.record_error(error.into_store_error()));
         match &committed {
             // A transaction that changes nothing needs no space: its success proves nothing.
@@ -313,13 +310,23 @@ impl<'c> WriterLoop<'c> {
         Replies { batch, committed }.send(self.shared.runtime.get());
     }
 
+    /// Repeats a batch in which a command has failed, and commits the others.
+    fn isolate_failures(&self, batch: &mut Batch) -> Result<(), BatchError> {
+        let mut ended = Ok(Run::RolledBack);
+        while matches!(ended, Ok(Run::RolledBack)) {
+            ended = self.transact(batch, each_on_a_savepoint);
+        }
+        self.session.rollbacks.take();
+        ended.map(drop)
+    }
+
     /// While writes fail: how many rows this connection has changed.
     fn changes_if_failing(&self) -> Option<u64> {
         let is_failing = self.shared.failures.lock().last.is_some();
         is_failing.then(|| self.session.connection().total_changes())
     }
 
-    fn transact(&self, batch: &mut Batch, run: fn(&Session<'_>, &mut Batch) -> Result<()>) -> Result<(), BatchError> {
+    fn transact(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.begin()?;
         let begun = Instant::now();
         let done = self.run_and_commit(batch, run);
@@ -333,19 +340,17 @@ impl<'c> WriterLoop<'c> {
     }
 
     /// Runs the batch and commits it. A commit to files that have been replaced counts as failed.
-    fn run_and_commit(
-        &self,
-        batch: &mut Batch,
-        run: fn(&Session<'_>, &mut Batch) -> Result<()>,
-    ) -> Result<(), BatchError> {
+    fn run_and_commit(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.files.check()?;
         self.detect_external_commits()?;
-        run(&self.session, batch)?;
+        if run(&self.session, batch)? == Run::RolledBack {
+            return Ok(Run::RolledBack);
+        }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
         self.session.execute(sql!("COMMIT"), [])?;
         self.files.check()?;
-        Ok(())
+        Ok(Run::Finished)
     }
 
     fn detect_external_commits(&self) -> Result<()> {
