@@ -19,6 +19,6 @@ impl Requests {
     }
 
     pub(crate) fn prune(&mut self, now: Timestamp) {
-        self.0.retain(|_, (.., at)| *at >= now.before(RequestKey::KEPT));
+        self.0.retain(|_, (.., at)| *at >= now.before(RequestKey::RETENTION));
     }
 }

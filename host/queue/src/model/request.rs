@@ -15,7 +15,7 @@ pub struct RequestKey {
 
 impl RequestKey {
     /// How long a response is stored, whatever happens to its jobs.
-    pub const KEPT: Duration = Duration::from_secs(7 * 86_400);
+    pub const RETENTION: Duration = Duration::from_secs(7 * 86_400);
 }
 
 /// The response to a request with a [`RequestKey`].

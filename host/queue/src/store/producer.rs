@@ -13,7 +13,7 @@ pub trait Producer: Send + Sync + 'static {
     /// Its result contains the holder's id.
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
-    /// Like [`enqueue`](Self::enqueue), but at most once for each key within [`RequestKey::KEPT`].
+    /// Like [`enqueue`](Self::enqueue), but at most once for each key within [`RequestKey::RETENTION`].
     ///
     /// A request that fails doesn't use up its key.
     async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError>;

@@ -49,12 +49,12 @@ pub(crate) async fn find(tx: &dyn Tx, request: RequestKey) -> Result<Option<Keye
 }
 
 pub(crate) async fn has_old(tx: &dyn Tx) -> Result<bool> {
-    tx.exists(HAS_OLD, &[&tx.now().before(RequestKey::KEPT)]).await
+    tx.exists(HAS_OLD, &[&tx.now().before(RequestKey::RETENTION)]).await
 }
 
 /// Deletes up to `limit` expired responses, and returns whether there may be more.
 pub(crate) async fn delete_old(tx: &dyn Tx, limit: usize) -> Result<bool> {
-    Ok(tx.execute(DELETE_OLD, &[&tx.now().before(RequestKey::KEPT), &limit]).await? == limit)
+    Ok(tx.execute(DELETE_OLD, &[&tx.now().before(RequestKey::RETENTION), &limit]).await? == limit)
 }
 
 /// Returns JSON such as `[["added", "ID"], ["held", "ID"]]`.

@@ -40,7 +40,7 @@ async fn a_refused_request_does_not_use_up_its_key() {
 async fn a_response_is_kept_for_seven_days() {
     let (queue, clock) = Queue::with_clock();
     queue.store.enqueue_once(request(1, 1), vec![job("work")]).await.unwrap();
-    for (passed, is_kept) in [(RequestKey::KEPT, true), (HOUR, false)] {
+    for (passed, is_kept) in [(RequestKey::RETENTION, true), (HOUR, false)] {
         clock.set(clock.now().after(passed));
         queue.store.prune(Retention::default(), 9).await.unwrap();
         assert_eq!(queue.store.replay(request(1, 1)).await.unwrap().is_some(), is_kept);
