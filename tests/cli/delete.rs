@@ -40,6 +40,7 @@ fn a_filter_takes_finished_jobs_unless_it_names_other_states() {
         assert_eq!(output.code, 0, "{output:?}");
         serde_json::from_str(&output.stdout).unwrap()
     };
+    assert_eq!(project.jobq(&["delete", "--error", ""]).code, 2, "probably an unset shell variable");
     assert_eq!(json(&["delete", "--all", "--dry-run"])["matched"], 3);
     assert_eq!(rows(&project, "jobs"), 6, "a dry run deletes nothing");
     assert_eq!(json(&["delete", "--type", "report", "--older-than", "1d"])["deleted"], 1);

@@ -143,7 +143,11 @@ fn the_jobs_of_a_filter_are_changed_together() {
     }
     let waiting = served.project.enqueue("echo", "1", &["--in", "1h"]);
     served.post("/v1/jobs/retry", "{}").problem(400, "bad_request");
-    served.post("/v1/jobs/retry", r#"{"filter": {"status": ["completed"]}}"#).problem(400, "bad_request");
+    for filter in
+        [json!({ "status": ["completed"] }), json!({ "by": "ended" }), json!({ "id": "" }), json!({ "error": "" })]
+    {
+        served.post("/v1/jobs/retry", &json!({ "filter": filter }).to_string()).problem(400, "bad_request");
+    }
     let dry = served.post("/v1/jobs/retry", r#"{"all": true, "dry_run": true}"#).json();
     assert_eq!((&dry["dry_run"], &dry["matched"]), (&json!(true), &json!(3)), "{dry}");
     let retried = served.post("/v1/jobs/retry", r#"{"filter": {"error": "customer 1"}}"#).json();

@@ -6,6 +6,7 @@ use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::known_types::unknown_type;
 use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, retry_together, words};
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
+use jobq_daemon::api::jobs::selection::Selection;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
 use tokio::task::JoinSet;
@@ -74,21 +75,13 @@ impl Selector {
     }
 
     /// The jobs that the filter names.
-    ///
-    /// # Errors
-    /// If there is no filter.
     fn selection(&self, operation: &OperationWords) -> Result<Filter, Failure> {
-        let mut filter = self.filter.filter(JobTime::Latest)?;
-        if filter == Filter::default() && !self.all {
-            let default = words(operation.default);
-            return Err(Failure::usage(format!("nothing says which jobs to {}", operation.name)).hint(format!(
-                "give ids, or a filter such as `--type`; `--all` selects every job that is {default}; `--dry-run` shows which"
-            )));
-        }
-        if filter.states.is_empty() {
-            filter.states = operation.default.to_vec();
-        }
-        Ok(Filter { limit: self.limit.unwrap_or(usize::MAX), ..filter })
+        let hint = format!(
+            "give ids, or a filter such as `--type`; `--all` selects every job that is {}; `--dry-run` shows which",
+            words(operation.default)
+        );
+        Selection { filter: self.filter.filter(JobTime::Latest)?, all: self.all, limit: self.limit }
+            .resolve(operation, &hint)
     }
 
     /// Changes the selected jobs. With `--dry-run`, only prints them.

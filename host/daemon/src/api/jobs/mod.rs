@@ -8,4 +8,5 @@ pub mod job;
 pub mod log_reader;
 pub mod lookup;
 pub mod new_job;
+pub mod selection;
 pub mod why;

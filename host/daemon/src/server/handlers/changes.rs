@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{DropSteps, Filter, JobTime, Payload};
+use jobq_queue::{DropSteps, JobTime, Payload};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -17,6 +17,7 @@ use crate::api::jobs::edit::EditFields;
 use crate::api::jobs::job::Job;
 use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::new_job::deserialize_some;
+use crate::api::jobs::selection::Selection;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -54,7 +55,8 @@ impl RetryOptions {
 /// Which jobs to change.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub(crate) struct Selection {
+#[schemars(rename = "Selection")]
+pub(crate) struct SelectionBody {
     filter: JobFilter,
     /// All jobs in the states that the request takes by default; needed if there is no filter.
     all: bool,
@@ -145,10 +147,10 @@ pub(crate) async fn retry_many(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(selection): JsonBody<Selection>,
+    JsonBody(body): JsonBody<SelectionBody>,
 ) -> Result<Json<Changed>, Problem> {
-    let steps = if selection.fresh { DropSteps::All } else { DropSteps::None };
-    many(&app, &client, author, selection, Change::Retry(steps)).await
+    let steps = if body.fresh { DropSteps::All } else { DropSteps::None };
+    many(&app, &client, author, body, Change::Retry(steps)).await
 }
 
 /// Stop the jobs that match a filter; without states, all unfinished ones
@@ -156,9 +158,9 @@ pub(crate) async fn cancel_many(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(selection): JsonBody<Selection>,
+    JsonBody(body): JsonBody<SelectionBody>,
 ) -> Result<Json<Changed>, Problem> {
-    many(&app, &client, author, selection, Change::Cancel).await
+    many(&app, &client, author, body, Change::Cancel).await
 }
 
 /// Delete the jobs that match a filter; without states, the finished ones
@@ -166,38 +168,28 @@ pub(crate) async fn delete_many(
     State(app): State<Arc<App>>,
     client: Client,
     author: Author,
-    JsonBody(selection): JsonBody<Selection>,
+    JsonBody(body): JsonBody<SelectionBody>,
 ) -> Result<Json<Changed>, Problem> {
-    many(&app, &client, author, selection, Change::Delete).await
+    many(&app, &client, author, body, Change::Delete).await
 }
 
 async fn many(
     app: &App,
     client: &Client,
     author: Author,
-    selection: Selection,
+    body: SelectionBody,
     change: Change,
 ) -> Result<Json<Changed>, Problem> {
     let operation = change.operation();
-    if selection.fresh && !matches!(change, Change::Retry(_)) {
+    if body.fresh && !matches!(change, Change::Retry(_)) {
         return Err(Problem::bad_request("`fresh` is only for retries"));
     }
-    if selection.filter == JobFilter::default() && !selection.all {
-        let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
-        return Err(Problem::bad_request(format!("nothing says which jobs to {}", operation.name)).hint(hint));
-    }
-    let mut filter = selection.filter.filter(JobTime::Latest)?;
-    if let Some(wrong) = filter.states.iter().find(|status| !operation.from.contains(status)) {
-        let detail = format!("{wrong} jobs cannot be {}", operation.done);
-        return Err(Problem::bad_request(detail).hint(format!("only {} jobs can be", words(operation.from))));
-    }
-    if filter.states.is_empty() {
-        filter.states = operation.default.to_vec();
-    }
-    let filter = Filter { limit: selection.limit.unwrap_or(usize::MAX), ..filter };
+    let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
+    let filter = body.filter.filter(JobTime::Latest)?;
+    let filter = Selection { filter, all: body.all, limit: body.limit }.resolve(operation, &hint)?;
     let from = filter.states.clone();
     let selected = View::new(app, client).select(&filter).await?;
-    if selection.dry_run {
+    if body.dry_run {
         return Ok(Json(Changed::Would(DryRun::from(&selected))));
     }
     let sum = author.scope(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;

@@ -11,7 +11,7 @@ use crate::api::format::parse;
 use crate::server::problem::Problem;
 
 /// Which jobs. Each part that is set must fit.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct JobFilter {
     /// In one of these states.
