@@ -1,6 +1,7 @@
 //! The epoch ticker that interrupts guests. It has its own thread, so that no guest can block it, and sleeps while no guest runs.
 
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::thread::{self, Thread};
@@ -52,7 +53,8 @@ impl Ticker {
         let shared = Arc::new(Shared::default());
         let thread = thread::Builder::new().name("epoch".into()).spawn({
             let shared = Arc::clone(&shared);
-            move || tick(&shared)
+            // Without ticks, no timeout could stop a guest, not even for a shutdown.
+            move || catch_unwind(AssertUnwindSafe(|| tick(&shared))).unwrap_or_else(|_| std::process::abort())
         })?;
         Ok(Self { shared, thread: thread.thread().clone() })
     }

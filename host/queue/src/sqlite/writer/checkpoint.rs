@@ -8,6 +8,7 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender, TryRecvError};
 use std::thread::{self, JoinHandle};
@@ -76,11 +77,17 @@ impl Checkpointer {
         let checkpoints = CheckpointLoop {
             inbox,
             postponed: RefCell::default(),
-            files,
+            files: files.clone(),
             interrupt: interrupt.clone(),
             cooldown_until: cooldown_until.clone(),
         };
-        let thread = thread::Builder::new().name("jobq-checkpoint".to_owned()).spawn(move || checkpoints.run())?;
+        let run = move || {
+            // Without this thread, the log could grow without limit and corruption would go unnoticed.
+            if catch_unwind(AssertUnwindSafe(|| checkpoints.run())).is_err() {
+                files.record_error(StoreError::Closed);
+            }
+        };
+        let thread = thread::Builder::new().name("jobq-checkpoint".to_owned()).spawn(run)?;
         Ok(Self { tasks: Mutex::new(Some(tasks)), interrupt, thread: Mutex::new(Some(thread)), cooldown_until })
     }
 
@@ -112,8 +119,9 @@ impl Checkpointer {
             interrupt.interrupt();
         }
         let thread = self.thread.lock().take();
-        if thread.is_some_and(|thread| thread.join().is_err()) {
-            tracing::error!("the checkpoint thread panicked");
+        if let Some(thread) = thread {
+            // It catches its own panics.
+            let _ = thread.join();
         }
     }
 }
@@ -247,4 +255,35 @@ impl CheckpointLoop {
 
 fn measure(connection: &Connection, sql: &str) -> Result<WalSize> {
     connection.prepare_cached(sql)?.query_row([], WalSize::read)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::Pin;
+    use std::task::{Context, Wake, Waker};
+
+    use super::*;
+    use crate::{OpenMode, QueueOptions};
+
+    struct Panics;
+
+    impl Wake for Panics {
+        fn wake(self: Arc<Self>) {
+            panic!("on the thread that replies");
+        }
+    }
+
+    #[test]
+    fn a_panic_closes_the_store() {
+        let directory = tempfile::tempdir().unwrap();
+        let options = QueueOptions::new(directory.path().join("queue.db"));
+        let _connection = open::writer(&options, OpenMode::Create).unwrap();
+        let files = Arc::new(DbFiles::of(&options.database).unwrap());
+        let checkpointer = Checkpointer::start(files.clone()).unwrap();
+        let (reply, mut done) = oneshot::channel();
+        assert!(Pin::new(&mut done).poll(&mut Context::from_waker(&Waker::from(Arc::new(Panics)))).is_pending());
+        checkpointer.submit(CheckpointTask::Truncate(reply));
+        checkpointer.close();
+        assert!(matches!(files.check(), Err(StoreError::Closed)));
+    }
 }
