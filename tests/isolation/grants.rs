@@ -41,6 +41,7 @@ fn a_grant_of_private_files_is_refused() {
         ("data/..", "", "read the database"),
         ("later", "[queue]\ndatabase = 'later/db/jobq.db'", "read the database"),
         (".", "[queue]\ndatabase = 'postgres://u:p@localhost/db'", "read the database credentials"),
+        ("keys", "[queue]\ndatabase = 'postgres://localhost/db?passfile=keys/later'", "credentials in `keys/later`"),
         (".jobq", "", "read the cache"),
         (".jobq/cache/workers", "", "read the cache"),
         ("keys", "[jobs.b]\nsecrets = { KEY = { file = 'token' } }", "read the secret `token`"),

@@ -313,6 +313,19 @@ mod tests {
     }
 
     #[test]
+    fn a_password_from_the_file_reaches_only_hosts_that_it_is_for() {
+        // A temporary file has mode 0600.
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "a:*:*:*:one\nb:*:*:*:one\nc:*:*:*:two\n").unwrap();
+        let variable = format!("PGPASSFILE={}", file.path().display());
+        let server = |hosts: &str| parse(&format!("postgres://{hosts}/app"), &variable).map(|url| url.server);
+        assert_eq!(server("a,b").unwrap().config.get_password(), Some(&b"one"[..]));
+        for hosts in ["a,c", "a,unlisted", "unlisted,a"] {
+            assert_eq!(server(hosts).err(), Some(PostgresUrlError::PasswordPerHost), "{hosts}");
+        }
+    }
+
+    #[test]
     fn an_option_that_is_not_implemented_is_refused_by_name() {
         for &(option, name, _) in OPTIONS.iter().filter(|(.., support)| matches!(support, Support::Only(_))) {
             let refused = |url: &str, variable: &str| parse(url, variable).unwrap_err();
