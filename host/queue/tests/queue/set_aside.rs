@@ -6,7 +6,8 @@ use std::time::Duration;
 use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob,
-    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Status, StoreError, Timestamp, TrialAttempt, TrialRules,
+    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Status, StoreError, Tags, Timestamp, TrialAttempt,
+    TrialRules,
 };
 
 use crate::model::backend::{self, Application};
@@ -278,4 +279,25 @@ async fn other_jobs_get_their_attempts_refunded() {
         it.cure().await;
         assert_eq!(revived().await, 1);
     }
+}
+
+#[test]
+async fn a_trigger_may_skip_an_update_that_changes_nothing() {
+    let it = Poisoned::new().await;
+    let (store, running) = (&it.queue.store, it.queue.running().await);
+    let sqlite = r#"CREATE TRIGGER redundant BEFORE UPDATE ON "Order"
+        WHEN (new.status, new.payload, new.priority, new.lease_until) IS (old.status, old.payload, old.priority, old.lease_until)
+        BEGIN SELECT RAISE(IGNORE); END"#;
+    let postgres = r#"CREATE TRIGGER redundant BEFORE UPDATE ON "Order"
+        FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()"#;
+    it.application.execute(sqlite, postgres).await;
+    // The clock stands still, so every round writes the same values.
+    for _ in 0..3 {
+        let (tags, start_within) = (Tags::stored(r#"{"a":"b"}"#), Some(HOUR));
+        let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
+        let id = store.enqueue(vec![job]).await.unwrap()[0].id().clone();
+        store.edit(&id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
+        assert!(store.renew(vec![running.lease.clone(); 2], DAY).await.unwrap().is_empty());
+    }
+    assert_eq!(it.set_aside().await, 0);
 }

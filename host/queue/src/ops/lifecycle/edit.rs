@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
+use super::assignment::{Assignment, assignment};
 use super::changes;
 use super::target::Target;
 use crate::policy::expiry::Timing;
-use crate::sql::{Result, Sql, Tx, sql};
+use crate::sql::{Result, Tx};
 use crate::{Edit, Edited, Event, Id};
 
-const EDIT: Sql = sql!(
-    r#"
-    UPDATE "jobs" SET payload = coalesce($2, payload), priority = coalesce($3, priority),
-        max_attempts = coalesce($4, max_attempts), timeout_ms = coalesce($5, timeout_ms),
-        group_key = coalesce($6, group_key), scheduled_at = $7, start_by = $8 {sqlite: , deferred = $7 > $now}
-    WHERE seq = $1"#
+const EDIT: Assignment = assignment!(
+    "payload, priority, max_attempts, timeout_ms, group_key, scheduled_at, start_by {sqlite: , deferred}",
+    "coalesce($2, payload), coalesce($3, priority), coalesce($4, max_attempts), coalesce($5, timeout_ms),
+     coalesce($6, group_key), $7::timestamptz, $8::timestamptz {sqlite: , $7 > $now}"
 );
 
 pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
@@ -25,7 +24,7 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     let Timing { scheduled_at, start_by, .. } =
         edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));
     let timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1)));
-    tx.execute_on(1, EDIT, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
+    EDIT.apply(tx, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
     changes::add(tx, job, "edited", &edit.detail(now)).await?;
     Ok(Edited::Done)
 }

@@ -1,20 +1,29 @@
 //! What a heartbeat writes about running attempts: longer leases, log lines and progress.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::time::Duration;
 
 use super::logs;
 use crate::ops::set_aside;
-use crate::sql::{AnyText, Error, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Error, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Lease, Progress, StaleLease, Status};
 
+/// `$keyword` joins the list of leases to the table on PostgreSQL.
+macro_rules! where_held {
+    ($keyword:literal) => {
+        concat!(
+            "{postgres: ",
+            $keyword,
+            " unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+             WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"
+        )
+    };
+}
+
 /// Renews a lease even after it has expired, as long as no daemon has rescued the job.
-const RENEW: Sql = sql!(
-    r#"
-    UPDATE "jobs" SET lease_until = $4
-    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
-    WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
-);
+const RENEW: Sql = sql!(r#"UPDATE "jobs" SET lease_until = $4 "#, where_held!("FROM"));
+
+const NOT_RENEWED: Sql = sql!(r#"SELECT 1 FROM "jobs" "#, where_held!("CROSS JOIN"), " AND lease_until <> $4");
 
 const LATEST: Sql = sql!(r#"SELECT seq, lease, worker, status FROM "jobs" WHERE seq = ANY ($1)"#);
 
@@ -33,15 +42,11 @@ const PROGRESS: Sql = sql!(
 pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Result<Vec<StaleLease>> {
     let (jobs, tokens) = (column(leases, |lease| lease.job), column(leases, |lease| lease.token));
     let workers = column(leases, |lease| &lease.worker);
-    let renewed = tx.execute(RENEW, &[&jobs, &tokens, &workers, &tx.now().after(hold)]).await?;
-    if renewed == leases.len() {
+    let params: Params<'_> = &[&jobs, &tokens, &workers, &tx.now().after(hold)];
+    if tx.execute(RENEW, params).await? == leases.len() {
         return Ok(Vec::new());
     }
-    let stale = stale(tx, leases).await?;
-    // A lease can be listed twice.
-    let is_held = |lease: &&Lease| stale.iter().all(|stale| stale.lease != **lease);
-    let held: HashSet<JobRef> = leases.iter().filter(is_held).map(|lease| lease.job).collect();
-    if renewed < held.len() { Err(Error::skipped_by_trigger()) } else { Ok(stale) }
+    if tx.exists(NOT_RENEWED, params).await? { Err(Error::skipped_by_trigger()) } else { stale(tx, leases).await }
 }
 
 /// Returns the leases that are no longer valid.

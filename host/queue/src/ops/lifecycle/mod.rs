@@ -1,5 +1,6 @@
 //! The SQL that moves a job between states and records its history.
 
+mod assignment;
 pub(crate) mod attempts;
 pub(crate) mod cancel;
 pub(crate) mod changes;

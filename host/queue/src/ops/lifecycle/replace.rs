@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::assignment::{Assignment, assignment};
 use super::{children, dependencies, insert};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
@@ -16,11 +17,11 @@ const HOLDER: Sql = sql!(
 );
 
 /// The job keeps its id, its creation time and its dependencies.
-const OVERWRITE: Sql = sql!(
-    r#"
-    UPDATE "jobs" SET payload = $2, priority = $3, max_attempts = $4, timeout_ms = $5, tags = $6, start_by = $7,
-        unique_until = $8, group_key = $9, traceparent = $10, scheduled_at = $11, error = NULL {sqlite: , deferred = $11 > $now}
-    WHERE seq = $1"#
+const OVERWRITE: Assignment = assignment!(
+    "payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
+     {sqlite: , deferred}",
+    "$2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
+     $11::timestamptz, NULL {sqlite: , $11 > $now}"
 );
 
 const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1"#);
@@ -90,7 +91,7 @@ async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Re
         &new.trace_parent,
         &due,
     ];
-    tx.execute_on(1, OVERWRITE, row).await.map(|()| job)
+    OVERWRITE.apply(tx, row).await.map(|()| job)
 }
 
 /// No other transaction can take the key first: it would wait for this one, which has just freed it.

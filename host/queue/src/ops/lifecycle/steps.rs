@@ -66,7 +66,7 @@ pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
         Some(false) => {
             // Another program may have overwritten the row of a job that had steps.
             tx.execute(DELETE, &[job]).await?;
-            tx.execute(MARK, &[job, &true]).await?;
+            tx.execute_on(1, MARK, &[job, &true]).await?;
         }
     }
     tx.execute(BEGIN, &[job, &AnyText(&step.name), &step.position, &step.attempt, token, &step.digest]).await?;
