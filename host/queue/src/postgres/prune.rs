@@ -5,7 +5,7 @@ use super::db::session::Session;
 use crate::model::retention::PruneCursor;
 use crate::ops::retention::deletion::Deletion;
 use crate::ops::retention::old;
-use crate::sql::{Sql, sql};
+use crate::sql::{Sql, Tx, sql};
 use crate::{JobRef, Pruned};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#);
@@ -36,8 +36,8 @@ pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletio
     while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
         db.connection().batch("SAVEPOINT deletion").await?;
         let error = match delete_all(db, part).await {
-            Ok(()) => {
-                deletion.deleted.extend(part);
+            Ok(rows) => {
+                deletion.record(db, part, rows).await?;
                 continue;
             }
             Err(error) if error.is_about_the_rows() => error,
@@ -53,8 +53,9 @@ pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletio
     Ok(())
 }
 
-async fn delete_all(db: &Session, jobs: &[JobRef]) -> Result<()> {
-    db.execute(DELETE, &[&jobs.iter().map(|job| job.seq()).collect::<Vec<_>>()]).await?;
+/// Returns how many rows it deleted.
+async fn delete_all(db: &Session, jobs: &[JobRef]) -> Result<usize> {
+    let rows = <dyn Tx>::execute(db, DELETE, &[&jobs]).await?;
     // A deferred constraint would fail the commit.
-    db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE deletion").await
+    db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE deletion").await.map(|()| rows)
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob,
-    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Status, StoreError, Tags, Timestamp, TrialAttempt,
-    TrialRules,
+    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
+    TrialAttempt, TrialRules,
 };
 
 use crate::model::backend::{self, Application};
@@ -300,4 +300,26 @@ async fn a_trigger_may_skip_an_update_that_changes_nothing() {
         assert!(store.renew(vec![running.lease.clone(); 2], DAY).await.unwrap().is_empty());
     }
     assert_eq!(it.set_aside().await, 0);
+}
+
+#[test]
+async fn other_jobs_are_deleted() {
+    for (fault, by_retention) in REFUSALS.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
+        let it = Poisoned::new().await;
+        let store = &it.queue.store;
+        store.enqueue(vec![job("work"), bad(), job("work")]).await.unwrap();
+        let jobs: Vec<_> = it.queue.all().await.iter().map(|job| job.reference).collect();
+        store.cancel_many(jobs.clone(), vec![Status::Pending]).await.unwrap();
+        let (sqlite, postgres) = trigger("DELETE", "old", fault);
+        it.application.execute(&sqlite, &postgres).await;
+        it.wait(DAY).await;
+        let (deleted, obstacles) = if by_retention {
+            let pruned = store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
+            (pruned.deleted, pruned.obstacles)
+        } else {
+            let deleted = store.delete_many(jobs, vec![Status::Cancelled]).await.unwrap();
+            (deleted.deleted, deleted.obstacles)
+        };
+        assert_eq!((deleted, obstacles.len(), it.queue.all().await.len()), (2, 1, 1), "{fault:?}");
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::JobRef;
 use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
-use crate::sql::{Result, Sql, Tx, sql};
+use crate::sql::{Error, Result, Sql, Tx, sql};
 
 /// A child needs its parent until it has finished. One that may yet be revived needs those that haven't failed it.
 const AWAITED: Sql = sql!(
@@ -21,6 +21,8 @@ const REVIVABLE: Sql = sql!(
         SELECT 1 FROM "jobs__after" AS after CROSS JOIN "jobs" AS parent
         WHERE after.seq = job.seq AND after.state = 'broken' AND parent.seq = after.parent)"#
 );
+
+const REMAINING: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1)"#);
 
 #[derive(Default)]
 pub(crate) struct Deletion {
@@ -39,6 +41,17 @@ impl Deletion {
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
         let unneeded = self.unneeded(tx, jobs).await?;
         self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
+    }
+
+    /// Records the outcome of a `DELETE` of `jobs` that has removed `rows` rows.
+    pub(crate) async fn record(&mut self, tx: &dyn Tx, jobs: &[JobRef], rows: usize) -> Result<()> {
+        if rows == jobs.len() {
+            self.deleted.extend(jobs);
+        } else {
+            let deleted = self.keep(tx, jobs, REMAINING, &Error::skipped_by_trigger().to_string()).await?;
+            self.deleted.extend(deleted);
+        }
+        Ok(())
     }
 
     /// Returns the jobs that the query doesn't.

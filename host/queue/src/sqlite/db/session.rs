@@ -37,7 +37,7 @@ pub(crate) struct Session<'c> {
     next_upkeep: Cell<Timestamp>,
     /// See [`Tx::is_isolating`](sql::Tx::is_isolating).
     pub(crate) is_isolating: Cell<bool>,
-    /// The updates in the current batch that a trigger has ended with `RAISE(ROLLBACK)`, which no savepoint can contain:
+    /// The writes in the current batch that a trigger has ended with `RAISE(ROLLBACK)`, which no savepoint can contain:
     /// the jobs of each, and the message. The next run of the batch skips them.
     pub(crate) rollbacks: RefCell<BTreeMap<Vec<JobRef>, String>>,
 }
@@ -143,6 +143,17 @@ impl<'c> Session<'c> {
         if let Err(error) = self.execute(sql!("ROLLBACK"), []) {
             tracing::error!(%error, "cannot roll back the transaction");
         }
+    }
+
+    /// Remembers that writing `jobs` has rolled back the transaction with `error`, and returns the error.
+    pub(crate) fn record_rollback(&self, jobs: &[JobRef], error: rusqlite::Error) -> rusqlite::Error {
+        self.rollbacks.borrow_mut().insert(jobs.to_vec(), error.to_string());
+        error
+    }
+
+    /// Returns the message with which writing `jobs` has rolled back an earlier run of the current batch.
+    pub(crate) fn earlier_rollback(&self, jobs: &[JobRef]) -> Option<String> {
+        self.rollbacks.borrow().get(jobs).cloned()
     }
 
     /// The first row, if there is one.

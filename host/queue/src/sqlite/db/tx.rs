@@ -43,16 +43,15 @@ impl Tx for Session<'_> {
         work: LocalFuture<'a, Result<()>>,
     ) -> LocalFuture<'a, Result<Option<String>>> {
         Box::pin(async move {
-            if let Some(reason) = self.rollbacks.borrow().get(jobs) {
-                return Ok(Some(reason.clone()));
+            if let Some(reason) = self.earlier_rollback(jobs) {
+                return Ok(Some(reason));
             }
             self.execute(sql!("SAVEPOINT unless_refused"), [])?;
             let refusal = match work.await.map_err(rusqlite::Error::from) {
                 Ok(()) => None,
                 Err(error) if error::concerns_one_command(&error) => {
                     if self.connection().is_autocommit() {
-                        self.rollbacks.borrow_mut().insert(jobs.to_vec(), error.to_string());
-                        return Err(error.into());
+                        return Err(self.record_rollback(jobs, error).into());
                     }
                     self.execute(sql!("ROLLBACK TO unless_refused"), [])?;
                     Some(error.to_string())

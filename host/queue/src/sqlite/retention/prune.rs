@@ -74,8 +74,13 @@ pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], d
             deletion.referenced_by(table);
             continue;
         }
+        if let Some(reason) = db.earlier_rollback(&[job]) {
+            deletion.obstacles.insert(reason);
+            continue;
+        }
         match db.execute(DELETE, [job.seq()]) {
-            Ok(_) => deletion.deleted.push(job),
+            Ok(rows) => block_on(deletion.record(db, &[job], rows))?,
+            Err(error) if db.connection().is_autocommit() => return Err(db.record_rollback(&[job], error)),
             Err(error) if error::is_about_the_rows(&error) => _ = deletion.obstacles.insert(error.to_string()),
             Err(error) => return Err(error),
         }

@@ -295,6 +295,7 @@ impl<'c> WriterLoop<'c> {
             Err(BatchError::Command(_)) => self.isolate_failures(&mut batch),
             ended => ended.map(drop),
         };
+        self.session.rollbacks.take();
         let committed = committed.map_err(|error| self.files.record_error(error.into_store_error()));
         match &committed {
             // A transaction that changes nothing needs no space: its success proves nothing.
@@ -316,7 +317,6 @@ impl<'c> WriterLoop<'c> {
         while matches!(ended, Ok(Run::RolledBack)) {
             ended = self.transact(batch, each_on_a_savepoint);
         }
-        self.session.rollbacks.take();
         ended.map(drop)
     }
 
