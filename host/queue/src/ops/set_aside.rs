@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::lifecycle::dependencies;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Error, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Obstacle, Timestamp};
 
 /// A condition that leaves out the skipped rows of the table `job`.
@@ -102,6 +102,19 @@ pub(crate) async fn each<I, T>(
         done.extend(one(tx, action, job_of(item), work(std::slice::from_ref(item))).await?.unwrap_or_default());
     }
     Ok(done)
+}
+
+/// Runs `work` on a job that a caller has asked to change, perhaps among many. If that is refused, the error names the job.
+pub(crate) async fn naming<T>(tx: &dyn Tx, job: JobRef, work: impl Future<Output = Result<T>>) -> Result<T> {
+    if !tx.is_isolating() {
+        return work.await;
+    }
+    let reason = match attempt(tx, &[job], work).await? {
+        Ok(done) => return Ok(done),
+        Err(reason) => reason,
+    };
+    let id: Option<Id> = tx.first(FIND, &[&job], |row| row.get("id")).await?;
+    Err(Error::Refused(id.map_or_else(|| reason.clone(), |id| format!("job {id}: {reason}"))))
 }
 
 /// Returns the result of `work`, or why it was refused and undone.

@@ -323,3 +323,24 @@ async fn other_jobs_are_deleted() {
         assert_eq!((deleted, obstacles.len(), it.queue.all().await.len()), (2, 1, 1), "{fault:?}");
     }
 }
+
+#[test]
+async fn a_bulk_change_that_it_fails_names_it() {
+    for fault in REFUSALS {
+        let it = Poisoned::new().await;
+        let store = &it.queue.store;
+        store.enqueue(vec![job("work"), bad()]).await.unwrap();
+        let mut jobs = Vec::new();
+        for job in it.claim_all().await {
+            store.fail(receipt(&job), failure(Next::Retry(HOUR))).await.unwrap();
+            jobs.push(job.lease.job);
+        }
+        it.poison(fault).await;
+        let cancelled = store.cancel_many(jobs.clone(), vec![Status::Failed]).await;
+        let retried = store.retry_many(jobs, vec![Status::Failed], policies(), DropSteps::None).await;
+        for error in [cancelled.unwrap_err(), retried.unwrap_err()] {
+            assert!(error.to_string().contains("job bad: "), "{fault:?}: {error}");
+        }
+        assert!(it.queue.all().await.iter().all(|job| job.status == Status::Failed));
+    }
+}

@@ -3,6 +3,7 @@
 use super::attempts::Interrupted;
 use super::target::Target;
 use super::{changes, dependencies};
+use crate::ops::set_aside;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
 
@@ -36,7 +37,7 @@ async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
         return Ok(Cancelled::Forbidden(status));
     }
-    tx.execute_on(1, CANCEL, &[&job]).await?;
+    set_aside::naming(tx, job, tx.execute_on(1, CANCEL, &[&job])).await?;
     dependencies::parents_changed(tx, &[job]).await?;
     if status == Status::Running {
         Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Cancelled, None).await?;

@@ -3,6 +3,7 @@
 use super::target::Target;
 use super::{changes, dependencies, holders, steps};
 use crate::model::manual_change::retry_detail;
+use crate::ops::set_aside;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
 
@@ -59,7 +60,8 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     if let Some(names) = steps::drop_for_retry(tx, job, steps).await? {
         return Ok(Retried::NoStep(names));
     }
-    tx.execute_on(1, RETRY, &[&job, &policies.of(&job_type).limit_for_retry(attempts, max_attempts)]).await?;
+    let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
+    set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;
     }
