@@ -17,7 +17,7 @@ const MAX_LINES = 10_000
 /** The most characters of log lines that are sent at once. */
 const MAX_SENT_CHARS = 100_000
 
-/** The step whose work is running. @type {AsyncLocalStorage<{ job: object, name: string, jobs: object[], isOpen: boolean }>} */
+/** The step whose work is running. @type {AsyncLocalStorage<{ job: object, name: string, jobs: object[] }>} */
 const currentStep = new AsyncLocalStorage()
 
 /**
@@ -32,6 +32,8 @@ export class RunningJob {
   #progress = null
   /** @type {Set<string>} */
   #begun = new Set()
+  /** The steps whose work is running. @type {Set<string>} */
+  #running = new Set()
 
   #send
 
@@ -93,12 +95,13 @@ export class RunningJob {
     this.#begun.add(name)
     const begun = await this.#send('step/begin', { name })
     if (begun.value !== null) return JSON.parse(begun.value)
-    const step = { job: this, name, jobs: [], isOpen: true }
+    const step = { job: this, name, jobs: [] }
+    this.#running.add(name)
     let value
     try {
       value = await currentStep.run(step, work, begun.interrupted)
     } finally {
-      step.isOpen = false
+      this.#running.delete(name)
     }
     await this.#send('step/finish', { name, value: value ?? null, enqueue: step.jobs })
     return value
@@ -106,16 +109,26 @@ export class RunningJob {
 
   /**
    * Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction.
+   *
+   * Throws `Fatal` if the current step has ended, or if it is called outside steps while one is running.
    * @param {string} type
    * @param {unknown} [payload] default: `{}`
    * @param {JobOptions} [options]
    */
   enqueue(type, payload, options = {}) {
-    const fields = fieldsOf({ ...options, type, payload })
+    // The job is sent later, and the handler may change the payload meanwhile.
+    const fields = JSON.parse(JSON.stringify(fieldsOf({ ...options, type, payload })))
     const step = currentStep.getStore()
-    if (step?.job !== this) this.followUps.push(fields)
-    else if (step.isOpen) step.jobs.push(fields)
-    else throw new Fatal(`step \`${step.name}\` enqueued a job after it had ended; await everything that the step starts`)
+    const [running] = this.#running
+    if (step?.job === this) {
+      if (!this.#running.has(step.name)) throw new Fatal(`step \`${step.name}\` enqueued a job after it had ended; await everything that the step starts`)
+      step.jobs.push(fields)
+    } else if (running === undefined) {
+      this.followUps.push(fields)
+    } else {
+      // An event listener runs in the context of its emitter, so this could well be the step's own code.
+      throw new Fatal(`a job was enqueued outside step \`${running}\` while it was running; enqueue it before or after the step, or wrap the step's callback in \`AsyncResource.bind\``)
+    }
   }
 
   /**

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { AsyncResource } from 'node:async_hooks'
+import { EventEmitter, once } from 'node:events'
 import { after, before, test } from 'node:test'
 
 import { BadRequest, Client, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
@@ -140,6 +141,39 @@ test('overlapping steps add only their own jobs, and a name cannot be used again
   assert.match((await ended(id)).error ?? '', /duplicate step: `done`/)
   const { jobs } = await client.request('GET', `/v1/jobs?tag=of=${id}`)
   assert.deepEqual(jobs.map((/** @type {any} */ job) => job.tags.name), ['done'])
+})
+
+test('a follow-up has the payload that it was enqueued with', async (t) => {
+  start(t, (job) => {
+    const payload = { n: 0 }
+    for (; payload.n < 2; payload.n++) job.enqueue('work', payload, { in: '1h', tags: { of: job.id } })
+  })
+  const { id } = await client.enqueue('work')
+  await ended(id)
+  const { jobs } = await client.request('GET', `/v1/jobs?tag=of=${id}`)
+  const added = await Promise.all(jobs.map((/** @type {any} */ job) => client.request('GET', `/v1/jobs/${job.id}`)))
+  assert.deepEqual(added.map((job) => JSON.parse(job.payload).n).sort(), [0, 1])
+})
+
+test('a listener that has lost the context of its step cannot enqueue', async (t) => {
+  start(t, async (job) => {
+    const [rows, listening] = [new EventEmitter(), signal()]
+    const add = (/** @type {string} */ name) => job.enqueue('work', {}, { in: '1h', tags: { of: job.id, name } })
+    const step = job.step('read', () => {
+      rows.on('bound', AsyncResource.bind(add)).on('unbound', add)
+      listening.resolve()
+      return once(rows, 'end')
+    })
+    await listening.promise
+    rows.emit('bound', 'bound')
+    assert.throws(() => rows.emit('unbound', 'unbound'), /outside step `read`/)
+    rows.emit('end')
+    await step
+  })
+  const { id } = await client.enqueue('work')
+  assert.equal((await ended(id)).status, 'completed')
+  const { jobs } = await client.request('GET', `/v1/jobs?tag=of=${id}`)
+  assert.deepEqual(jobs.map((/** @type {any} */ job) => job.tags.name), ['bound'])
 })
 
 test('log and progress are recorded', async (t) => {

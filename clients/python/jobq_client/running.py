@@ -32,8 +32,8 @@ MAX_SENT_CHARS = 100_000
 
 current_job: ContextVar["RunningJob | None"] = ContextVar("current_job", default=None)
 
-# The jobs of the step whose work is running.
-_step_jobs: ContextVar["list[dict[str, Any]] | None"] = ContextVar("step_jobs", default=None)
+# The job and name of the step whose work is running.
+_current_step: ContextVar["tuple[RunningJob, str] | None"] = ContextVar("current_step", default=None)
 
 
 class RunningJob:
@@ -70,7 +70,7 @@ class RunningJob:
         self._lines: list[dict[str, str]] = []
         self._progress: Progress | None = None
         self._begun: set[str] = set()
-        # The jobs of each step that is running, innermost last.
+        # The jobs of each step that is running.
         self._open_steps: dict[str, list[dict[str, Any]]] = {}
 
     def log(self, message: object, level: Level = "info") -> None:
@@ -96,29 +96,41 @@ class RunningJob:
         self.interrupted = begun["interrupted"]
         with self._lock:
             jobs = self._open_steps[name] = []
-        token = _step_jobs.set(jobs)
+        token = _current_step.set((self, name))
         try:
             result = work()
         finally:
-            _step_jobs.reset(token)
+            _current_step.reset(token)
             with self._lock:
                 del self._open_steps[name]
         self._client.request("POST", "/v1/work/step/finish", {**step, "value": result, "enqueue": jobs})
         return result
 
     def enqueue(self, type: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
-        """Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction."""
-        fields = NewJob(type, payload, **options).fields
+        """Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction.
+
+        Raises `Fatal` if the current step has ended, or if several are running and a thread doesn't belong to any.
+        """
+        # The job is sent later, and the handler may change the payload meanwhile.
+        fields = json.loads(json.dumps(NewJob(type, payload, **options).fields))
         with self._lock:
             self._owner().append(fields)
 
     def _owner(self) -> list[dict[str, Any]]:
-        running = list(self._open_steps.values())
-        for jobs in running:
-            if jobs is _step_jobs.get():
-                return jobs
+        running, step = list(self._open_steps.values()), _current_step.get()
+        if step is not None and step[0] is self:
+            if step[1] not in self._open_steps:
+                raise Fatal(f"step `{step[1]}` enqueued a job after it had ended; wait for everything that it starts")
+            return self._open_steps[step[1]]
+        if not running or current_job.get() is self:
+            return self.follow_ups
         # A thread that a step has started doesn't inherit its context.
-        return running[-1] if running and current_job.get() is not self else self.follow_ups
+        if len(running) > 1:
+            raise Fatal(
+                "a thread enqueued a job while several steps were running; "
+                "start it with `contextvars.copy_context().run`, so that it belongs to one of them"
+            )
+        return running[0]
 
     def progress(self, percent: float, message: str | None = None) -> None:
         """Says how far the job is, in percent. The latest one is shown."""

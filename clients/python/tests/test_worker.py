@@ -1,7 +1,9 @@
+import contextvars
 import logging
 import threading
 from collections import Counter
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from jobq_client import (
@@ -141,6 +143,35 @@ class WorkerTest(DaemonTest):
         self.assertIn("duplicate step: `done`", self.ended(id).error or "")
         added = self.client.request("GET", "/v1/jobs", params={"tag": f"of={id}"})["jobs"]
         self.assertEqual(sorted(job["tags"]["name"] for job in added), ["done", "thread"])
+
+    def test_a_follow_up_has_the_payload_that_it_was_enqueued_with(self) -> None:
+        def handler(job: RunningJob) -> None:
+            payload = {}
+            for n in range(2):
+                payload["n"] = n
+                job.enqueue("work", payload, in_="1h", tags={"of": job.id})
+
+        self.start(handler)
+        id = self.ended(self.client.enqueue("work", {}).id).id
+        added = self.client.request("GET", "/v1/jobs", params={"tag": f"of={id}"})["jobs"]
+        self.assertEqual(sorted(self.client.get(job["id"]).payload["n"] for job in added), [0, 1])
+
+    def test_a_job_whose_step_is_unclear_or_over_is_refused(self) -> None:
+        def handler(job: RunningJob) -> list[str]:
+            def add() -> None:
+                job.enqueue("work", {}, in_="1h")
+
+            contexts: list[contextvars.Context] = []
+            job.step("over", lambda: contexts.append(contextvars.copy_context()))
+            with ThreadPoolExecutor(1) as pool:
+                late = pool.submit(contexts[0].run, add).exception()
+                unclear = job.step("outer", lambda: job.step("inner", lambda: str(pool.submit(add).exception())))
+            return [str(late), unclear]
+
+        self.start(handler)
+        late, unclear = self.ended(self.client.enqueue("work", {}).id).result
+        self.assertIn("after it had ended", late)
+        self.assertIn("several steps", unclear)
 
     def test_log_and_progress_are_recorded(self) -> None:
         logger = logging.getLogger("application")
