@@ -94,7 +94,7 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
             }
             Refund { revived: u64::from(is_dead), ..refund }
         }
-        Restore::Count => tx.execute(LOWER_COUNT, &[job, attempts]).await.map(|_| refund)?,
+        Restore::Count => tx.execute_on(1, LOWER_COUNT, &[job, attempts]).await.map(|()| refund)?,
         Restore::Nothing => Refund::default(),
     }))
 }
