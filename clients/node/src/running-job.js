@@ -110,7 +110,7 @@ export class RunningJob {
   /**
    * Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction.
    *
-   * Throws `Fatal` if the current step has ended, or if it is called outside steps while one is running.
+   * Throws `Fatal` if called from a step that has ended, or from outside any step while one is running.
    * @param {string} type
    * @param {unknown} [payload] default: `{}`
    * @param {JobOptions} [options]

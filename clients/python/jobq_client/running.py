@@ -109,7 +109,8 @@ class RunningJob:
     def enqueue(self, type: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
         """Adds a job when the current step finishes or, outside steps, when this job completes, in the same transaction.
 
-        Raises `Fatal` if the current step has ended, or if several are running and a thread doesn't belong to any.
+        Raises `Fatal` if called from a step that has ended, or from a thread without the job's context while several
+        steps are running.
         """
         # The job is sent later, and the handler may change the payload meanwhile.
         fields = json.loads(json.dumps(NewJob(type, payload, **options).fields))

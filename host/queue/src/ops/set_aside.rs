@@ -104,7 +104,7 @@ pub(crate) async fn each<I, T>(
     Ok(done)
 }
 
-/// Runs `work` on a job that a caller has asked to change, perhaps among many. If that is refused, the error names the job.
+/// Runs `work` and adds the job's id to the error if it is refused, so that a bulk change reports which job failed.
 pub(crate) async fn naming<T>(tx: &dyn Tx, job: JobRef, work: impl Future<Output = Result<T>>) -> Result<T> {
     if !tx.is_isolating() {
         return work.await;

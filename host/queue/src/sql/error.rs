@@ -16,7 +16,7 @@ pub(crate) enum Error {
 }
 
 impl Error {
-    /// An application's trigger has left out a row without raising an error, by `RAISE(IGNORE)` or `RETURN NULL`.
+    /// Returns the error for a row that an application's trigger silently skipped with `RAISE(IGNORE)` or `RETURN NULL`.
     pub(crate) fn skipped_by_trigger() -> Self {
         Self::Refused("a trigger on the table skipped the row".to_owned())
     }

@@ -30,7 +30,7 @@ macro_rules! assignment {
 pub(super) use assignment;
 
 impl Assignment {
-    /// Fails if a trigger has kept the row from getting the values.
+    /// Runs the update. Fails if a trigger skipped it, unless the row already has these values.
     pub(super) async fn apply(&self, tx: &dyn Tx, params: Params<'_>) -> Result<()> {
         let is_in_effect = tx.execute(self.update, params).await? > 0 || tx.exists(self.is_in_effect, params).await?;
         if is_in_effect { Ok(()) } else { Err(Error::skipped_by_trigger()) }

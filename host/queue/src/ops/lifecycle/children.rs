@@ -208,7 +208,7 @@ async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     }
 }
 
-/// Cancels waiting jobs, which the caller has locked.
+/// Cancels jobs that aren't running. The caller must have locked them.
 pub(super) async fn cancel(tx: &dyn Tx, jobs: &[JobRef], by: CancelledBy, error: &str) -> Result<()> {
     tx.execute_on(jobs.len(), CANCEL, &[&jobs, &by, &error]).await?;
     dependencies::parents_changed(tx, jobs).await

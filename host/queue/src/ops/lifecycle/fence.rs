@@ -14,7 +14,7 @@ pub(super) async fn update(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<
     ensure_lost(tx, &params[..3]).await.map(|()| false)
 }
 
-/// Call this after a fenced update has changed nothing. Fails if the lease is still held, so a trigger skipped the row.
+/// Checks why a fenced update changed no rows. Fails if the lease is still held, which means that a trigger skipped the row.
 pub(crate) async fn ensure_lost(tx: &dyn Tx, lease: Params<'_>) -> Result<()> {
     if tx.exists(IS_HELD, lease).await? { Err(Error::skipped_by_trigger()) } else { Ok(()) }
 }

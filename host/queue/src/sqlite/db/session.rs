@@ -37,8 +37,8 @@ pub(crate) struct Session<'c> {
     next_upkeep: Cell<Timestamp>,
     /// See [`Tx::is_isolating`](sql::Tx::is_isolating).
     pub(crate) is_isolating: Cell<bool>,
-    /// The writes in the current batch that a trigger has ended with `RAISE(ROLLBACK)`, which no savepoint can contain:
-    /// the jobs of each, and the message. The next run of the batch skips them.
+    /// The error message of each write in this batch that hit a `RAISE(ROLLBACK)`, keyed by the write's jobs.
+    /// That aborts the whole transaction despite savepoints, so the next run of the batch skips these writes.
     pub(crate) rollbacks: RefCell<BTreeMap<Vec<JobRef>, String>>,
 }
 
@@ -151,7 +151,7 @@ impl<'c> Session<'c> {
         error
     }
 
-    /// Returns the message with which writing `jobs` has rolled back an earlier run of the current batch.
+    /// Returns the error message if a write to `jobs` rolled back an earlier run of the current batch.
     pub(crate) fn earlier_rollback(&self, jobs: &[JobRef]) -> Option<String> {
         self.rollbacks.borrow().get(jobs).cloned()
     }
