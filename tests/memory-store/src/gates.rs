@@ -23,9 +23,10 @@ impl Table {
 
     /// Lets no job of this one's group start before an instant.
     pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp, now: Timestamp) {
-        let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) else { return };
-        let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
-        *held_until = until.max(*held_until);
+        if let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) {
+            let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
+            *held_until = until.max(*held_until);
+        }
         self.holds.retain(|_, until| *until > now);
     }
 

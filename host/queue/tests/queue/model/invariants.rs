@@ -222,7 +222,9 @@ impl Oracle {
     }
 
     fn is_superseded(&self, id: &Id) -> bool {
-        self.job(id).and_then(|job| job.error.as_deref()).is_some_and(|error| error.starts_with("superseded"))
+        // A retry keeps the error.
+        let cancelled = self.job(id).filter(|job| job.status == Status::Cancelled);
+        cancelled.and_then(|job| job.error.as_deref()).is_some_and(|error| error.starts_with("superseded"))
     }
 
     fn record_successor(&mut self, successor: &Id, holder: &Id) {
@@ -271,7 +273,7 @@ impl Oracle {
             ensure!(self.unfinished_parent(id).is_none(), "I20: {id} started before {:?}", self.unfinished_parent(id));
             let known = &self.known[id];
             ensure!(
-                known.was_retried || self.failed_parent(id, &self.jobs).is_none(),
+                known.was_retried || self.failed_parents(id, &self.jobs).next().is_none(),
                 "{id} started without its parent"
             );
             let position = |job: &Job| (-job.priority, job.scheduled_at, job.reference);
@@ -334,9 +336,11 @@ impl Oracle {
                     _ => None,
                 };
                 ensure!(kept.is_some_and(|kept| job.completed_at <= Some(now.before(kept))), "I12: {id} was pruned");
-                let parent = self.failed_parent(id, before).filter(|parent| self.job(parent).is_some());
-                let would_return = self.follows_parent(job) && !self.known[id].was_retried && parent.is_some();
-                ensure!(!would_return, "I1: {id} was pruned, so retrying {parent:?} would silently skip it");
+                // No retry can revive the job once any of the parents that failed it is gone.
+                let parents: Vec<&Id> = self.failed_parents(id, before).collect();
+                let can_be_retried = !parents.is_empty() && parents.iter().all(|parent| self.job(parent).is_some());
+                let would_return = self.follows_parent(job) && !self.known[id].was_retried && can_be_retried;
+                ensure!(!would_return, "I1: {id} was pruned, so retrying {parents:?} would silently skip it");
             }
             _ => ensure!(false, "I1: {id} has vanished"),
         }
@@ -378,7 +382,7 @@ impl Oracle {
     /// Checks that no job stays cancelled because of parents that have all completed since.
     pub(super) fn check_drained(&self) -> Checked {
         for job in self.jobs.iter().filter(|job| self.follows_parent(job)) {
-            ensure!(self.failed_parent(&job.id, &self.jobs).is_some(), "I14: nothing keeps {job:?} cancelled");
+            ensure!(self.failed_parents(&job.id, &self.jobs).next().is_some(), "I14: nothing keeps {job:?} cancelled");
         }
         Ok(())
     }
@@ -393,14 +397,14 @@ impl Oracle {
         self.known[id].parents.keys().find(|parent| self.job(parent).is_some_and(|job| !job.status.is_terminal()))
     }
 
-    /// A parent that had to complete and didn't. One that still exists is preferred.
-    fn failed_parent(&self, id: &Id, jobs: &[Job]) -> Option<&Id> {
+    /// The parents that had to complete and didn't.
+    fn failed_parents<'a>(&'a self, id: &Id, jobs: &'a [Job]) -> impl Iterator<Item = &'a Id> + use<'a> {
         let required = self.known[id].parents.iter().filter(|(_, any_end)| !**any_end).map(|(parent, _)| parent);
-        let has_failed = |parent: &&Id| match find(jobs, parent) {
+        let has_failed = move |parent: &&Id| match find(jobs, parent) {
             Some(parent) => matches!(parent.status, Status::Dead | Status::Cancelled),
             None => !self.known[*parent].has_completed,
         };
-        required.filter(has_failed).max_by_key(|parent| self.job(parent).is_some())
+        required.filter(has_failed)
     }
 
     /// The waiting jobs of a type that are due and have neither a group nor a parent that holds them up.

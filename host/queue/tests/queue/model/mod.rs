@@ -24,15 +24,18 @@ use self::run::Run;
 /// The seeds that run by default.
 const SEEDS: Range<u64> = 0..100;
 
+/// A long run continues after a failure, but not after many: each takes a while to shrink.
+const MAX_FAILURES: usize = 3;
+
 // Separate tests run in parallel.
 #[test]
 fn even_seeds_agree_on_all_backends() {
-    seeds().filter(|seed| seed % 2 == 0).for_each(check);
+    check_all(seeds().filter(|seed| seed % 2 == 0));
 }
 
 #[test]
 fn odd_seeds_agree_on_all_backends() {
-    seeds().filter(|seed| seed % 2 == 1).for_each(check);
+    check_all(seeds().filter(|seed| seed % 2 == 1));
 }
 
 fn seeds() -> Range<u64> {
@@ -41,12 +44,17 @@ fn seeds() -> Range<u64> {
     text.split_once("..").map_or_else(|| number(&text)..number(&text) + 1, |(start, end)| number(start)..number(end))
 }
 
-fn check(seed: u64) {
+fn check_all(seeds: impl Iterator<Item = u64>) {
+    let failures: Vec<String> = seeds.filter_map(|seed| check(seed).err()).take(MAX_FAILURES).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+}
+
+fn check(seed: u64) -> Result<(), String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut history = generate::history(seed);
     let Err((backend, mut violation)) = runtime.block_on(compare(&history, &[Backend::Sqlite, Backend::Postgres]))
     else {
-        return;
+        return Ok(());
     };
     eprintln!("JOBQ_MODEL_SEEDS={seed} fails: {}", violation.lines().next().unwrap());
     // Removes ever shorter runs of operations, as long as the history still fails.
@@ -60,7 +68,7 @@ fn check(seed: u64) {
         }
     }
     let lines: Vec<String> = history.iter().map(|operation| format!("    {operation:?}")).collect();
-    panic!("{violation}\n\nShrunk history:\n{}", lines.join("\n"));
+    Err(format!("Seed {seed}: {violation}\n\nShrunk history:\n{}", lines.join("\n")))
 }
 
 /// Returns the first backend that violates an invariant or differs from the in-memory model.
