@@ -45,7 +45,9 @@ async fn lines_are_exact_after_an_instrumented_function() {
     let import = r#"(import "wasi_snapshot_preview1" "sched_yield" (func (result i32))) (memory (export "memory") 1)"#;
     let trace = async |start: &str| {
         let long = format!("(func {start} {})", "nop ".repeat(600));
-        let text = format!("(module {import} {long} (func (export \"_start\")\nnop\nunreachable\nnop\nnop\nnop))");
+        // Without the call, Cranelift folds the trap into the epoch check, and its line depends on whether a tick is due.
+        let start = "(func (export \"_start\") call 0\ndrop\nunreachable\nnop\nnop\nnop)";
+        let text = format!("(module {import} {long} {start})");
         let program = wat::Parser::new().generate_dwarf(GenerateDwarf::Lines).parse_str(Some("p.wat".as_ref()), text);
         format!("{:?}", Run::of(load(&program.unwrap(), Metering::Time).unwrap(), "{}").alone().await.outcome)
     };
