@@ -39,13 +39,14 @@ fn readable() -> (TestProject, fixture::FixtureJobs) {
     (project, jobs)
 }
 
-/// The words of the text without ages such as `3s`, which change from second to second, and with them the widths of columns.
+/// The words of the text without ages such as `now` or `3s ago`, which change from second to second, and with them the widths of columns.
 fn without_ages(text: &str) -> Vec<String> {
     let is_age = |word: &str| {
         let number = word.trim_start_matches('(').trim_end_matches(['s', 'm', 'h', 'd']);
         !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit()) && word.ends_with(['s', 'm', 'h', 'd'])
     };
-    text.split_whitespace().filter(|word| !is_age(word)).map(str::to_owned).collect()
+    let is_relative = |word: &str| ["now", "ago", "in"].contains(&word.trim_matches(['(', ')']));
+    text.split_whitespace().filter(|word| !is_age(word) && !is_relative(word)).map(str::to_owned).collect()
 }
 
 #[test]
