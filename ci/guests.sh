@@ -59,11 +59,13 @@ main() {
         component "$source" "$guests/$(basename "$source" .wat).wasm"
     done
     component "$built/program.wasm" "$guests/program.wasm"
+    component "$built/tool.wasm" "$guests/tool.wasm"
     build_tcp_stream
 
     # Core modules as they are, which jobq turns into components by itself.
     install -m 644 "$built/examples/echo.wasm" "$guests/core_handler.wasm"
     install -m 644 "$built/program.wasm" "$guests/program_p1.wasm"
+    install -m 644 "$built/tool.wasm" "$guests/tool_p1.wasm"
 
     refuse_paths "$plugins"/*.wasm "$guests"/*.wasm
     [[ $# -gt 0 ]] || "$repo/ci/products.sh" record plugins test-guests
