@@ -30,7 +30,9 @@ fn decision(criterion: &mut Criterion) {
 fn instance(criterion: &mut Criterion) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let type_options = JobTypeOptions::default();
-    let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: type_options.limits.memory }).expect("a sandbox");
+    let sandbox =
+        Sandbox::new(SandboxOptions { slots: 1, max_memory: type_options.limits.memory, ..Default::default() })
+            .expect("a sandbox");
     let cache = tempfile::tempdir().expect("a directory");
     let guests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/guests");
     let mut group = criterion.benchmark_group("instantiate and call");
@@ -47,6 +49,7 @@ fn instance(criterion: &mut Criterion) {
             enqueued_at: SystemTime::now(),
             scheduled_at: SystemTime::now(),
             trace_parent: None,
+            command: Default::default(),
         };
         let run = async || {
             let handle = Arc::new(AttemptHandle::default());

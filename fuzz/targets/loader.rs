@@ -9,7 +9,7 @@ use wasmparser::{Parser, Payload};
 use wasmtime::component::Component;
 
 static SANDBOX: LazyLock<Sandbox> =
-    LazyLock::new(|| Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20 }).unwrap());
+    LazyLock::new(|| Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20, ..Default::default() }).unwrap());
 
 libfuzzer_sys::fuzz_target!(|file: &[u8]| {
     if Metadata::of(file).is_some_and(|metadata| metadata.form == Form::CoreModule) && has_world(file) {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use jobq::plugins::{Cache, CompileError, CompileLimits, Compiler, LoadFileError, load_file};
 use jobq::sandbox::{Metering, Sandbox, SandboxOptions};
@@ -144,12 +144,16 @@ fn a_changed_component_takes_intact_functions_from_the_cache() {
 
 #[test]
 fn a_component_that_takes_too_much_memory_or_time_to_compile_names_the_limit() {
-    let memory = CompileLimits { memory: 64 << 20, ..CompileLimits::default() };
-    let error = compile(&with_functions(MANY), &jobq_with(memory)).to_string();
-    assert!(error.contains("compiling it needs more than 64.0 MiB, the most memory"), "{error}");
-    let time = CompileLimits { cpu_time: Duration::from_secs(1), ..CompileLimits::default() };
-    let error = compile(&with_functions(MANY), &jobq_with(time)).to_string();
-    assert!(error.contains("compiling it takes more than 1s of CPU time"), "{error}");
+    let project = TestProject::new("");
+    project.plugin_bytes("large", &with_functions(MANY));
+    for (setting, limit, remedy) in [
+        ("compiler_memory = '64MiB'", "needs more than 64.0 MiB", "`compiler_memory = \"128MiB\"`"),
+        ("compiler_cpu_time = '1s'", "takes more than 1s of CPU time", "`compiler_cpu_time = \"2s\"`"),
+    ] {
+        fs::write(project.path("jobq.toml"), format!("[plugins]\n{setting}")).unwrap();
+        let output = project.jobq(&["plugin", "inspect", "plugins/large.wasm"]);
+        assert!(output.stderr.contains(limit) && output.stderr.contains(remedy), "{output:?}");
+    }
 }
 
 #[test]
@@ -190,7 +194,7 @@ fn compile(component: &[u8], compiler: &Compiler) -> LoadFileError {
 }
 
 fn sandbox() -> Sandbox {
-    Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20 }).unwrap()
+    Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20, ..Default::default() }).unwrap()
 }
 
 /// The process that compiles for `parent`.

@@ -76,7 +76,9 @@ impl FollowUps for Faulty {
 async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
     let project = TestProject::new("");
     project.plugin("follow", "follow");
-    let sandbox = Arc::new(Sandbox::new(SandboxOptions { slots: 1, max_memory: Limits::default().memory }).unwrap());
+    let sandbox = Arc::new(
+        Sandbox::new(SandboxOptions { slots: 1, max_memory: Limits::default().memory, ..Default::default() }).unwrap(),
+    );
     let plugins = PluginOptions {
         dir: project.path("plugins"),
         fetches: false,

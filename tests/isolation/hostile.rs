@@ -62,6 +62,14 @@ fn is_preempted_with(settings: &str, guest: &[u8]) {
     assert_eq!(arena.served.project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), ATTACKERS as i64);
 }
 
+/// Asserts that a timeout stops a guest that would otherwise finish within seconds.
+fn times_out(guest: &[u8]) {
+    let arena = Arena::start("");
+    arena.install(guest);
+    launch(&arena, "100ms");
+    assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
+}
+
 /// Asserts that the file doesn't load, with this text in the error.
 fn is_refused(expected: &str, file: &[u8]) {
     let arena = Arena::start("");
@@ -82,6 +90,11 @@ fn while_returning(body: &str, times: usize) -> String {
 }
 
 const DESCEND: &str = "(call $descend [5000])";
+
+const OBJECTS: &str =
+    "(type $bytes (array i8)) (type $node (struct (field anyref))) (global $head (mut anyref) (ref.null any))";
+
+const PREPEND: &str = "(global.set $head (struct.new $node (global.get $head)))";
 
 /// Traps unless `call` returns `expected`.
 fn returns(call: &str, expected: u32) -> String {
@@ -140,13 +153,10 @@ attacks! {
         is_preempted(&handler(&while_returning("(call $fields.from-list [0x900000] [4096] [0])", 200), DESCEND));
     memory_fills_without_a_loop:
         is_preempted(&program(&while_returning("(memory.fill [0] [1] [0xa00000])", 100), DESCEND));
-    arithmetic_without_a_loop: {
-        let arena = Arena::start("");
-        let work = format!("(f64.store [0] (f64.load [0x100000]) {})", "(f64.sqrt) ".repeat(50_000));
-        arena.install(&program(&while_returning(&work, 1), DESCEND));
-        launch(&arena, "100ms");
-        assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
-    };
+    arithmetic_without_a_loop: times_out(&program(
+        &while_returning(&format!("(f64.store [0] (f64.load [0x100000]) {})", "(f64.sqrt) ".repeat(50_000)), 1),
+        DESCEND,
+    ));
     endless_sleep: is_preempted(&handler("", "(call $pollable.block (call $monotonic-clock.subscribe-duration [-1L]))"));
     endless_preview1_sleep:
         is_preempted(&program("", "(i64.store [24] [-1L]) (call $poll_oneoff [0] [64] [1] [128])"));
@@ -313,6 +323,81 @@ attacks! {
         ends(MAX_WRITE, &program("", &forever("", "(call $path_link [3] [0] ['link'] [3] (call $name))")));
 }
 
+// Exceptions, GC and 64-bit memories.
+attacks! {
+    endless_throws: is_preempted(&program(
+        "(tag $t) (func $f (throw $t))",
+        &forever("", "(block (try_table (catch_all 0) (call $f)))"),
+    ));
+    deep_unwinding: is_preempted(&program(
+        "(tag $t) (func $f (param $n i32) (if [n] (then (call $f (i32.sub [n] [1])))) (throw $t))",
+        &forever("", "(block (try_table (catch_all 0) (call $f [5000])))"),
+    ));
+    timeout_cannot_be_caught: is_preempted(&program("", &forever("", "(block (try_table (catch_all 0) (loop (br 0))))")));
+    arithmetic_while_unwinding: times_out(&program(
+        &format!(
+            "(tag $t) (func $descend (param $n i32)
+                (block (try_table (catch_all 0) (if [n] (then (call $descend (i32.sub [n] [1])))) (throw $t)))
+                (f64.store [0] (f64.load [0x100000]) {}) (throw $t))",
+            "(f64.sqrt) ".repeat(50_000)
+        ),
+        "(call $descend [2500])",
+    ));
+    many_catch_clauses: is_refused("catch clauses", &program("(tag $t)", &format!(
+        "(try_table {clauses} (try_table {clauses}))",
+        clauses = "(catch $t 0)".repeat(501)
+    )));
+    uncaught_exception: ends(["trapped:", "uncaught exception"], &program("(tag $t)", "(throw $t)"));
+    uncaught_exception_in_a_handler: ends(["trapped:", "exception"], &handler("(tag $t)", "(throw $t)"));
+    chained_exceptions: ends(MEMORY, &program(
+        &format!("(tag $t (param exnref {})) (global $last (mut exnref) (ref.null exn))", "i64 ".repeat(100)),
+        &forever("", &format!(
+            "(global.set $last (block (result exnref)
+                (try_table (catch_all_ref 0) (throw $t (global.get $last) {})) unreachable))",
+            "[0L]".repeat(100)
+        )),
+    ));
+    endless_garbage: is_preempted(&program(OBJECTS, &forever("", "(array.new_default $bytes [1000]) drop")));
+    endless_list: ends(MEMORY, &program(OBJECTS, &forever("", PREPEND)));
+    huge_array: ends(MEMORY, &program(OBJECTS, "(array.new_default $bytes [0x7fffffff])"));
+    overflowing_array: ends(MEMORY, &program("(type $longs (array i64))", "(array.new_default $longs [-1])"));
+    objects_in_globals:
+        ends(MEMORY, &program(&format!("{OBJECTS} {}", "(global anyref (array.new_default $bytes [1000000]))".repeat(100)), ""));
+    collections_without_a_loop: is_preempted(&program(
+        &format!("{OBJECTS} {}", while_returning("(drop (array.new_default $bytes [500000]))", 100)),
+        &format!("(loop {PREPEND} (br_if 0 (i32.lt_u (local.tee $a (i32.add [a] [1])) [10000]))) {DESCEND}"),
+    ));
+    memory64_growth: ends(MEMORY, &program(
+        "(memory $wide i64 0)",
+        "(loop (br_if 0 (i64.ge_s (memory.grow $wide [1L]) [0L]))) unreachable",
+    ));
+    memory64_jumps: ends(MEMORY, &program(
+        "(memory $wide i64 1)",
+        "(memory.grow $wide [0x10000L]) (memory.grow $wide [0xffffffffffffL]) (memory.grow $wide [-1L]) unreachable",
+    ));
+    memory64_beyond_4_gib:
+        ends(["trapped:", "out of bounds"], &program("(memory $wide i64 1)", "(i64.load $wide [0x100000000L])"));
+    huge_memory64: is_refused("memory", &program("(memory i64 0x1000000000)", ""));
+    table64_growth: ends(["out_of_memory:", "`max_table_elements"], &program(
+        "(table $wide i64 0 funcref)",
+        "(table.grow $wide (ref.null func) [0x100000000L]) unreachable",
+    ));
+}
+
+// The private /tmp, which is descriptor 5.
+attacks! {
+    full_tmp: ends(MAX_WRITE, &program("", &forever("", "(call $path_create_directory [5] (call $name))")));
+    renumbered_tmp: ends(HARMLESS, &program("", &format!(
+        "(call $fd_renumber [5] [4]) {}",
+        returns("(call $path_create_directory [4] ['a'])", 0)
+    )));
+    root_renumbered_to_tmp: ends(HARMLESS, &program("", &format!(
+        "(call $fd_renumber [4] [5]) {}",
+        returns("(call $path_create_directory [5] ['a'])", 44)
+    )));
+    parent_of_tmp: ends(HARMLESS, &program("", &returns("(call $path_open [5] [1] ['..'] [2] [2L] [0L] [0] [0])", 63)));
+}
+
 // Plugin files.
 attacks! {
     // A type section of 45,003 bytes, in which each component type contains the next.
@@ -320,7 +405,7 @@ attacks! {
         &format!(r#"(@custom "component-type" "\00asm\0d\00\01\00\07\cb\df\02\01{}\41\00")"#, r"\41\01\01".repeat(15_000)),
         "",
     ));
-    passive_elements: is_refused("passive table elements", &program(&format!("(elem func {})", "0 ".repeat(60_000)), ""));
+    passive_elements: is_refused("passive table elements", &program(&format!("(elem func {})", "0 ".repeat(100_001)), ""));
     long_export_names: is_refused("and more", &wat::parse_str(format!(
         "(component (type (list u8)) {})",
         (0..20).map(|n| format!(r#"(export "{}{n}" (type 0))"#, "a".repeat(5_000))).collect::<String>()

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use jobq_sandbox::plugins::{CompileLimits, Compiler, compile_as_child};
+use jobq_daemon::config::Settings;
+use jobq_sandbox::plugins::{Compiler, compile_as_child};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Code;
@@ -15,11 +16,11 @@ pub(crate) const COMMAND: &str = "compile-plugin";
 const THIS_EXECUTABLE: &str = "/proc/self/exe";
 
 /// A compiler that runs this executable.
-pub(crate) fn child_process() -> Compiler {
+pub(crate) fn child_process(settings: &Settings) -> Compiler {
     let link = Path::new(THIS_EXECUTABLE);
     let program =
         if link.exists() { link.to_owned() } else { std::env::current_exe().unwrap_or(PathBuf::from("jobq")) };
-    Compiler::child_process(program, [COMMAND], CompileLimits::default())
+    Compiler::child_process(program, [COMMAND], settings.compile_limits.clone())
 }
 
 /// Runs `jobq compile-plugin`.

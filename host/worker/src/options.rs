@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{JobType, Priority, Retention, RetryPolicies, RetryPolicy, ScheduleSpec, TrialRules, TypeLimits};
-use jobq_sandbox::{Grants, Limits};
+use jobq_sandbox::{Command, Grants, Limits};
 
 use crate::machine::steps::StepReuse;
 
@@ -185,6 +185,8 @@ pub struct JobTypeOptions {
     pub limits: Limits,
     /// The files, environment and network it may access.
     pub grants: Grants,
+    /// How to run the plugin if it is a command-line program.
+    pub command: Arc<Command>,
     /// Limits on the jobs that its plugin enqueues.
     pub follow_ups: FollowUpLimits,
     /// When a failed job runs again, and when it is dead.
@@ -216,6 +218,7 @@ impl Default for JobTypeOptions {
             is_external: false,
             limits: Limits::default(),
             grants: Grants::default(),
+            command: Arc::default(),
             follow_ups: FollowUpLimits::default(),
             policy: RetryPolicy::default(),
             priority: 0,

@@ -40,7 +40,7 @@ impl Guests {
         let job_types = workloads.iter().map(|workload| options.job_types.of(workload.job_type.as_str()));
         let max_memory = job_types.map(|type_options| type_options.limits.memory).max().unwrap_or(0);
         let slots = options.concurrency.get();
-        let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory })?);
+        let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory, ..Default::default() })?);
         let cache_dir = workspace.join("cache");
         let mut types = BTreeMap::new();
         for workload in workloads {
@@ -164,6 +164,7 @@ fn call(workload: &Workload) -> Call {
         enqueued_at: SystemTime::now(),
         scheduled_at: SystemTime::now(),
         trace_parent: None,
+        command: Default::default(),
     }
 }
 

@@ -91,8 +91,11 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
         opened = open_queue(&settings, !args.drain) => opened?,
         () = signals.stop() => return Ok(()),
     };
-    let options =
-        DaemonOptions { compiler: compiler::child_process(), shared_cache_dir: users_cache(), is_one_off: args.drain };
+    let options = DaemonOptions {
+        compiler: compiler::child_process(&settings),
+        shared_cache_dir: users_cache(),
+        is_one_off: args.drain,
+    };
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
     log_ready(&daemon);
     let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;

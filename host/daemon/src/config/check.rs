@@ -109,7 +109,8 @@ impl Reader<'_> {
         let queue = self.section("queue", |section| tables::queue(section, base));
         let mut worker = WorkerOptions::default();
         self.section("worker", |section| tables::worker(section, &mut worker));
-        let (dir, fetches, cache_dir) = self.section("plugins", |section| tables::plugins(section, base));
+        let ((dir, fetches, cache_dir), (compile_limits, wasm_extensions)) =
+            self.section("plugins", |section| (tables::plugins(section, base), tables::compiling(section)));
         let proxy = self.section("http", tables::http);
         let server = self.section("server", |section| server::read(section, base));
         worker.retention = self.section("retention", tables::retention);
@@ -134,7 +135,18 @@ impl Reader<'_> {
         note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
         let plugins =
             PluginOptions { dir, fetches, cache_dir, shared_cache_dir: None, types: jobs.sources, metering, admission };
-        Settings { file: None, queue, worker, plugins, proxy, server, secrets: jobs.secrets, notes: Vec::new() }
+        Settings {
+            file: None,
+            queue,
+            worker,
+            plugins,
+            compile_limits,
+            wasm_extensions,
+            proxy,
+            server,
+            secrets: jobs.secrets,
+            notes: Vec::new(),
+        }
     }
 
     fn section<T>(&mut self, name: &'static str, read: impl FnOnce(&mut Section<'_, '_>) -> T) -> T {

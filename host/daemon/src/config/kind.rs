@@ -205,7 +205,12 @@ pub(super) fn fraction<'k>() -> Kind<'k, f64> {
 
 /// A switch that is off unless it is written.
 pub(super) fn boolean<'k>() -> Kind<'k, bool> {
-    Kind::new(json!({ "type": "boolean", "default": false }), |setting| match &setting.value.shape {
+    switch(false)
+}
+
+/// `true` or `false`. `default` is only for the schema.
+pub(super) fn switch<'k>(default: bool) -> Kind<'k, bool> {
+    Kind::new(json!({ "type": "boolean", "default": default }), |setting| match &setting.value.shape {
         Shape::Boolean => Ok(setting.value.span.text() == "true"),
         _ => Err(setting.mismatch("true or false")),
     })

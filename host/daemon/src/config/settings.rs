@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use jobq_queue::{Durability, JobType, TableName};
-use jobq_sandbox::{EngineError, HttpProxy, NetworkOptions, Sandbox, SandboxOptions, Secret, plugins};
+use jobq_sandbox::{EngineError, HttpProxy, Limits, NetworkOptions, Sandbox, SandboxOptions, Secret, plugins};
 
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
@@ -24,6 +24,10 @@ pub struct Settings {
     pub worker: jobq_worker::WorkerOptions,
     /// Where the handlers are, and which type uses which.
     pub plugins: plugins::PluginOptions,
+    /// Resource limits for the compiler process.
+    pub compile_limits: plugins::CompileLimits,
+    /// Whether plugins may use exceptions, GC and 64-bit memories. Default: `true`.
+    pub wasm_extensions: bool,
     /// The proxy for the requests of handlers.
     pub proxy: Option<HttpProxy>,
     /// The HTTP interface.
@@ -69,7 +73,14 @@ impl Settings {
     ///
     /// Fails if the sandbox can't start its thread.
     pub fn sandbox(&self, slots: u32) -> Result<Sandbox, EngineError> {
-        let sandbox = Sandbox::new(SandboxOptions { slots, max_memory: self.max_memory() })?;
+        let sandbox = Sandbox::new(SandboxOptions {
+            slots,
+            max_memory: self.max_memory(),
+            max_table_elements: self.max_table_elements(),
+            wasm_extensions: self.wasm_extensions,
+            // No grant may contain the cache, so no guest can see another's `/tmp`.
+            tmp_dir: Some(self.plugins.cache_dir.clone()),
+        })?;
         let sandbox = sandbox.with_network(NetworkOptions::through(self.proxy.clone()));
         sandbox.set_unauthenticated_api(self.server.listen.filter(|_| self.server.tokens.is_empty()));
         Ok(sandbox)
@@ -77,8 +88,16 @@ impl Settings {
 
     /// The highest memory limit of all types in bytes, which each slot of the sandbox's pool reserves.
     pub fn max_memory(&self) -> usize {
+        self.highest(|limits| limits.memory)
+    }
+
+    fn max_table_elements(&self) -> usize {
+        self.highest(|limits| limits.max_table_elements)
+    }
+
+    fn highest(&self, limit: fn(&Limits) -> usize) -> usize {
         let job_types = &self.worker.job_types;
-        job_types.by_type.values().chain([&job_types.default]).map(|options| options.limits.memory).max().unwrap_or(0)
+        job_types.by_type.values().chain([&job_types.default]).map(|options| limit(&options.limits)).max().unwrap_or(0)
     }
 
     /// The keys that `new` changes and that only a restart applies. `self` holds the settings at the start of the daemon.
@@ -93,10 +112,14 @@ impl Settings {
             ("plugins.dir", self.plugins.dir != new.plugins.dir),
             ("plugins.source", self.plugins.fetches != new.plugins.fetches),
             ("plugins.cache_dir", self.plugins.cache_dir != new.plugins.cache_dir),
+            ("plugins.compiler_memory", self.compile_limits.memory != new.compile_limits.memory),
+            ("plugins.compiler_cpu_time", self.compile_limits.cpu_time != new.compile_limits.cpu_time),
+            ("plugins.wasm_extensions", self.wasm_extensions != new.wasm_extensions),
             ("http.proxy", self.proxy != new.proxy),
             ("server.listen", self.server.listen != new.server.listen),
             ("worker.concurrency", self.worker.concurrency < new.worker.concurrency),
             ("memory", self.max_memory() < new.max_memory()),
+            ("max_table_elements", self.max_table_elements() < new.max_table_elements()),
         ]
         .into_iter()
         .filter_map(|(key, differs)| differs.then_some(key))
@@ -112,7 +135,7 @@ impl Settings {
             worker.schedules = None;
             worker.hooks.clear();
             plugins.types.clear();
-            (worker, plugins)
+            (worker, (plugins, settings.compile_limits.clone(), settings.wasm_extensions))
         };
         let ((worker, plugins), (new_worker, new_plugins)) = (without_types(self), without_types(new));
         let (jobs, new_jobs) = (&self.worker.job_types, &new.worker.job_types);

@@ -131,14 +131,16 @@ fn every_key_changes_something_by_its_variable() {
         let value = match key.as_str() {
             "server.tls" => "{ cert = 'a', key = 'b' }".to_owned(),
             "server.tokens" => format!("{{ a = {{ sha256 = '{}', roles = ['read'] }} }}", "0".repeat(64)),
+            "jobs.NAME.stdout" => "/out/a".to_owned(),
             "hooks.NAME.on" => "['dead']".to_owned(),
             "hooks.NAME.type" => "post".to_owned(),
             _ => another_value(&schema, &default),
         };
         let times = if key == "schedules.NAME.every" { "every = '1h'" } else { "cron = '@daily'" };
-        // A burst needs a rate, and a hook a URL that its plugin may reach.
+        let dirs = if key.ends_with("stdout") { "dirs = [{ host = 'out', guest = '/out', write = true }]" } else { "" };
+        // A burst needs a rate, `stdout` a writable directory, and a hook a URL that its plugin may reach.
         let text = format!(
-            "[jobs.NAME]\nrate = '7/1h'\n[schedules.NAME]\ntype = 'a'\n{times}\n\
+            "[jobs.NAME]\nrate = '7/1h'\n{dirs}\n[schedules.NAME]\ntype = 'a'\n{times}\n\
              [jobs.webhook]\nhttp = ['https://hooks.example.com']\n\
              [jobs.post]\nplugin = 'webhook.wasm'\nhttp = ['https://hooks.example.com']\n[hooks.NAME]\nurl = 'https://hooks.example.com/'\n"
         );

@@ -25,6 +25,7 @@ pub(super) fn render(settings: &Settings) -> String {
         let common = rule(default);
         lines.extend(rule(own).iter().filter(|line| !common.contains(line)).map(|line| format!("{line}\n")));
         lines.extend(grants(own).iter().map(|line| format!("{line}\n")));
+        lines.extend(own.command.program_setting().map(|_| format!("{:?}\n", own.command)));
     }
     lines.extend(settings.worker.schedules.iter().flatten().map(schedule));
     lines.extend(settings.worker.hooks.iter().map(|hook| format!("\n{hook:#?}\n")));
@@ -51,6 +52,7 @@ fn general(settings: &Settings) -> String {
          worker.concurrency = {concurrency}\nworker.types = {types}\n\
          worker.poll_interval = {:?} to {:?}\nworker.lease = {:?}\nworker.shutdown_grace = {:?}\n\
          plugins.dir = {}\nplugins.fetches = {}\nplugins.cache_dir = {}\nplugins.metering = {:?}\n\
+         plugins.compiler = {:?}\nplugins.wasm_extensions = {}\n\
          server.listen = {:?}\nserver.hosts = {:?}\nserver.max_pending = {:?}\n\
          retention = completed {}, cancelled {}, dead {}\n",
         queue.database,
@@ -67,6 +69,8 @@ fn general(settings: &Settings) -> String {
         plugins.fetches,
         plugins.cache_dir.display(),
         plugins.metering,
+        settings.compile_limits,
+        settings.wasm_extensions,
         settings.server.listen,
         settings.server.hosts,
         settings.server.max_pending,
@@ -103,6 +107,8 @@ fn rule(rule: &JobTypeOptions) -> Vec<String> {
         format!("max_transfer = {}", limits.max_transfer),
         format!("max_write = {}", limits.max_write),
         format!("disk_reserve = {:?}", limits.disk_reserve),
+        format!("max_handles = {}", limits.max_handles),
+        format!("max_table_elements = {}", limits.max_table_elements),
         format!("follow_ups = {:?}", rule.follow_ups),
         format!("max_attempts = {}", policy.max_attempts),
         format!("backoff = {:?}", policy.backoff),

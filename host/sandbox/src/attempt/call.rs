@@ -1,15 +1,19 @@
 //! What a guest is called with, and how.
 
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use crate::bindings::jobq::handler::types::Job;
+use crate::command::Command;
 
 /// How a plugin is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Through its `handle` function.
     Handler,
-    /// As a command-line program: payload on stdin, result on stdout.
+    /// Through `wasi:http/incoming-handler`: the payload is the body of a POST, and the status decides the outcome.
+    Http,
+    /// As a command-line program, configured by its [`Command`].
     Program,
 }
 
@@ -32,6 +36,8 @@ pub struct Call {
     pub scheduled_at: SystemTime,
     /// The W3C `traceparent` of the job. The guest has it in the variable `TRACEPARENT`, and its HTTP requests carry it.
     pub trace_parent: Option<String>,
+    /// How to run the guest if it is a program. Other guests fail if this has any [settings](Command::program_setting).
+    pub command: Arc<Command>,
 }
 
 impl From<Call> for Job {

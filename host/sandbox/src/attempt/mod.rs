@@ -5,6 +5,7 @@ mod checkpoint;
 pub(crate) mod debug_info;
 mod dirs;
 pub(crate) mod outcome;
+pub(crate) mod request;
 pub(crate) mod run;
 pub(crate) mod state;
 pub(crate) mod trace;

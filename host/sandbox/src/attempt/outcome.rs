@@ -6,20 +6,30 @@ use std::time::Duration;
 use bytesize::ByteSize;
 use thiserror::Error;
 use wasmtime::component::ResourceTableError;
-use wasmtime::{Trap, WasmBacktrace};
+use wasmtime::{GcHeapOutOfMemory, ThrownException, Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 
 use super::call::Kind;
+use super::request::{NoResponse, Response};
 use super::trace;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
+use crate::command::Command;
+use crate::imports::files::gate::NoTmp;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::limits::write::WriteRefused;
-use crate::limits::{Limits, MAX_COMPONENT_HANDLES, host_shortage};
+use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, host_shortage};
+use crate::output::denials::table_of;
+use crate::output::stdout_file::StdoutFailed;
 use crate::output::{Output, Stdout};
 
 // wasmtime has no public error types for these limits.
 const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
 const TOO_MUCH_DATA: &str = "too much data is being copied";
+
+const USE_STDOUT: &str = "set `stdout` in jobq.toml to write the output to a file";
+
+/// The maximum number of response body bytes in an error.
+const SHOWN_BODY: usize = 4 << 10;
 
 /// The report on one attempt.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,10 +95,18 @@ impl GuestOutcome {
     }
 }
 
+impl From<StdoutFailed> for GuestOutcome {
+    fn from(error: StdoutFailed) -> Self {
+        Self::failed(error.to_string())
+    }
+}
+
 /// What a guest returned, if it returned at all.
 pub(crate) enum GuestReturn {
     Handler(Result<String, JobError>),
-    Program(Result<(), ()>),
+    Http(Result<Response, NoResponse>),
+    /// The exit status of a program.
+    Exit(i32),
 }
 
 /// Why the host interrupted a guest.
@@ -101,13 +119,13 @@ pub(crate) enum Interrupt {
 }
 
 impl Interrupt {
-    /// The outcome if the guest hadn't started yet.
-    pub(crate) fn while_opening_dirs(self) -> GuestOutcome {
+    /// Returns the outcome of interrupting the host's file I/O before or after the guest ran. `doing` describes the I/O.
+    pub(crate) fn while_waiting_for_files(self, doing: &str) -> GuestOutcome {
         match self {
             Self::Stopped => GuestOutcome::Stopped,
-            Self::Deadline => GuestOutcome::TimedOut(
-                "opening the directories granted by `dirs` took longer than `timeout`; the file system may be unresponsive".into(),
-            ),
+            Self::Deadline => GuestOutcome::TimedOut(format!(
+                "{doing} took longer than `timeout`; the file system may be unresponsive"
+            )),
         }
     }
 
@@ -120,6 +138,8 @@ impl Interrupt {
 /// An attempt that has ended: everything that decides its outcome.
 pub(crate) struct EndedAttempt<'a> {
     pub(crate) kind: Kind,
+    pub(crate) job_type: &'a str,
+    pub(crate) command: &'a Command,
     pub(crate) limits: &'a Limits,
     /// The number of handles that the guest could hold.
     pub(crate) handles: usize,
@@ -137,8 +157,11 @@ impl EndedAttempt<'_> {
         match result {
             Ok(GuestReturn::Handler(Ok(result))) => self.handler_returned(result),
             Ok(GuestReturn::Handler(Err(error))) => self.handler_failed(error),
-            Ok(GuestReturn::Program(Ok(()))) => self.program_succeeded(),
-            Ok(GuestReturn::Program(Err(()))) => self.program_failed(),
+            Ok(GuestReturn::Http(Ok(response))) => self.responded(response),
+            Ok(GuestReturn::Http(Err(error))) => {
+                GuestOutcome::failed(self.after_stderr(self.truncated(error.to_string())))
+            }
+            Ok(GuestReturn::Exit(status)) => self.program_exited(status),
             Err(error) => self.interrupted_or_trapped(&error),
         }
     }
@@ -165,26 +188,81 @@ impl EndedAttempt<'_> {
         }
     }
 
-    fn program_succeeded(&self) -> GuestOutcome {
+    fn responded(&self, response: Response) -> GuestOutcome {
+        if !response.status.is_success() {
+            return self.responded_with_error(&response);
+        }
+        if !response.is_complete {
+            let message = "the handler returned without finishing the response body";
+            return GuestOutcome::failed(self.after_stderr(message.to_owned()));
+        }
+        if response.len > self.limits.max_result as u64 {
+            return self.result_too_large(response.len);
+        }
+        match String::from_utf8(response.body) {
+            Ok(body) => self.handler_returned(body),
+            Err(error) => not_utf8("the response body", error.utf8_error()),
+        }
+    }
+
+    fn responded_with_error(&self, response: &Response) -> GuestOutcome {
+        let (secrets, mut message) =
+            (self.output.secrets(), format!("the handler responded with {}", response.status.as_u16()));
+        message.extend(response.status.canonical_reason().map(|reason| format!(" {reason}")));
+        // A truncated body may end partway through a secret.
+        let end = response.body.len()
+            - if response.len > response.body.len() as u64 { secrets.partial_at_end_of(&response.body) } else { 0 };
+        let (body, _) =
+            secrets.redact_truncated(String::from_utf8_lossy(&response.body[..end]).into_owned(), SHOWN_BODY);
+        message.extend((!body.trim().is_empty()).then(|| format!(": {}", body.trim())));
+        if response.is_transient_failure() {
+            GuestOutcome::Failed { message, after: response.retry_after }
+        } else {
+            GuestOutcome::Fatal(message)
+        }
+    }
+
+    fn program_exited(&self, status: i32) -> GuestOutcome {
+        if status != 0 {
+            return self.program_failed(status);
+        }
         match self.output.take_stdout() {
             Stdout::TooLarge(total) => self.result_too_large(total),
             Stdout::Whole(bytes) => match String::from_utf8(bytes) {
                 Ok(result) => GuestOutcome::Completed(result),
-                Err(error) => not_utf8("the result", error.utf8_error()),
+                Err(error) => {
+                    GuestOutcome::failed(format!("the result is not UTF-8 text: {}; {USE_STDOUT}", error.utf8_error()))
+                }
             },
         }
     }
 
-    /// A program that exited with another status than 0. WASI doesn't pass the status on.
-    fn program_failed(&self) -> GuestOutcome {
-        let mut message = self.output.tail();
-        if message.is_empty() {
-            message = "the program exited with an error and wrote nothing to stderr".into();
+    fn program_failed(&self, status: i32) -> GuestOutcome {
+        if let Some(outcome) = self.host_refusal() {
+            return outcome;
         }
-        if let Some(refusal) = self.memory.refusal() {
-            message = format!("{message}\n(memory was refused: {refusal})");
+        let mut message = format!("the program exited with status {status}");
+        for (label, tail) in [(": ", self.output.stderr_tail()), ("\nstdout: ", self.output.stdout_tail())] {
+            message.extend((!tail.is_empty()).then(|| format!("{label}{tail}")));
         }
-        GuestOutcome::failed(message)
+        message.extend(self.refusal().map(|refusal| format!("\n(memory was refused: {refusal})")));
+        // As in POSIX, only the lowest byte counts, so `exit(-1)` is 255.
+        if self.command.fatal_exit_codes.contains(&(status as u8)) {
+            GuestOutcome::Fatal(message)
+        } else {
+            GuestOutcome::failed(message)
+        }
+    }
+
+    /// Returns why a limit refused memory, if one did.
+    fn refusal(&self) -> Option<String> {
+        self.memory.refusal(&table_of(self.job_type))
+    }
+
+    /// Returns the outcome if the system refused memory within the limit.
+    fn host_refusal(&self) -> Option<GuestOutcome> {
+        let refusal = self.memory.host_refusal()?;
+        Some(GuestOutcome::HostShortage(format!("the host had no memory for the guest: {refusal}")))
     }
 
     fn interrupted_or_trapped(&self, error: &wasmtime::Error) -> GuestOutcome {
@@ -195,10 +273,9 @@ impl EndedAttempt<'_> {
             };
         }
         if let Some(&I32Exit(status)) = error.downcast_ref() {
-            return match (self.kind, status) {
-                (Kind::Program, 0) => self.program_succeeded(),
-                (Kind::Program, _) => self.program_failed(),
-                (Kind::Handler, status) => self.handler_exited(status),
+            return match self.kind {
+                Kind::Program => self.program_exited(status),
+                Kind::Handler | Kind::Http => self.handler_exited(status),
             };
         }
         if let Some(outcome) = self.host_limit(error) {
@@ -211,17 +288,21 @@ impl EndedAttempt<'_> {
         if trap == Some(&Trap::OutOfFuel) {
             return self.out_of_fuel();
         }
-        // Guests react to a refused allocation with an abort, or with an access through the null pointer they got.
-        let may_be_allocation = matches!(trap, None | Some(Trap::UnreachableCodeReached | Trap::MemoryOutOfBounds));
-        match (self.memory.refusal(), self.memory.host_refusal()) {
-            (Some(refusal), _) if may_be_allocation => {
-                GuestOutcome::OutOfMemory(format!("{refusal}\n{}", self.trap_message(error)))
-            }
-            (None, Some(refusal)) if may_be_allocation => {
-                GuestOutcome::HostShortage(format!("the host had no memory for the guest: {refusal}"))
-            }
-            _ => self.bad_return(error).unwrap_or_else(|| GuestOutcome::Trapped(self.trap_message(error))),
+        if trap == Some(&Trap::AllocationTooLarge) || error.is::<GcHeapOutOfMemory<()>>() {
+            let (limit, frames) = (ByteSize::b(self.limits.memory as u64), self.frames);
+            return self.host_refusal().unwrap_or_else(|| {
+                GuestOutcome::OutOfMemory(format!(
+                    "it had no room for an exception or a garbage-collected object within its memory limit of {limit} \
+                     (`memory`); the collector needs two to four times the size of the live objects{frames}"
+                ))
+            });
         }
+        // Guests react to a refused allocation with an abort, an exception, or a null pointer dereference.
+        let may_be_allocation = matches!(trap, None | Some(Trap::UnreachableCodeReached | Trap::MemoryOutOfBounds));
+        let out_of_memory = |refusal| GuestOutcome::OutOfMemory(format!("{refusal}\n{}", self.trap_message(error)));
+        (self.refusal().map(out_of_memory).or_else(|| self.host_refusal()).filter(|_| may_be_allocation))
+            .or_else(|| self.bad_return(error))
+            .unwrap_or_else(|| GuestOutcome::Trapped(self.trap_message(error)))
     }
 
     /// Returns the outcome if the guest reached a limit on host resources.
@@ -231,15 +312,32 @@ impl EndedAttempt<'_> {
             Some(GuestOutcome::OutOfMemory(format!("{cause}{frames}")))
         } else if error.is::<WriteRefused>() {
             Some(GuestOutcome::failed(format!("{cause}{frames}")))
+        } else if let Some(error) = error.downcast_ref::<StdoutFailed>() {
+            Some(GuestOutcome::failed(error.to_string()))
+        } else if let Some(error) = error.downcast_ref::<NoTmp>() {
+            let message = format!("{error}: {cause}");
+            Some(if host_shortage::is_shortage(error) {
+                GuestOutcome::HostShortage(message)
+            } else {
+                GuestOutcome::failed(message)
+            })
         } else if matches!(error.downcast_ref(), Some(ResourceTableError::Full)) {
+            let remedy = if self.handles < self.limits.max_handles {
+                "raise the daemon's limit on open files (`ulimit -n`), which its `worker.concurrency` slots share"
+                    .to_owned()
+            } else {
+                self.raise_handles()
+            };
             Some(GuestOutcome::Trapped(format!(
-                "it reached the fixed limit of {} open handles; close files, streams and timers after use{frames}",
+                "it reached the limit of {} open handles; close files, streams and timers after use, or {remedy}{frames}",
                 self.handles
             )))
         } else if cause.to_string().contains(TOO_MANY_HANDLES) {
             Some(GuestOutcome::Trapped(format!(
-                "it reached the fixed limit of {MAX_COMPONENT_HANDLES} open handles and borrows of them; drop \
-                 resources after use, and poll fewer at once{frames}"
+                "it reached the limit of {} open handles and borrows; drop resources after use and poll fewer at \
+                 once, or {}{frames}",
+                self.limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR),
+                self.raise_handles()
             )))
         } else if error.is::<WasmBacktrace>() && cause.to_string().contains(TOO_MUCH_DATA) {
             Some(GuestOutcome::Trapped(format!(
@@ -250,6 +348,11 @@ impl EndedAttempt<'_> {
         } else {
             None
         }
+    }
+
+    fn raise_handles(&self) -> String {
+        let (more, table) = (self.limits.max_handles.saturating_mul(2), table_of(self.job_type));
+        format!("add `max_handles = {more}` under `{table}` in jobq.toml")
     }
 
     fn timed_out(&self) -> GuestOutcome {
@@ -270,10 +373,15 @@ impl EndedAttempt<'_> {
     fn handler_exited(&self, status: i32) -> GuestOutcome {
         let how = if status == 0 { "ok" } else { "an error" };
         let message = format!("the handler called `exit` with {how} instead of returning");
-        GuestOutcome::failed(match self.output.tail() {
+        GuestOutcome::failed(self.after_stderr(message))
+    }
+
+    /// Prepends the tail of stderr, if any, to `message`.
+    fn after_stderr(&self, message: String) -> String {
+        match self.output.stderr_tail() {
             tail if tail.is_empty() => message,
             tail => format!("{tail}\n{message}"),
-        })
+        }
     }
 
     /// A return value that can't be read. The guest wasn't running any more, so there are no frames.
@@ -295,12 +403,13 @@ impl EndedAttempt<'_> {
 
     fn result_too_large(&self, len: u64) -> GuestOutcome {
         let limit = ByteSize::b(self.limits.max_result as u64);
-        GuestOutcome::failed(format!("the result has {len} bytes, more than `max_result` allows ({limit})"))
+        let remedy = if self.kind == Kind::Program { format!("; raise it, or {USE_STDOUT}") } else { String::new() };
+        GuestOutcome::failed(format!("the result has {len} bytes, more than `max_result` allows ({limit}){remedy}"))
     }
 
     /// The end of stderr, which has the trace of languages that print one, the cause of the trap, and the stack.
     fn trap_message(&self, error: &wasmtime::Error) -> String {
-        let (tail, cause, frames) = (self.output.tail(), explained(error.root_cause().to_string()), self.frames);
+        let (tail, cause, frames) = (self.output.stderr_tail(), explained(error), self.frames);
         if tail.is_empty() { format!("{cause}{frames}") } else { format!("{tail}\n{cause}{}", trace::named(frames)) }
     }
 
@@ -314,7 +423,11 @@ impl EndedAttempt<'_> {
 }
 
 /// Adds what an author can do about a trap that doesn't say it.
-fn explained(cause: String) -> String {
+fn explained(error: &wasmtime::Error) -> String {
+    if error.is::<ThrownException>() {
+        return "it threw an uncaught exception".to_owned();
+    }
+    let cause = error.root_cause().to_string();
     // Interpreters start with the state they had when the component was built, but the handles of the build are gone.
     if cause.contains("unknown handle index") {
         format!(

@@ -12,20 +12,30 @@ use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn, Int
 use super::state::{Host, Times};
 use super::{checkpoint, dirs, trace, wasi};
 use crate::attempt_handle::AttemptHandle;
+use crate::command::Command;
 use crate::engine::Sandbox;
-use crate::grants::{DirGrant, Grants};
+use crate::grants::Grants;
+use crate::imports::config;
 use crate::imports::files::gate::FileGate;
 use crate::imports::http::max_request;
-use crate::imports::preview1;
-use crate::limits::{Limits, MAX_COMPONENT_HANDLES, Metering};
+use crate::imports::preview1::builtin_dirs::BuiltinDirs;
+use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, Metering};
 use crate::load::plugin::Plugin;
 use crate::output::Output;
+use crate::output::stdout_file::StdoutFile;
 use crate::services::follow_ups::FollowUpGate;
 use crate::services::steps::StepGate;
 use crate::services::{Services, follow_ups};
 
 /// How long after its deadline a guest is stopped if no tick has reached it because it waits inside the host.
 const GRACE: Duration = Duration::from_millis(50);
+
+/// The minimum time allowed for renaming the `stdout` file, even past the deadline. A rename can't be undone, so it
+/// should time out only if the file system hangs.
+const RENAME: Duration = Duration::from_secs(30);
+
+/// How long an attempt waits for its `/tmp` to be removed. After that, removal continues in the background.
+const TMP_REMOVAL: Duration = Duration::from_millis(500);
 
 /// A longer time limit is treated as this one.
 const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
@@ -44,7 +54,7 @@ impl Sandbox {
     pub async fn run(
         &self,
         plugin: &Plugin,
-        call: Call,
+        mut call: Call,
         limits: &Limits,
         grants: &Grants,
         handle: Arc<AttemptHandle>,
@@ -61,37 +71,13 @@ impl Sandbox {
         let start = Instant::now();
         let deadline = start + limits.timeout.min(MAX_TIMEOUT);
         let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
-        let gate = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
-        let steps = StepGate::new(services.steps, grants.secrets.clone());
-        let (enqueued_at, scheduled_at) = (call.enqueued_at, call.scheduled_at);
-        let times = Times { enqueued_at, scheduled_at, started_at: SystemTime::now() };
-        let trace_parent = call.trace_parent.clone();
-        let (mut wasi, job) = wasi::builder(plugin.kind(), call, grants, &output);
-        let mut files = FileGate::default();
-        if !grants.dirs.is_empty() {
-            let opening = Box::pin(dirs::open_granted(self, wasi, gate.job_type(), &grants.dirs, limits));
-            (wasi, files) = match until(deadline, output.handle(), opening).await {
-                Ok(Ok(opened)) => opened,
-                Ok(Err(outcome)) => return AttemptReport::not_started(outcome),
-                Err(interrupt) => return AttemptReport::not_started(interrupt.while_opening_dirs()),
-            };
-        }
-        let root = self.root_of(plugin, grants);
-        if let Some(Err(outcome)) = root.as_ref().map(|root| dirs::open(&mut wasi, root)) {
-            return AttemptReport::not_started(outcome);
-        }
-        let mut wasi = wasi.build_p1();
-        wasi.ctx().table.set_max_capacity(self.handles);
-        let (network, ticks) = (Arc::clone(&self.network), self.ticker.subscribe());
-        let mut host =
-            Host::new(wasi, files, network, limits, grants, Arc::clone(&output), gate, steps, times, deadline, ticks);
-        host.http.continue_trace(trace_parent.as_deref());
-        if plugin.is_core_module() {
-            preview1::add_dirs(&mut host.denials, &grants.dirs, root.is_some());
-        }
-        let mut store = store(plugin, host, limits);
+        let (host, stdout) = match self.prepare(plugin, &mut call, limits, grants, &output, services, deadline).await {
+            Ok(prepared) => prepared,
+            Err(outcome) => return AttemptReport::not_started(outcome),
+        };
+        let (mut store, command) = (store(plugin, host, limits), Arc::clone(&call.command));
         let result = {
-            let run = pin!(plugin.enter(&mut store, job.as_ref()));
+            let run = pin!(plugin.enter(&mut store, call));
             until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
         };
         let duration = start.elapsed();
@@ -99,15 +85,90 @@ impl Sandbox {
             Ok(_) => String::new(),
             Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
-        report(plugin, limits, duration, &store, self.handles, result, &frames)
+        let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);
+        if let (Some(stdout), GuestOutcome::Completed(_)) = (stdout, &report.outcome) {
+            report.outcome = Box::pin(publish(stdout, deadline + GRACE, &output))
+                .await
+                .map_or_else(|outcome| outcome, GuestOutcome::Completed);
+            report.duration = start.elapsed();
+        }
+        if let Some(removal) = store.data_mut().files.remove_tmp() {
+            drop(store);
+            _ = tokio::time::timeout(TMP_REMOVAL, removal).await;
+        }
+        report
     }
 
-    /// The empty root directory of a program that is a core module, if no other is granted.
-    fn root_of(&self, plugin: &Plugin, grants: &Grants) -> Option<DirGrant> {
-        let root = self.root.as_ref().filter(|_| plugin.is_core_module())?;
-        let is_free = grants.dirs.iter().all(|dir| dir.guest != "/");
-        is_free.then(|| DirGrant { host: root.path(), guest: "/".to_owned(), write: false })
+    /// Builds the host's side of an attempt, and opens its `stdout` file, if any.
+    #[expect(clippy::too_many_arguments, reason = "they are those of `run`, its only caller")]
+    async fn prepare(
+        &self,
+        plugin: &Plugin,
+        call: &mut Call,
+        limits: &Limits,
+        grants: &Grants,
+        output: &Arc<Output>,
+        services: Services,
+        deadline: Instant,
+    ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
+        let mut wasi = wasi::builder(plugin.kind(), call, grants, output);
+        let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants)?;
+        let (mut files, mut stdout) = (FileGate::new(Arc::clone(&self.files)), None);
+        if !grants.dirs.is_empty() {
+            let opening = Box::pin(async {
+                let mut wasi = dirs::open_granted(&mut files, wasi, &call.job_type, &grants.dirs, limits).await?;
+                if let Some(destination) = destination {
+                    let file = StdoutFile::create(destination, &files, Arc::clone(output)).await?;
+                    wasi.stdout(stdout.insert(file).stream());
+                }
+                Ok(wasi)
+            });
+            wasi = until(deadline, output.handle(), opening).await.unwrap_or_else(|interrupt| {
+                Err(interrupt.while_waiting_for_files("opening the directories granted by `dirs`"))
+            })?;
+        }
+        let placeholders = plugin.is_core_module().then(|| self.placeholders()).flatten();
+        let mut wasi = match placeholders {
+            Some(placeholders) => placeholders
+                .build(&mut wasi, &grants.dirs, files.builtin)
+                .map_err(|error| dirs::cannot_open("a built-in directory", &error))?,
+            None => wasi.build_p1(),
+        };
+        wasi.ctx().table.set_max_capacity(self.max_handles(limits));
+        let gate = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
+        let steps = StepGate::new(services.steps, grants.secrets.clone());
+        let (enqueued_at, scheduled_at) = (call.enqueued_at, call.scheduled_at);
+        let times = Times { enqueued_at, scheduled_at, started_at: SystemTime::now() };
+        let (network, ticks) = (Arc::clone(&self.network), self.ticker.subscribe());
+        let mut host =
+            Host::new(wasi, files, network, limits, grants, Arc::clone(output), gate, steps, times, deadline, ticks);
+        host.http.continue_trace(call.trace_parent.as_deref());
+        if plugin.is_core_module() {
+            let builtin = placeholders.map(|_| host.files.builtin);
+            host.builtin_dirs = BuiltinDirs::assign(&grants.dirs, builtin, &mut host.denials);
+        }
+        if plugin.imports().iter().any(|name| config::NAMES.contains(&name.as_str())) {
+            host.config = config::values(grants);
+        }
+        Ok((host, stdout))
     }
+
+    fn max_handles(&self, limits: &Limits) -> usize {
+        self.handles.min(limits.max_handles)
+    }
+}
+
+/// Syncs and publishes a program's `stdout` file, and returns the job's result.
+async fn publish(stdout: StdoutFile, deadline: Instant, output: &Output) -> Result<String, GuestOutcome> {
+    let interrupted = |interrupt: Interrupt| interrupt.while_waiting_for_files("writing the `stdout` file");
+    until(deadline, output.handle(), stdout.sync()).await.map_err(interrupted)??;
+    // A cancelled job stays cancelled, even if its program finishes before it is stopped.
+    if output.handle().is_cancelled() {
+        return Err(GuestOutcome::Stopped);
+    }
+    let deadline = deadline.max(Instant::now() + RENAME);
+    let result = until(deadline, output.handle(), stdout.publish()).await.map_err(interrupted)??;
+    Ok(output.secrets().redact_result(result))
 }
 
 /// Waits for a free slot; `None` if the attempt is stopped first.
@@ -133,7 +194,7 @@ fn store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
     let mut store = Store::new(plugin.engine(), host);
     store.limiter(|host| &mut host.memory);
     store.set_hostcall_fuel(max_copy(plugin, limits));
-    store.set_max_component_handles(MAX_COMPONENT_HANDLES);
+    store.set_max_component_handles(limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR));
     if plugin.metering() == Metering::Fuel {
         // Only fails on an engine that counts no fuel; the guest would then end at once as out of fuel.
         _ = store.set_fuel(limits.fuel.unwrap_or(u64::MAX));
@@ -156,20 +217,21 @@ fn max_copy(plugin: &Plugin, limits: &Limits) -> usize {
 
 fn report(
     plugin: &Plugin,
-    limits: &Limits,
+    command: &Command,
     duration: Duration,
     store: &Store<Host>,
     handles: usize,
     result: wasmtime::Result<GuestReturn>,
     frames: &str,
 ) -> AttemptReport {
+    let host = store.data();
+    let (limits, output) = (&host.limits, &host.output);
     let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
-    let host = store.data();
-    let output = &host.output;
-    let (kind, max_copy) = (plugin.kind(), store.hostcall_fuel());
+    let (kind, job_type, max_copy) = (plugin.kind(), host.gate.job_type(), store.hostcall_fuel());
     let outcome =
-        EndedAttempt { kind, limits, handles, max_copy, memory: &host.memory, output, frames }.outcome(result);
+        EndedAttempt { kind, job_type, command, limits, handles, max_copy, memory: &host.memory, output, frames }
+            .outcome(result);
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
     if matches!(outcome, GuestOutcome::TimedOut(_)) {

@@ -1,5 +1,6 @@
 //! The state that the host keeps for one running guest: the data of its store.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
@@ -16,6 +17,7 @@ use crate::imports::files::gate::FileGate;
 use crate::imports::host_memory;
 use crate::imports::http::HttpGate;
 use crate::imports::network::Network;
+use crate::imports::preview1::builtin_dirs::BuiltinDirs;
 use crate::imports::sockets::{SocketGate, Sockets};
 use crate::limits::Limits;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
@@ -33,6 +35,11 @@ pub(crate) struct Host {
     pub(crate) sockets: SocketGate,
     pub(crate) files: FileGate,
     dirs: Vec<DirGrant>,
+    /// The handle of a component's `/tmp`, once it has been used.
+    tmp: Option<u32>,
+    pub(crate) builtin_dirs: BuiltinDirs,
+    /// The values of `wasi:config`. Empty unless the guest imports it.
+    pub(crate) config: BTreeMap<String, String>,
     pub(crate) denials: Denials,
     pub(crate) memory: Memory,
     pub(crate) output: Arc<Output>,
@@ -79,8 +86,11 @@ impl Host {
             http: HttpGate::new(network, grants, limits, deadline, gate.job_type(), Arc::clone(&output)),
             files,
             dirs: grants.dirs.clone(),
+            tmp: None,
+            builtin_dirs: BuiltinDirs::default(),
+            config: BTreeMap::new(),
             denials: Denials::new(grants.secrets.clone()),
-            memory: Memory::new(limits.memory),
+            memory: Memory::new(limits),
             output,
             gate,
             steps,
@@ -102,7 +112,8 @@ impl Host {
     pub(crate) fn files(&mut self) -> Files<'_> {
         let WasiCtxView { ctx, table } = self.wasi.ctx();
         let inner = WasiFilesystemCtxView { ctx: ctx.filesystem(), table };
-        Files { inner, gate: &mut self.files, dirs: &self.dirs, denials: &mut self.denials }
+        let (gate, denials, tmp) = (&mut self.files, &mut self.denials, &mut self.tmp);
+        Files { inner, gate, dirs: &self.dirs, denials, tmp, job_type: self.gate.job_type(), limits: &self.limits }
     }
 
     pub(crate) fn sockets(&mut self) -> Sockets<'_> {

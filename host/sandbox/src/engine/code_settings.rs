@@ -10,13 +10,15 @@ use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel,
 
 /// The version of [`componentize`](crate::componentize) and [`instrument`](crate::instrument). Compiled code is cached by the
 /// digest of the original file, so increment this when their output changes.
-const COMPONENTIZE: u32 = 6;
+const COMPONENTIZE: u32 = 7;
 
 /// What code is compiled for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodeSettings {
     /// Whether it counts fuel.
     pub(crate) counts_fuel: bool,
+    /// Whether it may use exceptions, GC and 64-bit memories.
+    pub(crate) has_extensions: bool,
     /// Address space reserved for each memory; `None` for 4 GiB, with which no access needs a bounds check.
     pub(crate) memory_reservation: Option<u64>,
 }
@@ -47,7 +49,10 @@ impl CodeSettings {
             .native_unwind_info(false)
             .wasm_backtrace_max_frames(NonZeroUsize::new(32))
             .wasm_backtrace_details(WasmBacktraceDetails::Disable)
-            .wasm_memory64(false)
+            .gc_support(self.has_extensions)
+            .wasm_gc(self.has_extensions)
+            .wasm_exceptions(self.has_extensions)
+            .wasm_memory64(self.has_extensions)
             .max_wasm_stack(512 << 10)
             .async_stack_size(2 << 20)
             .memory_init_cow(true);
@@ -87,7 +92,8 @@ mod tests {
 
     #[test]
     fn a_compiler_makes_code_for_the_engine_of_a_sandbox() {
-        let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: 16 << 20 }).unwrap();
+        let sandbox =
+            Sandbox::new(SandboxOptions { slots: 1, max_memory: 16 << 20, ..SandboxOptions::default() }).unwrap();
         for metering in [Metering::Time, Metering::Fuel] {
             let compiler = sandbox.code_settings(metering).unwrap().compiler(None).unwrap();
             assert_eq!(settings_hash(&compiler), sandbox.settings_hash(metering).unwrap());

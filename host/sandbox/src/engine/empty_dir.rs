@@ -3,19 +3,19 @@
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// A directory that was deleted while it was open. It has no name, and nobody can create anything in it.
 #[derive(Debug)]
 pub(crate) struct EmptyDir(File);
 
 impl EmptyDir {
-    /// Creates a directory among the temporary files, and deletes it.
+    /// Creates a directory in `parent`, and deletes it.
     ///
     /// # Errors
     /// When none can be created there, or when it can't be opened again by [`path`](Self::path).
-    pub(crate) fn create() -> io::Result<Self> {
-        let dir = tempfile::tempdir()?;
+    pub(crate) fn create(parent: &Path) -> io::Result<Self> {
+        let dir = tempfile::tempdir_in(parent)?;
         let open = Self(File::open(dir.path())?);
         dir.close()?;
         File::open(open.path())?;
@@ -36,7 +36,7 @@ mod tests {
 
     #[test]
     fn nothing_can_be_created_in_it() {
-        let dir = EmptyDir::create().unwrap();
+        let dir = EmptyDir::create(&std::env::temp_dir()).unwrap();
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
         assert_eq!(File::create(dir.path().join("a")).unwrap_err().kind(), io::ErrorKind::NotFound);
         assert_eq!(fs::create_dir(dir.path().join("a")).unwrap_err().kind(), io::ErrorKind::NotFound);

@@ -7,6 +7,7 @@ pub(crate) mod ticker;
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
@@ -19,11 +20,11 @@ use self::code_settings::{CodeSettings, settings_hash};
 use self::empty_dir::EmptyDir;
 use self::ticker::Ticker;
 use crate::attempt::state::Host;
+use crate::imports::files::gate::SharedFiles;
+use crate::imports::files::tmp::TmpDirs;
 use crate::imports::network::{Network, NetworkOptions};
-use crate::limits::Metering;
-use crate::limits::disk::Disks;
-use crate::limits::file_threads::FilePools;
-use crate::limits::memory::TABLE_ELEMENTS;
+use crate::imports::preview1::builtin_dirs::Placeholders;
+use crate::limits::{Limits, Metering};
 use crate::{imports, limits};
 
 /// Memories a component may have. QuickJS has two, other languages have one.
@@ -35,16 +36,35 @@ const TABLES: u32 = 8;
 /// Core instances a component may have. Python has 14.
 const CORE_INSTANCES: u32 = 32;
 
-/// The largest 32-bit memory.
+/// The bytes that wasmtime may keep for the instances of one guest, besides their function references.
+const INSTANCE_SIZE: usize = 1 << 20;
+
+/// The bytes that an instance needs for each function that is in a table.
+const FUNCTION_REFERENCE: usize = 32;
+
+/// The largest 32-bit memory. A 64-bit one has the same limit.
 const LARGEST_MEMORY: usize = 4 << 30;
 
 /// What a sandbox is built for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SandboxOptions {
-    /// Guests at once, per engine. More wait for a slot.
+    /// The number of concurrent guests per engine. Others wait for a slot. Default 1.
     pub slots: u32,
-    /// The largest memory limit of any job type, in bytes.
+    /// The largest memory limit of any job type, in bytes. Default: that of [`Limits`].
     pub max_memory: usize,
+    /// The largest table limit of any job type, in elements. Default: that of [`Limits`].
+    pub max_table_elements: usize,
+    /// Whether guests may use exceptions, GC and 64-bit memories. Default: `true`.
+    pub wasm_extensions: bool,
+    /// Where each attempt's `/tmp` is created. By default, and if that fails, the system's temporary directory is used.
+    pub tmp_dir: Option<PathBuf>,
+}
+
+impl Default for SandboxOptions {
+    fn default() -> Self {
+        let Limits { memory: max_memory, max_table_elements, .. } = Limits::default();
+        Self { slots: 1, max_memory, max_table_elements, wasm_extensions: true, tmp_dir: None }
+    }
 }
 
 /// Why an engine can't be created.
@@ -62,13 +82,11 @@ pub enum EngineError {
 pub struct Sandbox {
     options: SandboxOptions,
     pub(crate) ticker: Ticker,
-    /// Handles that one guest may hold.
+    /// The number of handles that one guest's share of file descriptors allows.
     pub(crate) handles: usize,
     pub(crate) network: Arc<Network>,
-    pub(crate) file_pools: FilePools,
-    pub(crate) disks: Arc<Disks>,
-    /// The root directory of programs that are core modules; `None` if no directory can be created.
-    pub(crate) root: Option<EmptyDir>,
+    pub(crate) files: Arc<SharedFiles>,
+    placeholders: OnceLock<Option<Placeholders>>,
     fuel: OnceLock<EnginePool>,
     time: OnceLock<EnginePool>,
     /// Held while an engine is created.
@@ -91,18 +109,23 @@ pub(crate) struct EnginePool {
 impl Sandbox {
     /// Creates a sandbox. Its engines are created when they are needed.
     ///
+    /// This also starts removing the `/tmp` directories that killed processes have left behind.
+    ///
     /// # Errors
     /// When its thread can't be started.
     pub fn new(options: SandboxOptions) -> Result<Self, EngineError> {
         let slots = options.slots.max(1);
+        let files = Arc::new(SharedFiles::new(TmpDirs { preferred: options.tmp_dir.clone() }));
+        let sweeping = Arc::clone(&files);
+        // If the thread can't start, the next sandbox sweeps.
+        _ = std::thread::Builder::new().name("jobq-sweep".into()).spawn(move || sweeping.tmp_dirs.sweep());
         Ok(Self {
-            options: SandboxOptions { slots, max_memory: options.max_memory.min(LARGEST_MEMORY) },
+            options: SandboxOptions { slots, max_memory: options.max_memory.min(LARGEST_MEMORY), ..options },
             ticker: Ticker::start().map_err(EngineError::Ticker)?,
             handles: limits::handles_per_guest(slots),
             network: Arc::new(Network::new(NetworkOptions::default())),
-            file_pools: FilePools::default(),
-            disks: Arc::default(),
-            root: EmptyDir::create().inspect_err(|error| tracing::debug!("no empty directory: {error}")).ok(),
+            files,
+            placeholders: OnceLock::new(),
             fuel: OnceLock::new(),
             time: OnceLock::new(),
             creating: Mutex::new(()),
@@ -151,6 +174,19 @@ impl Sandbox {
         Ok(settings_hash(self.engine(metering)?))
     }
 
+    /// Returns the placeholders for core modules' built-in directories. The first call blocks.
+    pub(crate) fn placeholders(&self) -> Option<&Placeholders> {
+        let create = || {
+            let placeholders =
+                self.files.tmp_dirs.parents().find_map(|dir| Placeholders::new(EmptyDir::create(&dir).ok()?).ok());
+            if placeholders.is_none() {
+                tracing::warn!("core modules get no /tmp; make `plugins.cache_dir` or `TMPDIR` writable, and restart");
+            }
+            placeholders
+        };
+        self.placeholders.get_or_init(create).as_ref()
+    }
+
     pub(crate) fn pool(&self, metering: Metering) -> Result<&EnginePool, EngineError> {
         let cell = match metering {
             Metering::Fuel => &self.fuel,
@@ -194,7 +230,8 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
     for reservation in [Reservation::Full, Reservation::Minimal, Reservation::OnDemand] {
         let is_full = matches!(reservation, Reservation::Full);
         let memory_reservation = (!is_full).then_some(options.max_memory as u64);
-        let code = CodeSettings { counts_fuel: metering == Metering::Fuel, memory_reservation };
+        let (counts_fuel, has_extensions) = (metering == Metering::Fuel, options.wasm_extensions);
+        let code = CodeSettings { counts_fuel, has_extensions, memory_reservation };
         let mut config = code.config();
         config.allocation_strategy(match reservation {
             Reservation::OnDemand => InstanceAllocationStrategy::OnDemand,
@@ -219,11 +256,14 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
 fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     let slots = options.slots;
     let scan = PoolingAllocationConfig::is_pagemap_scan_available() && !swap_in_use();
+    let instance_size = options.max_table_elements.saturating_mul(FUNCTION_REFERENCE).saturating_add(INSTANCE_SIZE);
     let mut pool = PoolingAllocationConfig::new();
     // They aren't part of the pool: this is only a count, and loading a program takes one beside those of the slots.
     pool.total_component_instances(u32::MAX)
         .total_stacks(slots)
-        .total_memories(slots.saturating_mul(MEMORIES))
+        // A GC heap occupies a memory slot.
+        .total_memories(slots.saturating_mul(MEMORIES + u32::from(options.wasm_extensions)))
+        .total_gc_heaps(slots)
         .total_tables(slots.saturating_mul(TABLES))
         .total_core_instances(slots.saturating_mul(CORE_INSTANCES))
         .max_memories_per_component(MEMORIES)
@@ -231,8 +271,9 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .max_memories_per_module(MEMORIES)
         .max_tables_per_module(TABLES)
         .max_core_instances_per_component(CORE_INSTANCES)
-        .max_component_instance_size(1 << 20)
-        .table_elements(TABLE_ELEMENTS)
+        .max_component_instance_size(instance_size)
+        .max_core_instance_size(instance_size)
+        .table_elements(options.max_table_elements)
         .max_memory_size(options.max_memory)
         .linear_memory_keep_resident(if scan { 1 << 20 } else { 64 << 10 })
         .table_keep_resident(64 << 10)

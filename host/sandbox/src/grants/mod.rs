@@ -35,6 +35,12 @@ pub struct Grants {
 }
 
 impl Grants {
+    /// Returns the names and values of `env` and `secrets`.
+    pub(crate) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        let plain = self.env.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        plain.chain(self.secrets.values().map(|(name, value)| (name, value.reveal())))
+    }
+
     /// Returns whether an HTTP or TCP grant leads to `listener`. Names other than `localhost` aren't resolved.
     pub fn names_listener(&self, listener: SocketAddr) -> bool {
         let mut peers =

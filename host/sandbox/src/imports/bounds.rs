@@ -22,3 +22,9 @@ pub(crate) fn is_listed(interface: &str, function: &str) -> bool {
     };
     LISTED.contains(&(interface, resource, function))
 }
+
+/// Whether any function in the package of `interface` is listed.
+pub(crate) fn has_package_of(interface: &str) -> bool {
+    let Some(slash) = interface.find('/') else { return false };
+    LISTED.iter().any(|(listed, ..)| listed.starts_with(&interface[..=slash]))
+}

@@ -4,11 +4,13 @@
 //! [`bounds`] lists every function and what limits it.
 
 pub(crate) mod bounds;
+pub(crate) mod config;
 pub(crate) mod files;
 pub(crate) mod host_memory;
 pub(crate) mod http;
 mod http_workaround;
 mod jobq;
+pub(crate) mod logging;
 pub(crate) mod network;
 mod open_connections;
 pub(crate) mod preview1;
@@ -37,6 +39,8 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     wasmtime_wasi_http::p2::add_only_http_to_linker_async(&mut linker)?;
     http_workaround::add_to_linker(&mut linker)?;
     linker.allow_shadowing(false);
+    config::add_to_linker(&mut linker)?;
+    logging::add_to_linker(&mut linker)?;
     JobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
     Ok(linker)
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, EnterGuard, Handle, Runtime};
 use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
 
 /// The maximum number of threads per job type. Further calls wait in a queue.
 const MAX_THREADS: usize = 16;
@@ -73,6 +74,12 @@ impl FileThreads {
             future.as_mut().poll(context)
         })
         .await
+    }
+
+    /// Starts `work` on one of the threads. It runs even if the returned handle is dropped.
+    pub(crate) fn spawn(&self, work: impl FnOnce() + Send + 'static) -> JoinHandle<()> {
+        let _entered = self.enter();
+        tokio::task::spawn_blocking(work)
     }
 
     /// Runs `work` on one of the threads. While they are all stuck, cancelled calls don't accumulate in the queue.

@@ -4,10 +4,8 @@ use bytesize::ByteSize;
 use thiserror::Error;
 use wasmtime::ResourceLimiter;
 
+use super::Limits;
 use super::host_shortage::is_shortage;
-
-/// Elements a table may have. StarlingMonkey has 7,700.
-pub(crate) const TABLE_ELEMENTS: usize = 20_000;
 
 /// Bytes of a table element.
 const ELEMENT: usize = size_of::<usize>();
@@ -34,6 +32,7 @@ pub(crate) struct HostMemoryExceeded {
 #[derive(Debug)]
 pub(crate) struct Memory {
     limit: usize,
+    max_table_elements: usize,
     held: usize,
     /// The part of `held` that is host memory.
     in_host: usize,
@@ -51,8 +50,9 @@ enum Refused {
 }
 
 impl Memory {
-    pub(crate) fn new(limit: usize) -> Self {
-        Self { limit, held: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
+    pub(crate) fn new(limits: &Limits) -> Self {
+        let (limit, max_table_elements) = (limits.memory, limits.max_table_elements);
+        Self { limit, max_table_elements, held: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
     }
 
     /// Updates the amount of host memory that is held for the guest.
@@ -73,16 +73,18 @@ impl Memory {
         self.peak as u64
     }
 
-    /// Why the limit refused a growth, if it did.
-    pub(crate) fn refusal(&self) -> Option<String> {
+    /// Returns why a limit refused an allocation, if one did. `table` is the job type's TOML table.
+    pub(crate) fn refusal(&self, table: &str) -> Option<String> {
         Some(match self.refused? {
             Refused::Bytes { held, wanted } => {
                 let [limit, held, wanted] = [self.limit, held, wanted].map(|bytes| ByteSize::b(bytes as u64));
                 format!("it held {held} of its memory limit of {limit} and asked for {wanted} more (`memory`)")
             }
-            Refused::Table { elements } => {
-                format!("it asked for a table of {elements} elements, more than the maximum of {TABLE_ELEMENTS}")
-            }
+            Refused::Table { elements } => format!(
+                "it asked for a table of {elements} elements, more than the limit of {}; {}",
+                self.max_table_elements,
+                table_remedy(elements as u64, &format!("`{table}` in jobq.toml"))
+            ),
         })
     }
 
@@ -117,7 +119,7 @@ impl ResourceLimiter for Memory {
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
         // This maximum is the smaller of the guest's own and that of the pool.
-        if desired > TABLE_ELEMENTS && fits(TABLE_ELEMENTS, maximum) {
+        if desired > self.max_table_elements && fits(self.max_table_elements, maximum) {
             self.refused.get_or_insert(Refused::Table { elements: desired });
             return Ok(false);
         }
@@ -144,6 +146,14 @@ impl ResourceLimiter for Memory {
 
     fn memories(&self) -> usize {
         16
+    }
+}
+
+/// Returns a hint on how to allow a table of size `elements`. `place` is where the setting belongs.
+pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
+    match Limits::MAX_TABLE_ELEMENTS {
+        max if elements > max => format!("`max_table_elements` can be at most {max}"),
+        _ => format!("add `max_table_elements = {elements}` under {place}"),
     }
 }
 

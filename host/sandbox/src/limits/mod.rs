@@ -13,11 +13,15 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use self::disk::DiskReserve;
 use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
 
-/// Handles that one guest may hold at most; no ordinary guest needs more.
-const MAX_HANDLES: usize = 1_000;
+/// The default of [`Limits::max_handles`].
+const DEFAULT_HANDLES: usize = 1_000;
 
-/// The maximum number of live handles in a component, including its own resources and borrows such as poll list items.
-pub(crate) const MAX_COMPONENT_HANDLES: usize = 4 * MAX_HANDLES;
+/// A component's handle limit, as a multiple of [`Limits::max_handles`]. It includes the component's own resources and
+/// borrows such as poll list items.
+pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
+
+/// The soft limit on file descriptors isn't raised beyond this, which is Linux's default for `fs.nr_open`.
+const MAX_FDS: u64 = 1 << 20;
 
 /// Handles that a guest gets at least; a language runtime opens about a dozen at its start.
 const MIN_HANDLES: usize = 64;
@@ -41,7 +45,8 @@ pub struct Limits {
     pub timeout: Duration,
     /// Fuel (about one per instruction); `None` doesn't count any. Default 1,000,000,000,000.
     pub fuel: Option<u64>,
-    /// Bytes of all memories and tables, plus what the host holds for the guest's handles beyond 4 MiB. Default 128 MiB.
+    /// Bytes of all memories, tables and GC objects, plus what the host holds for the guest's handles beyond 4 MiB.
+    /// Default 128 MiB.
     pub memory: usize,
     /// Bytes of the result. Default 1 MiB.
     pub max_result: usize,
@@ -51,14 +56,23 @@ pub struct Limits {
     pub max_response: usize,
     /// Bytes that the TCP connections of the attempt may transfer together, in both directions. Default 1 GiB.
     pub max_transfer: usize,
-    /// Bytes that the attempt may write to files. Each new or renamed file, directory or link counts as 4 KiB.
-    /// Default 1 GiB.
+    /// Bytes that the attempt may write to files, including those in `/tmp`. Each new or renamed file, directory or link
+    /// counts as 4 KiB. Default 1 GiB.
     pub max_write: usize,
-    /// The space that writes must leave free on the file systems of the writable grants.
+    /// The space that writes must leave free on the file systems of the writable grants and `/tmp`.
     pub disk_reserve: DiskReserve,
+    /// The number of files, streams, timers and other host resources that the guest may have open. Default 1,000.
+    ///
+    /// The guest gets fewer if its share of the process's file descriptors is smaller.
+    pub max_handles: usize,
+    /// The maximum number of elements in each of the guest's tables. Default 1,000,000.
+    pub max_table_elements: usize,
 }
 
 impl Limits {
+    /// The highest useful [`max_table_elements`](Self::max_table_elements), which is also the limit in web browsers.
+    pub const MAX_TABLE_ELEMENTS: u64 = 10_000_000;
+
     /// The engine that these limits need.
     pub const fn metering(&self) -> Metering {
         match self.fuel {
@@ -80,6 +94,8 @@ impl Default for Limits {
             max_transfer: 1 << 30,
             max_write: 1 << 30,
             disk_reserve: DiskReserve::Auto,
+            max_handles: DEFAULT_HANDLES,
+            max_table_elements: 1_000_000,
         }
     }
 }
@@ -90,13 +106,10 @@ impl Default for Limits {
 /// so this raises the soft limit as far as the system allows and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let wanted = u64::from(guests) * (MAX_HANDLES + MAX_LOOKUP_DESCRIPTORS) as u64 + RESERVED_FDS;
-    let Some(now) = current.filter(|&now| now < wanted) else { return MAX_HANDLES };
-    let raised = maximum.map_or(wanted, |maximum| wanted.min(maximum));
-    let available = match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {
-        Ok(()) => raised,
-        Err(_) => now,
-    };
-    let share = available.saturating_sub(RESERVED_FDS) / u64::from(guests);
-    usize::try_from(share).unwrap_or(MAX_HANDLES).clamp(MIN_HANDLES, MAX_HANDLES)
+    let Some(now) = current else { return usize::MAX };
+    let raised = maximum.unwrap_or(MAX_FDS).min(MAX_FDS).max(now);
+    let available = setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }).map_or(now, |()| raised);
+    let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);
+    // Path lookups hold descriptors too, but only briefly, so they don't reduce the default.
+    share.saturating_sub(MAX_LOOKUP_DESCRIPTORS).max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
 }

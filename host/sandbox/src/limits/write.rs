@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use bytesize::ByteSize;
+use parking_lot::Mutex;
 use thiserror::Error;
 
 use super::disk::{Disk, DiskReserve, DiskSpace};
@@ -22,7 +23,7 @@ pub(crate) enum WriteRefused {
     )]
     MaxWrite(ByteSize),
     #[error(
-        "a write would leave less than `disk_reserve` ({0}) free on the disk of a writable directory in `dirs`; \
+        "a write would leave less than `disk_reserve` ({0}) free on the disk of /tmp or a writable directory in `dirs`; \
          free some space or lower the setting"
     )]
     DiskReserve(ByteSize),
@@ -33,8 +34,8 @@ pub(crate) struct WriteBudget {
     max_write: u64,
     remaining: AtomicU64,
     reserve: DiskReserve,
-    /// The file systems of the writable grants. Every write counts against each of them.
-    disks: Vec<Arc<Disk>>,
+    /// The file systems of the writable grants and of `/tmp`. Every write counts against each of them.
+    disks: Mutex<Vec<Arc<Disk>>>,
     threads: FileThreads,
 }
 
@@ -46,10 +47,16 @@ pub(crate) struct Charge {
 }
 
 impl WriteBudget {
-    pub(crate) fn new(max_write: u64, reserve: DiskReserve, mut disks: Vec<Arc<Disk>>, threads: FileThreads) -> Self {
-        disks.sort_by_key(Arc::as_ptr);
-        disks.dedup_by(|one, other| Arc::ptr_eq(one, other));
-        Self { max_write, remaining: AtomicU64::new(max_write), reserve, disks, threads }
+    pub(crate) fn new(max_write: u64, reserve: DiskReserve, threads: FileThreads) -> Self {
+        Self { max_write, remaining: AtomicU64::new(max_write), reserve, disks: Mutex::default(), threads }
+    }
+
+    /// Counts further writes against `disk` too.
+    pub(crate) fn add_disk(&self, disk: Arc<Disk>) {
+        let mut disks = self.disks.lock();
+        if !disks.iter().any(|known| Arc::ptr_eq(known, &disk)) {
+            disks.push(disk);
+        }
     }
 
     /// Charges for a new directory entry.
@@ -62,7 +69,8 @@ impl WriteBudget {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
         let _entered = self.threads.enter();
-        let space = self.disks.iter().filter(|_| data > 0).map(|disk| {
+        let disks = self.disks.lock();
+        let space = disks.iter().filter(|_| data > 0).map(|disk| {
             let reserve = self.reserve.bytes(disk.capacity);
             disk.take(data.max(BLOCK), reserve).ok_or(WriteRefused::DiskReserve(ByteSize::b(reserve)))
         });
@@ -123,7 +131,7 @@ mod tests {
 
     #[test]
     fn data_holes_and_entries_are_charged_up_to_the_exact_limit() {
-        let budget = Arc::new(WriteBudget::new(10_000, DiskReserve::Auto, Vec::new(), FileThreads::default()));
+        let budget = Arc::new(WriteBudget::new(10_000, DiskReserve::Auto, FileThreads::default()));
         let file = FileMeter::new(Arc::clone(&budget), 1 << 40);
         let cost = |charge: Result<Charge, WriteRefused>| charge.unwrap().bytes;
         assert_eq!(cost(file.write(None, 10)), 10);

@@ -8,12 +8,13 @@ use std::borrow::Cow;
 use wasi_preview1_component_adapter_provider::{
     WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_COMMAND_ADAPTER, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER,
 };
-use wasmparser::{Encoding, Payload};
+use wasmparser::{Encoding, Import, Payload};
 use wit_component::ComponentEncoder;
 
 use super::core_program;
 use super::core_program::START;
 use super::error::LoadError;
+use super::missing_imports::MissingImports;
 use super::sections::{sections, unreadable};
 
 /// The maximum number of imports in a core module. They are indexed in this process before the module is validated.
@@ -46,22 +47,27 @@ fn convert<'a>(
     if !wasm.starts_with(b"\0asm") {
         return Err(not_wasm(wasm));
     }
-    let Outline { form, other_host } = outline(wasm)?;
-    match (form, other_host) {
-        (Form::Component, _) => Ok(Cow::Borrowed(wasm)),
-        // The host it was built for is a better explanation than the encoder's error.
-        (Form::World(adapter), other_host) => adapt(adapter).map_err(|error| other_host.unwrap_or(error)),
-        (Form::Program | Form::Neither, Some(other_host)) => Err(other_host),
-        (Form::Program, None) => Ok(core_program::carry(wasm).into()),
-        (Form::Neither, None) => Err(LoadError::CoreModule),
+    let Outline { form, imports } = outline(wasm)?;
+    match form {
+        Form::Component => Ok(Cow::Borrowed(wasm)),
+        Form::World(adapter) => adapt(adapter).map_err(|error| {
+            // A world's imports have names such as `wasi:io/poll`. Listing any others is clearer than the encoder's error.
+            let others = imports.iter().filter(|import| !import.module.contains([':', '$']));
+            MissingImports::of_module(others).map_or(error, LoadError::MissingImports)
+        }),
+        Form::Program | Form::Neither => match (MissingImports::of_module(&imports), form) {
+            (Some(missing), _) => Err(LoadError::MissingImports(missing)),
+            (None, Form::Program) => Ok(core_program::carry(wasm).into()),
+            (None, _) => Err(LoadError::CoreModule),
+        },
     }
 }
 
 /// What parsing the file shows about it.
-struct Outline {
+struct Outline<'a> {
     form: Form,
-    /// The error for a module built for another known host.
-    other_host: Option<LoadError>,
+    /// The imports of a core module.
+    imports: Vec<Import<'a>>,
 }
 
 /// The kinds of WebAssembly files.
@@ -76,18 +82,17 @@ enum Form {
 }
 
 /// Parses the whole file once, so that a truncated file is detected before anything is compiled.
-fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
-    let (mut other_host, mut imported) = (None, 0);
+fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
+    let mut imports = Vec::new();
     let (mut is_component, mut has_world, mut has_start) = (false, false, false);
     for (position, payload) in sections(wasm).enumerate() {
         match payload? {
             Payload::Version { encoding, .. } if position == 0 => is_component = encoding == Encoding::Component,
             Payload::CustomSection(section) => has_world |= section.name().starts_with("component-type"),
-            Payload::ImportSection(imports) if !is_component => {
-                for import in imports.into_imports() {
-                    other_host = other_host.or(other_host_error(import.map_err(unreadable)?.module));
-                    imported += 1;
-                    if imported > MAX_IMPORTS {
+            Payload::ImportSection(section) if !is_component => {
+                for import in section.into_imports() {
+                    imports.push(import.map_err(unreadable)?);
+                    if imports.len() > MAX_IMPORTS {
                         return Err(LoadError::TooLarge(format!("it has more than {MAX_IMPORTS} imports")));
                     }
                 }
@@ -107,26 +112,7 @@ fn outline(wasm: &[u8]) -> Result<Outline, LoadError> {
         (false, false, true) => Form::Program,
         (false, false, false) => Form::Neither,
     };
-    Ok(Outline { form, other_host })
-}
-
-/// The error for a core module that another host would run, by the name of a module it imports.
-fn other_host_error(module: &str) -> Option<LoadError> {
-    let (world, advice) = match module {
-        "env" => (
-            "where Emscripten and freestanding C expect functions from JavaScript",
-            "build it for WASI: wasi-sdk or `clang --target=wasm32-wasi`, and link the missing functions",
-        ),
-        "wbg" | "__wbindgen_placeholder__" => (
-            "wasm-bindgen's interface to JavaScript",
-            "build it with `--target wasm32-wasip2` (or wasip1) instead of wasm32-unknown-unknown",
-        ),
-        "go" | "gojs" => ("Go's interface to JavaScript", "build it with `GOOS=wasip1` instead of `GOOS=js`"),
-        "wasi_unstable" => ("a version of WASI before preview 1", "build it with a toolchain for preview 1 or 0.2"),
-        "wasix_32v1" | "wasix_64v1" => ("WASIX, which only Wasmer runs", "build it for WASI"),
-        _ => return None,
-    };
-    Some(LoadError::OtherHost { module: module.to_owned(), world, advice })
+    Ok(Outline { form, imports })
 }
 
 /// Makes a component of a module that says which world it is for.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use wasmparser::{Import, Parser, Payload};
 use wasmtime::component::{self, Component};
-use wasmtime::{ExternType, FuncType, ImportType, InstancePre, Linker, Module, Store, UnknownImportError};
+use wasmtime::{ExternType, FuncType, ImportType, InstancePre, Linker, Module, Store};
 
 use super::error::LoadError;
 use crate::attempt::state::Host;
@@ -117,7 +117,7 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
     let mut linker = Cow::Borrowed(linker);
     for import in module.imports().filter(is_repeated) {
         let (module, name) = (import.module(), import.name());
-        // What doesn't exist is reported below.
+        // A failure is reported below.
         _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
     }
     let linked = linker.instantiate_pre(module).map_err(|error| wrong_import(&error))?;
@@ -130,9 +130,6 @@ fn takes_and_returns_nothing(function: &FuncType) -> bool {
 }
 
 fn wrong_import(error: &wasmtime::Error) -> LoadError {
-    if let Some(unknown) = error.downcast_ref::<UnknownImportError>() {
-        return LoadError::UnknownProgramImport { what: format!("`{}` of `{}`", unknown.name(), unknown.module()) };
-    }
     let text = format!("{error:#}");
     let function = text.split_once(&format!("`{PREVIEW1}::")).and_then(|(_, rest)| rest.split('`').next());
     let what = function.unwrap_or("a function").to_owned();

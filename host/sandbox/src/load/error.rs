@@ -4,8 +4,23 @@ use bytesize::ByteSize;
 use rustix::io::Errno;
 use thiserror::Error;
 
+use super::missing_imports::MissingImports;
 use crate::bindings;
 use crate::engine::EngineError;
+use crate::limits::memory::table_remedy;
+
+/// Phrases in wasmparser's errors when exceptions, GC and 64-bit memories are disabled.
+const EXTENSIONS_OFF: &[&str] = &[
+    "exceptions proposal",
+    "exceptions support",
+    "exception handling feature",
+    "`gc` proposal",
+    "gc proposal",
+    "gc feature",
+    "gc support",
+    "gc types",
+    "memory64 must be enabled",
+];
 
 /// Why a file isn't a handler that this host can run.
 #[derive(Debug, Error)]
@@ -33,21 +48,30 @@ pub enum LoadError {
     NotWasm(String),
     /// A core module that is neither a program nor a handler.
     #[error(
-        "this is a core module with neither `_start` (a program) nor the `component-type` section that wit-bindgen adds \
-         to a handler, so there is nothing to call. Build it with a main function, or with the bindings of the world \
-         `job-handler`; a tool that strips custom sections must keep `component-type`"
+        "this is a library, which needs a host that calls its functions, such as the JavaScript that came with it: it is a \
+         core module with neither `_start` (a program) nor the `component-type` section of a handler. Use its WASI \
+         command-line build, or build it with the bindings of the world `job-handler` and don't strip that section"
     )]
     CoreModule,
-    /// A core module for another host: a browser, Node.js, an older WASI.
-    #[error("this core module imports `{module}`, which is {world}; {advice}")]
-    OtherHost {
-        /// The module it imports.
-        module: String,
-        /// What that module is.
-        world: &'static str,
-        /// How to build it for this host.
-        advice: &'static str,
-    },
+    /// It has imports that this host doesn't provide.
+    #[error("{0}")]
+    MissingImports(MissingImports),
+    /// It uses shared memory or atomic instructions.
+    #[error("it was built for threads, which this host does not support; build it without threads and atomics")]
+    Threads,
+    /// It uses the exception handling instructions that preceded the standard ones.
+    #[error(
+        "it uses legacy exceptions (`try` and `catch`), which this host does not support; convert it with `wasm-opt \
+         --all-features --translate-to-exnref`, or build it for standard exceptions (clang: `-mllvm \
+         -wasm-use-legacy-eh=false`)"
+    )]
+    LegacyExceptions,
+    /// It uses exceptions, GC or a 64-bit memory, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions) is off.
+    #[error(
+        "it uses exceptions, GC or 64-bit memory, which are turned off ({0}); set `wasm_extensions = true` under \
+         `[plugins]` in jobq.toml, and restart the daemon"
+    )]
+    ExtensionsOff(String),
     /// A core module with a `component-type` section that fails to become a component.
     #[error("cannot turn this core module into a component: {0}")]
     Encode(String),
@@ -62,8 +86,8 @@ pub enum LoadError {
     NoExecutableMemory(String),
     /// It was built for WASI 0.3.
     #[error(
-        "it uses asynchronous functions of the component model (WASI 0.3), which this host does not support; \
-         build it for WASI 0.2 (with componentize-qjs: `--sync`)"
+        "it uses asynchronous functions of the component model (WASI 0.3), which stay off until wasmtime ships security \
+         fixes for them; build it for WASI 0.2 (with componentize-qjs: `--sync`)"
     )]
     Async,
     /// It was built for another version of the contract.
@@ -76,35 +100,18 @@ pub enum LoadError {
     },
     /// A valid component that isn't a handler.
     #[error(
-        "{}; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x`: build it for the world \
-         `job-handler` of wit/, or as a program with a main function", exported(.exports)
+        "{}; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x` and an HTTP handler \
+         `wasi:http/incoming-handler@0.2.x`: build it for the world `job-handler` of wit/, or as a program with a main \
+         function", exported(.exports)
     )]
     OtherWorld {
         /// What it exports.
         exports: Vec<String>,
     },
-    /// It imports something unknown.
-    #[error(
-        "it imports {what}, which this host does not provide; it provides WASI 0.2, and `log`, `context`, `queue`, \
-         `http` and `steps` of `jobq:handler@{}`. Build it without, or compose it with a component that exports it (`wac plug`)",
-        bindings::CONTRACT
-    )]
-    UnknownImport {
-        /// The name of the import.
-        what: String,
-    },
-    /// A program that is a core module imports something unknown.
-    #[error(
-        "it imports {what}, which this host does not provide: a program that is a core module gets WASI preview 1 \
-         (`wasi_snapshot_preview1`) and nothing else. Build it without, or as a component"
-    )]
-    UnknownProgramImport {
-        /// The name of the import.
-        what: String,
-    },
     /// A program that is a core module imports a function of WASI with the wrong type.
     #[error(
-        "it imports `{what}` with another type than in WASI preview 1: {reason}; build it with a current toolchain"
+        "it imports `{what}` with another type than in WASI preview 1: {reason}; build it for wasm32 (WASI has no 64-bit \
+         version), with a current toolchain"
     )]
     WrongProgramImport {
         /// The name of the function.
@@ -121,16 +128,6 @@ pub enum LoadError {
          they are told otherwise"
     )]
     HiddenMemory,
-    /// It imports a function of a newer version of the contract.
-    #[error(
-        "it imports {what}, which this jobq does not have: it provides `jobq:handler@{}`; update jobq, or build the \
-         handler for this version",
-        bindings::CONTRACT
-    )]
-    NewerContract {
-        /// The name of the import.
-        what: String,
-    },
     /// An import or export has the right name and the wrong type.
     #[error(
         "{what} has a different type than in `jobq:handler@{}` or WASI 0.2: {reason}; regenerate its bindings from \
@@ -152,6 +149,17 @@ pub enum LoadError {
         /// The size of its initial memory in bytes.
         minimum: u64,
         /// The largest memory limit of any job type.
+        limit: u64,
+    },
+    /// One of its initial tables exceeds every job type's limit.
+    #[error(
+        "it needs a table of {minimum} elements, more than any job type may have ({limit}); {}",
+        table_remedy(*.minimum, "its `[jobs.NAME]` in jobq.toml, and restart the daemon")
+    )]
+    Table {
+        /// The number of elements in its largest initial table.
+        minimum: u64,
+        /// The largest table limit of any job type.
         limit: u64,
     },
     /// It has more imports, memories, tables or instances than a guest may have.
@@ -183,10 +191,19 @@ impl LoadError {
 
     /// The same for the text of an error in another process.
     pub fn from_compile_text(text: &str, root_cause: String) -> Self {
+        let mentions = |phrases: &[&str]| phrases.iter().any(|phrase| root_cause.contains(phrase));
         if text.contains("component model async") {
             Self::Async
-        } else if let Some((minimum, limit)) = memory_over_limit(text) {
+        } else if mentions(&["threads must be enabled", "threads support is not enabled"]) {
+            Self::Threads
+        } else if mentions(&["legacy_exceptions", "legacy exceptions"]) {
+            Self::LegacyExceptions
+        } else if mentions(EXTENSIONS_OFF) {
+            Self::ExtensionsOff(root_cause)
+        } else if let Some((minimum, limit)) = over_limit(text, "minimum byte size of ") {
             Self::Memory { minimum, limit }
+        } else if let Some((minimum, limit)) = over_limit(text, "minimum element size of ") {
+            Self::Table { minimum, limit }
         } else if text.contains("pooling allocator requirements") || text.contains("pooling allocator's") {
             Self::TooLarge(root_cause)
         } else if text.contains("unexpected end") {
@@ -198,10 +215,12 @@ impl LoadError {
 }
 
 /// Parses both numbers of "… minimum byte size of 268435456 which exceeds the limit of 0x8000000 bytes".
-fn memory_over_limit(text: &str) -> Option<(u64, u64)> {
-    let minimum = text.split_once("minimum byte size of ")?.1.split_whitespace().next()?.parse().ok()?;
-    let limit = text.split_once("exceeds the limit of 0x")?.1.split_whitespace().next()?;
-    Some((minimum, u64::from_str_radix(limit, 16).ok()?))
+fn over_limit(text: &str, before_minimum: &str) -> Option<(u64, u64)> {
+    let number = |before: &str| {
+        let digits = text.split_once(before)?.1.split_whitespace().next()?;
+        digits.strip_prefix("0x").map_or(digits.parse(), |hex| u64::from_str_radix(hex, 16)).ok()
+    };
+    number(before_minimum).zip(number("exceeds the limit of "))
 }
 
 fn exported(exports: &[String]) -> String {

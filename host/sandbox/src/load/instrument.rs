@@ -3,16 +3,22 @@
 //! wasmtime checks the epoch at function entries and loop headers, but not on return. A guest could recurse 10,000 frames
 //! deep and run long straight-line code in each frame on the way back, holding its thread for minutes. An empty loop
 //! on every long path that follows a call prevents this. Most functions need none.
+//!
+//! Catching an exception counts as a return.
 
 use wasm_encoder::Encode;
-use wasmparser::{FunctionBody, Operator, Parser, Payload};
-use wasmtime::Result;
+use wasmparser::{Catch, FunctionBody, Operator, Parser, Payload, Validator};
+use wasmtime::{Engine, Result};
 
 use super::instances::Instances;
 use super::overhead::{PassiveElements, has_huge_name};
 
 /// The number of instructions that may run after a call returns before the epoch is checked.
 const MAX_UNCHECKED: usize = 500;
+
+/// The maximum number of catch clauses around one instruction. A throw scans them all in every frame and can't be
+/// interrupted.
+const MAX_CATCHES: usize = 1_000;
 
 /// The instructions `loop` and `end`.
 const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
@@ -21,7 +27,7 @@ const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 ///
 /// # Errors
 ///
-/// Fails if `wasm` is malformed, or if its instances would need too much host memory.
+/// Fails if `wasm` is malformed, or if its instances would need too much host memory or time.
 pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
     let (mut output, mut instances) = (Nested::default(), Instances::default());
     let (mut remaining_bodies, mut passive_elements) = (0, PassiveElements::default());
@@ -57,6 +63,14 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
     Ok(output.current)
 }
 
+/// Instruments a component and compiles it for `engine`.
+pub(crate) fn precompile(engine: &Engine, component: &[u8]) -> Result<Vec<u8>> {
+    let component = instrument(component)?;
+    // wasmtime reports an invalid function only after it has compiled all the others, which can take minutes.
+    Validator::new_with_features(engine.get_wasm_features()).validate_all(&component)?;
+    engine.precompile_component(&component)
+}
+
 /// A buffer for sections whose length isn't known until they end.
 #[derive(Default)]
 struct Nested {
@@ -81,13 +95,15 @@ fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     let (bytes, mut reader) = (body.as_bytes(), body.get_operators_reader()?);
     let (mut flow, mut output, mut copied) = (Flow::default(), Vec::with_capacity(bytes.len()), 0);
     while bytes.len() > MAX_UNCHECKED && !reader.eof() {
-        if flow.unchecked.take_if(|count| *count >= MAX_UNCHECKED).is_some() {
-            let position = reader.original_position() - body.range().start;
+        let (position, operator) = (reader.original_position() - body.range().start, reader.read()?);
+        // A catch in the same function restarts the count, so the path to a throw must end in a check.
+        let throws = matches!(operator, Operator::Throw { .. } | Operator::ThrowRef);
+        if flow.unchecked.take_if(|count| throws || *count >= MAX_UNCHECKED).is_some() {
             output.extend(&bytes[copied..position]);
             output.extend(EMPTY_LOOP);
             copied = position;
         }
-        flow.step(&reader.read()?)?;
+        flow.step(&operator)?;
     }
     output.extend(&bytes[copied..]);
     Ok(output)
@@ -101,6 +117,8 @@ type Unchecked = Option<usize>;
 struct Flow {
     unchecked: Unchecked,
     blocks: Vec<Block>,
+    /// The number of catch clauses in `blocks`.
+    catches: usize,
 }
 
 #[derive(Default)]
@@ -109,6 +127,7 @@ struct Block {
     to_else: Unchecked,
     /// The paths that branch to this block.
     to_end: Unchecked,
+    catches: usize,
 }
 
 impl Flow {
@@ -118,8 +137,22 @@ impl Flow {
             Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. } => {
                 self.unchecked = Some(0)
             }
-            Operator::Block { .. } | Operator::TryTable { .. } => self.blocks.push(Block::default()),
-            Operator::If { .. } => self.blocks.push(Block { to_else: self.unchecked, to_end: None }),
+            Operator::Block { .. } => self.blocks.push(Block::default()),
+            Operator::TryTable { ref try_table } => {
+                let entry = self.unchecked.replace(0);
+                for catch in &try_table.catches {
+                    let (Catch::One { label, .. }
+                    | Catch::OneRef { label, .. }
+                    | Catch::All { label }
+                    | Catch::AllRef { label }) = *catch;
+                    self.branch(label);
+                }
+                self.unchecked = entry;
+                self.blocks.push(Block { catches: try_table.catches.len(), ..Block::default() });
+                self.catches += try_table.catches.len();
+                wasmtime::ensure!(self.catches <= MAX_CATCHES, "it nests more than {MAX_CATCHES} catch clauses");
+            }
+            Operator::If { .. } => self.blocks.push(Block { to_else: self.unchecked, ..Block::default() }),
             Operator::Loop { .. } => {
                 self.blocks.push(Block::default());
                 self.unchecked = None;
@@ -130,6 +163,7 @@ impl Flow {
             }
             Operator::End => {
                 let block = self.blocks.pop().unwrap_or_default();
+                self.catches -= block.catches;
                 self.unchecked = self.unchecked.max(block.to_else).max(block.to_end);
             }
             Operator::BrIf { relative_depth }
@@ -147,7 +181,9 @@ impl Flow {
                 }
                 self.unchecked = None;
             }
-            Operator::Return | Operator::Unreachable => self.unchecked = None,
+            Operator::Return | Operator::Unreachable | Operator::Throw { .. } | Operator::ThrowRef => {
+                self.unchecked = None
+            }
             _ => {}
         }
         Ok(())
@@ -180,6 +216,9 @@ mod tests {
             ("call 0 WORK (block (br_if 0 X) call 0) WORK", 1),
             ("call 0 WORK (block (block (br 1)) (loop)) WORK", 1),
             ("call 0 WORK (block (block (br_table 1 0 X)) WORK) WORK", 2),
+            ("(block (try_table (catch_all 0) call 0 (loop))) WORK", 0),
+            ("(block (try_table (catch_all 0) call 0 unreachable)) WORK WORK", 1),
+            ("call 0 WORK (block (try_table (catch_all 0) (throw_ref (ref.null exn)))) WORK", 1),
         ] {
             let (before, after) = (component(body), instrument(&component(body)).unwrap());
             wasmparser::validate(&after).unwrap();

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use wasmtime::component::types::ComponentItem;
-use wasmtime::component::{Component, ComponentNamedList, InstancePre, Lift, Linker, Lower};
+use wasmtime::component::{Component, ComponentNamedList, InstancePre, Lift, Linker, Lower, Resource};
 use wasmtime_wasi::p2::bindings::CommandPre;
+use wasmtime_wasi_http::p2::bindings::ProxyPre;
+use wasmtime_wasi_http::p2::bindings::http::types::{IncomingRequest, ResponseOutparam};
 
 use super::core_program;
 use super::error::LoadError;
-use super::plugin::{Entry, Interface, Linked, Plugin};
+use super::missing_imports::MissingImports;
+use super::plugin::{Entry, Linked, Plugin};
 use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::state::Host;
-use crate::bindings;
 use crate::bindings::JobHandlerPre;
 use crate::bindings::jobq::handler::types::{Job, JobError};
 use crate::engine::Sandbox;
-use crate::imports::bounds;
 use crate::imports::preview1::PREVIEW1;
 use crate::limits::Metering;
 
@@ -41,13 +42,20 @@ impl Sandbox {
             Some(program) => Some(program.resources_required()),
             None => component.resources_required(),
         };
-        let pages = required.and_then(|required| required.max_initial_memory_size).unwrap_or(0);
+        let pages = required.as_ref().and_then(|required| required.max_initial_memory_size).unwrap_or(0);
         let (minimum_memory, limit) = (pages.saturating_mul(PAGE), self.options().max_memory as u64);
         if minimum_memory > limit {
             return Err(LoadError::Memory { minimum: minimum_memory, limit });
         }
+        let minimum_table = required.and_then(|required| required.max_initial_table_size).unwrap_or(0);
+        let limit = self.options().max_table_elements as u64;
+        if minimum_table > limit {
+            return Err(LoadError::Table { minimum: minimum_table, limit });
+        }
         let (entry, imports) = match program {
             Some(program) => {
+                // Create the placeholders on the loader's thread, so that no attempt has to.
+                self.placeholders();
                 let imports = (program.imports().len() > 0).then(|| PREVIEW1.to_owned());
                 (Entry::CoreProgram(core_program::link(&pool.preview1, &program)?), imports.into_iter().collect())
             }
@@ -55,26 +63,18 @@ impl Sandbox {
         };
         let (engine, slots) = (pool.engine.clone(), Arc::clone(&pool.slots));
         let debug_info = DebugInfo::of(wasm).map(Arc::new);
-        let plugin = Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, debug_info });
-        check_bounded(&plugin)?;
-        Ok(plugin)
+        Ok(Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, minimum_table, debug_info }))
     }
-}
-
-/// Refuses functions that are linked but missing from [`bounds`], such as those that a wasmtime upgrade adds.
-fn check_bounded(plugin: &Plugin) -> Result<(), LoadError> {
-    for Interface { name, functions } in plugin.interfaces() {
-        if let Some(function) = functions.iter().find(|function| !bounds::is_listed(&name, function)) {
-            return Err(LoadError::UnknownImport { what: format!("`{function}` of `{name}`") });
-        }
-    }
-    Ok(())
 }
 
 /// The entry point of a component, and the names of its imports.
 fn link_component(linker: &Linker<Host>, component: &Component) -> Result<(Entry, Vec<String>), LoadError> {
     let (imports, exports) = names(component);
     check_versions(&imports, &exports)?;
+    // This also refuses functions that are linked but have no listed bounds, such as those that a wasmtime upgrade adds.
+    if let Some(missing) = MissingImports::of_component(component) {
+        return Err(LoadError::MissingImports(missing));
+    }
     let linked = linker.instantiate_pre(component).map_err(|error| wrong_import(&error, &imports))?;
     Ok((entry(linked, exports)?, imports))
 }
@@ -86,6 +86,13 @@ fn entry(linked: InstancePre<Host>, exports: Vec<String>) -> Result<Entry, LoadE
             name,
             check_type::<(Job,), (Result<String, JobError>,)>(&linked, name, "handle")
                 .and_then(|()| JobHandlerPre::new(linked).map(Entry::Handler)),
+        )
+    } else if let Some(name) = find("wasi:http/incoming-handler@0.2.") {
+        // Checked before `run`, because some toolchains give an HTTP handler an empty main function.
+        (
+            name,
+            check_type::<(Resource<IncomingRequest>, Resource<ResponseOutparam>), ()>(&linked, name, "handle")
+                .and_then(|()| ProxyPre::new(linked).map(Entry::Http)),
         )
     } else if let Some(name) = find("wasi:cli/run@0.2.") {
         (
@@ -145,24 +152,10 @@ fn check_versions(imports: &[String], exports: &[String]) -> Result<(), LoadErro
 
 fn wrong_import(error: &wasmtime::Error, imports: &[String]) -> LoadError {
     let text = format!("{error:#}");
-    let reason = error.root_cause().to_string();
     let import = imports.iter().find(|name| text.contains(&format!("`{name}`"))).map_or("something", String::as_str);
     let what = match text.split_once("instance export `").and_then(|(_, rest)| rest.split_once('`')) {
-        Some((function, _)) => format!("`{function}` of `{import}`"),
-        None => format!("`{import}`"),
+        Some((function, _)) => format!("its import `{function}` of `{import}`"),
+        None => format!("its import `{import}`"),
     };
-    if reason.contains("implementation is missing") && is_newer(import) {
-        LoadError::NewerContract { what }
-    } else if reason.contains("implementation is missing") {
-        LoadError::UnknownImport { what }
-    } else {
-        LoadError::WrongType { what: format!("its import {what}"), reason }
-    }
-}
-
-/// Whether an import belongs to a later 0.1 of the contract. Versions differ only in their last number.
-fn is_newer(import: &str) -> bool {
-    let patch = |version: &str| version.rsplit_once('.').and_then(|(_, patch)| patch.parse::<u32>().ok());
-    let wanted = import.strip_prefix(CONTRACT).and_then(|name| name.rsplit_once('@')).and_then(|(_, v)| patch(v));
-    wanted > patch(bindings::CONTRACT)
+    LoadError::WrongType { what, reason: error.root_cause().to_string() }
 }

@@ -7,6 +7,7 @@ mod instances;
 pub(crate) mod instrument;
 pub(crate) mod link;
 pub(crate) mod metadata;
+pub(crate) mod missing_imports;
 mod overhead;
 pub(crate) mod plugin;
 mod sections;

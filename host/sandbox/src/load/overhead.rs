@@ -2,7 +2,8 @@
 
 use wasmparser::{CustomSectionReader, ElementItems, ElementKind, KnownCustom, Name, Payload};
 
-use crate::limits::memory::TABLE_ELEMENTS;
+/// The maximum number of items in passive element segments. Each takes 16 bytes.
+const MAX_PASSIVE: usize = 100_000;
 
 /// The maximum length of a function or module name, in bytes. A trap copies both for each frame.
 const MAX_NAME: usize = 64 << 10;
@@ -12,7 +13,7 @@ const MAX_NAME: usize = 64 << 10;
 pub(super) struct PassiveElements(usize);
 
 impl PassiveElements {
-    /// Counts the items in `payload`. Fails once there are more than a table could hold.
+    /// Counts the items in `payload`. Fails once there are too many.
     pub(super) fn count(&mut self, payload: &Payload<'_>) -> wasmtime::Result<()> {
         let Payload::ElementSection(segments) = payload else { return Ok(()) };
         for segment in segments.clone() {
@@ -25,7 +26,7 @@ impl PassiveElements {
                 self.0 += items.max(1) as usize;
             }
         }
-        wasmtime::ensure!(self.0 <= TABLE_ELEMENTS, "it has more than {TABLE_ELEMENTS} passive table elements");
+        wasmtime::ensure!(self.0 <= MAX_PASSIVE, "it has more than {MAX_PASSIVE} passive table elements");
         Ok(())
     }
 }

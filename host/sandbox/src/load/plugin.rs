@@ -8,11 +8,13 @@ use wasmtime::component::Component;
 use wasmtime::component::types::ComponentItem;
 use wasmtime::{Engine, InstancePre, Store};
 use wasmtime_wasi::p2::bindings::CommandPre;
+use wasmtime_wasi_http::p2::bindings::ProxyPre;
 
 use super::core_program::{START, functions};
-use crate::attempt::call::Kind;
+use crate::attempt::call::{Call, Kind};
 use crate::attempt::debug_info::DebugInfo;
 use crate::attempt::outcome::GuestReturn;
+use crate::attempt::request;
 use crate::attempt::state::Host;
 use crate::bindings::JobHandlerPre;
 use crate::bindings::jobq::handler::types::Job;
@@ -39,12 +41,14 @@ pub(crate) struct Linked {
     pub(crate) slots: Arc<Semaphore>,
     pub(crate) imports: Vec<String>,
     pub(crate) minimum_memory: u64,
+    pub(crate) minimum_table: u64,
     pub(crate) debug_info: Option<Arc<DebugInfo>>,
 }
 
 /// The entry point of the guest.
 pub(crate) enum Entry {
     Handler(JobHandlerPre<Host>),
+    Http(ProxyPre<Host>),
     Program(CommandPre<Host>),
     /// A program that is a core module for WASI preview 1.
     CoreProgram(InstancePre<Host>),
@@ -59,6 +63,7 @@ impl Plugin {
     pub fn kind(&self) -> Kind {
         match self.0.entry {
             Entry::Handler(_) => Kind::Handler,
+            Entry::Http(_) => Kind::Http,
             Entry::Program(_) | Entry::CoreProgram(_) => Kind::Program,
         }
     }
@@ -77,6 +82,7 @@ impl Plugin {
     pub fn interfaces(&self) -> Vec<Interface> {
         match &self.0.entry {
             Entry::Handler(handler) => interfaces(handler.instance_pre().component()),
+            Entry::Http(handler) => interfaces(handler.instance_pre().component()),
             Entry::Program(program) => interfaces(program.instance_pre().component()),
             Entry::CoreProgram(program) => {
                 let interface =
@@ -90,6 +96,7 @@ impl Plugin {
     pub fn contract(&self) -> Option<String> {
         let component = match &self.0.entry {
             Entry::Handler(handler) => handler.instance_pre().component(),
+            Entry::Http(handler) => handler.instance_pre().component(),
             Entry::Program(program) => program.instance_pre().component(),
             Entry::CoreProgram(_) => return None,
         };
@@ -110,6 +117,11 @@ impl Plugin {
         self.0.minimum_memory
     }
 
+    /// The number of elements in its largest initial table. With a lower limit, every attempt runs out of memory.
+    pub fn minimum_table(&self) -> u64 {
+        self.0.minimum_table
+    }
+
     pub(crate) fn debug_info(&self) -> Option<&Arc<DebugInfo>> {
         self.0.debug_info.as_ref()
     }
@@ -122,23 +134,23 @@ impl Plugin {
         &self.0.slots
     }
 
-    /// Runs guest code: its start functions, then its entry point. Handlers need `job`.
-    pub(crate) async fn enter(&self, store: &mut Store<Host>, job: Option<&Job>) -> wasmtime::Result<GuestReturn> {
-        match (&self.0.entry, job) {
-            (Entry::Handler(handler), Some(job)) => {
+    /// Runs guest code: its start functions, then its entry point.
+    pub(crate) async fn enter(&self, store: &mut Store<Host>, call: Call) -> wasmtime::Result<GuestReturn> {
+        match &self.0.entry {
+            Entry::Handler(handler) => {
                 let instance = handler.instantiate_async(&mut *store).await?;
-                instance.jobq_handler_handler().call_handle(store, job).await.map(GuestReturn::Handler)
+                instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
             }
-            (Entry::Program(program), _) => {
+            Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),
+            Entry::Program(program) => {
                 let instance = program.instantiate_async(&mut *store).await?;
-                instance.wasi_cli_run().call_run(store).await.map(GuestReturn::Program)
+                Ok(GuestReturn::Exit(i32::from(instance.wasi_cli_run().call_run(store).await?.is_err())))
             }
-            (Entry::CoreProgram(program), _) => {
+            Entry::CoreProgram(program) => {
                 let instance = program.instantiate_async(&mut *store).await?;
                 let start = instance.get_typed_func::<(), ()>(&mut *store, START)?;
-                start.call_async(store, ()).await.map(|()| GuestReturn::Program(Ok(())))
+                start.call_async(store, ()).await.map(|()| GuestReturn::Exit(0))
             }
-            (Entry::Handler(_), None) => wasmtime::bail!("a handler needs a job"),
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Requests of a guest that were denied, and the settings that would allow them.
 
+use std::path::Path;
+
 use super::Output;
 use crate::grants::DirGrant;
 use crate::grants::secrets::Secrets;
@@ -18,8 +20,6 @@ pub(crate) struct Denials {
     secrets: Secrets,
     /// The directories that the guest has: handle, name, whether it may write.
     dirs: Vec<(u32, String, bool)>,
-    /// The handle of the empty root directory of a program that is a core module.
-    root: Option<u32>,
     /// Paths outside all granted directories.
     ungranted: Vec<String>,
     /// Paths that can't be changed, each with the name of its read-only directory.
@@ -43,20 +43,9 @@ impl Denials {
         self.dirs.push((handle, guest.to_owned(), write));
     }
 
-    /// The guest got the empty root directory under this handle.
-    pub(crate) fn add_root(&mut self, handle: u32) {
-        self.root = Some(handle);
-    }
-
-    /// Whether paths that start at this directory are in no granted one.
-    pub(crate) fn is_root(&self, handle: u32) -> bool {
-        self.root == Some(handle)
-    }
-
     /// The guest dropped this handle, which may be reused.
     pub(crate) fn remove_dir(&mut self, handle: u32) {
         self.dirs.retain(|(dir, ..)| *dir != handle);
-        self.root = self.root.filter(|root| *root != handle);
     }
 
     /// No directory was found for `path`, which starts at the root.
@@ -145,9 +134,13 @@ fn remember<T: PartialEq>(list: &mut Vec<T>, entry: T) {
     }
 }
 
-/// The directory to grant for `path`. A name directly below the root is itself the directory, because nobody grants the root.
+/// The directory to grant for `path`. A name directly below the root is itself the directory, unless it looks like a file.
 fn directory(path: &str) -> &str {
-    path.rsplit_once('/').map_or(path, |(dir, _)| if dir.is_empty() { path } else { dir })
+    match path.rsplit_once('/') {
+        Some(("", name)) if Path::new(name).extension().is_some() => "/",
+        Some(("", _)) | None => path,
+        Some((dir, _)) => dir,
+    }
 }
 
 /// Whether componentize-py has modules there while it builds a component: the standard library, the bindings, or a directory
@@ -165,6 +158,14 @@ pub(crate) fn table_of(job_type: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_suggested_grant_is_a_directory() {
+        assert_eq!(
+            ["/data/in.csv", "/data", "/.config", "/in.csv"].map(directory),
+            ["/data", "/data", "/.config", "/"]
+        );
+    }
 
     #[test]
     fn the_directories_of_python_modules_are_known() {

@@ -2,6 +2,9 @@
 
 pub(crate) mod denials;
 pub(crate) mod sink;
+mod staged_file;
+pub(crate) mod stdout_file;
+mod tail;
 pub(crate) mod warnings;
 
 use std::sync::Arc;
@@ -10,6 +13,7 @@ use std::time::SystemTime;
 use bytesize::ByteSize;
 use parking_lot::{Mutex, MutexGuard};
 
+use self::tail::Tail;
 use crate::attempt::call::Kind;
 use crate::attempt_handle::{AttemptHandle, Line, Source};
 use crate::grants::secrets::Secrets;
@@ -23,9 +27,6 @@ const MAX_LINE: usize = 16 << 10;
 
 /// Bytes of a progress message that are kept.
 const MAX_PROGRESS: usize = 1 << 10;
-
-/// Bytes of the end of stderr that are kept for error messages.
-const TAIL: usize = 4 << 10;
 
 /// The output of one attempt, shared by its log, its stdout and its stderr.
 pub(crate) struct Output {
@@ -41,9 +42,9 @@ struct Kept {
     dropped: u64,
     stdout: Vec<u8>,
     stderr: Vec<u8>,
-    /// The end of stderr, kept regardless of the limit.
-    tail: Vec<u8>,
-    tail_is_truncated: bool,
+    stderr_tail: Tail,
+    /// Empty unless the guest is a program.
+    stdout_tail: Tail,
     /// Collects stdout if it is the result of the job.
     result: Option<CollectedStdout>,
 }
@@ -65,7 +66,7 @@ impl Output {
     /// No output yet. The stdout of a handler is logged, that of a program is its result; a newline beyond the limit is accepted.
     pub(crate) fn new(kind: Kind, limits: &Limits, secrets: Secrets, handle: Arc<AttemptHandle>) -> Self {
         let result = match kind {
-            Kind::Handler => None,
+            Kind::Handler | Kind::Http => None,
             Kind::Program => {
                 Some(CollectedStdout { bytes: Vec::new(), max: limits.max_result.saturating_add(1), total: 0 })
             }
@@ -106,12 +107,20 @@ impl Output {
     pub(crate) fn write(&self, source: Source, bytes: &[u8]) {
         let mut kept = self.kept();
         if source == Source::Stderr {
-            kept.remember(bytes);
+            kept.stderr_tail.push(bytes, &self.secrets);
         }
         match (&mut kept.result, source) {
-            (Some(result), Source::Stdout) => result.add(bytes),
+            (Some(result), Source::Stdout) => {
+                result.add(bytes);
+                kept.stdout_tail.push(bytes, &self.secrets);
+            }
             _ => kept.text(&self.handle, &self.secrets, source, bytes),
         }
+    }
+
+    /// Keeps the tail of stdout when it is redirected to a file.
+    fn remember_stdout(&self, bytes: &[u8]) {
+        self.kept().stdout_tail.push(bytes, &self.secrets);
     }
 
     /// Adds the last lines without a newline, and a warning if output was dropped.
@@ -130,18 +139,15 @@ impl Output {
         }
     }
 
-    /// The end of stderr, from the beginning of a line if possible.
-    pub(crate) fn tail(&self) -> String {
-        let kept = self.kept();
-        let tail = self.secrets.redact(lossy(&kept.tail));
-        // The part that was cut off may have been the beginning of a secret.
-        let unsure = if kept.tail_is_truncated { self.secrets.longest() } else { 0 };
-        let cut = tail.ceil_char_boundary(tail.len().saturating_sub(TAIL).max(unsure.min(tail.len())));
-        let from = match tail[cut..].find('\n') {
-            Some(newline) if cut > 0 => cut + newline + 1,
-            _ => cut,
-        };
-        tail[from..].trim_ascii().to_owned()
+    /// Returns the end of stderr.
+    pub(crate) fn stderr_tail(&self) -> String {
+        self.kept().stderr_tail.text(&self.secrets)
+    }
+
+    /// Returns the end of a program's stdout.
+    pub(crate) fn stdout_tail(&self) -> String {
+        let tail = &self.kept().stdout_tail;
+        if tail.is_binary() { "(binary data)".to_owned() } else { tail.text(&self.secrets) }
     }
 
     /// Takes a program's stdout.
@@ -202,17 +208,6 @@ impl Kept {
         message.shrink_to_fit();
         self.left = self.left.saturating_sub(message.len().max(MIN_LINE));
         handle.push(Line { time: SystemTime::now(), source, level, message });
-    }
-
-    fn remember(&mut self, bytes: &[u8]) {
-        let skipped = bytes.len().saturating_sub(2 * TAIL);
-        if skipped > 0 {
-            self.tail.clear();
-        }
-        self.tail.extend_from_slice(&bytes[skipped..]);
-        let surplus = if self.tail.len() > 4 * TAIL { self.tail.len() - 2 * TAIL } else { 0 };
-        self.tail.drain(..surplus);
-        self.tail_is_truncated |= skipped + surplus > 0;
     }
 }
 

@@ -48,12 +48,12 @@ async fn without_a_grant_there_are_no_files() {
             {"op": "read", "path": "/etc/passwd"},
             {"op": "list", "path": "/"},
             {"op": "list", "path": "."},
-            {"op": "write", "path": "/tmp/jobq-was-here", "text": "x"},
+            {"op": "write", "path": "/var/tmp/jobq-was-here", "text": "x"},
         ]),
     )
     .await;
     assert!(output.iter().all(|output| output.starts_with("error: ")), "{output:?}");
-    assert!(!Path::new("/tmp/jobq-was-here").exists());
+    assert!(!Path::new("/var/tmp/jobq-was-here").exists());
 }
 
 #[test]

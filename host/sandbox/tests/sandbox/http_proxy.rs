@@ -48,7 +48,8 @@ async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<S
 /// The responses to requests that go through this proxy.
 async fn responses_through(proxy: &str, requests: Value, grants: &[&str]) -> Vec<Value> {
     let proxy = Some(HttpProxy::parse(proxy).expect("a proxy"));
-    let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB }).expect("a sandbox");
+    let sandbox =
+        Sandbox::new(SandboxOptions { slots: 1, max_memory: 128 * MIB, ..Default::default() }).expect("a sandbox");
     let sandbox = sandbox.with_network(NetworkOptions { proxy, ..network() });
     let wasm = file("http_send");
     let engine = sandbox.engine(Metering::Time).expect("an engine");

@@ -80,7 +80,7 @@ fn invalid_code_is_refused() {
 #[test]
 fn a_module_without_an_entry_point_is_refused() {
     let expected = refusal(&component(r#"(module (func (export "run")))"#));
-    assert!(expected.starts_with("this is a core module with neither `_start` (a program) nor"), "{expected}");
+    assert!(expected.starts_with("this is a library, which needs a host that calls its functions"), "{expected}");
 }
 
 #[test]
@@ -89,7 +89,8 @@ fn a_program_that_is_a_core_module_gets_nothing_but_preview_1() {
     let of = |fields: &str| refusal(&component(&format!("(module {fields})")));
     let expected = of(&format!(r#"(import "engine" "render" (func)) {start}"#));
     assert!(
-        expected.starts_with("it imports `render` of `engine`, which this host does not provide: a program"),
+        expected
+            .starts_with("it imports `render` of `engine`, which this host does not provide. It was built for a host"),
         "{expected}"
     );
     let expected = of(&format!(r#"(import "wasi_snapshot_preview1" "fd_teleport" (func)) {start}"#));
@@ -115,31 +116,48 @@ fn a_program_that_is_a_core_module_has_the_limits_of_others() {
     let of = |fields: &str| refusal(&component(&format!(r#"(module {fields} (func (export "_start")))"#)));
     assert!(of("(memory 6000)").starts_with("it needs 375.0 MiB of memory to start"));
     assert!(of(&"(memory 1)".repeat(10)).starts_with("it is larger than a guest may be: "));
-    assert!(of("(table 100000 funcref)").starts_with("it is larger than a guest may be: "));
+    assert!(of("(table 1000001 funcref)").contains("add `max_table_elements = 1000001`"));
 }
 
 #[test]
 fn a_module_for_another_host_is_refused_with_advice() {
-    for (module, advice) in [
-        ("env", "build it for WASI: wasi-sdk or `clang --target=wasm32-wasi`"),
-        ("wbg", "build it with `--target wasm32-wasip2`"),
-        ("__wbindgen_placeholder__", "build it with `--target wasm32-wasip2`"),
-        ("gojs", "build it with `GOOS=wasip1` instead of `GOOS=js`"),
-        ("wasi_unstable", "build it with a toolchain for preview 1 or 0.2"),
-        ("wasix_32v1", "build it for WASI"),
+    let threads = r#"(import "env" "memory" (memory 1 1 shared)) (import "wasi" "thread-spawn" (func))"#;
+    for (imports, names, cause) in [
+        (threads, "`memory` of `env`; `thread-spawn` of `wasi`", "built for threads"),
+        (r#"(import "env" "b" (func)) (import "env" "a" (func))"#, "`a`, `b` of `env`", "such as the JavaScript"),
+        (r#"(import "env" "emscripten_resize_heap" (func))"#, "`emscripten_resize_heap` of `env`", "Emscripten"),
+        (r#"(import "env" "napi_call_function" (func))"#, "`napi_call_function` of `env`", "Node-API"),
+        (r#"(import "env" "abort" (func))"#, "`abort` of `env`", "wasi-shim"),
+        (r#"(import "./a_bg.js" "__wbg_new" (func))"#, "`__wbg_new` of `./a_bg.js`", "wasm-bindgen"),
+        (r#"(import "gojs" "f" (func))"#, "`f` of `gojs`", "`GOOS=wasip1`"),
+        (r#"(import "wasi_unstable" "f" (func))"#, "`f` of `wasi_unstable`", "before preview 1"),
+        (r#"(import "wasix_32v1" "f\n" (func))"#, r"`f\n` of `wasix_32v1`", "WASIX"),
     ] {
         for exports in ["", r#"(func (export "_start"))"#] {
-            let expected = refusal(&component(&format!(r#"(module (import "{module}" "f" (func)) {exports})"#)));
-            assert!(expected.starts_with(&format!("this core module imports `{module}`, which is ")), "{expected}");
-            assert!(expected.contains(advice), "{expected}");
+            let message = refusal(&component(&format!("(module {imports} {exports})")));
+            let rest = message.strip_prefix(&format!("it imports {names}, which this host does not provide. "));
+            assert!(rest.is_some_and(|rest| rest.contains(cause)), "{message}");
+            assert_eq!(message.contains("Emscripten"), cause == "Emscripten", "{message}");
         }
     }
 }
 
 #[test]
+fn unsupported_proposals_are_named() {
+    for (fields, body, expected) in [
+        ("(memory 1 1 shared)", "", "it was built for threads"),
+        ("(memory 1)", "(drop (i32.atomic.load (i32.const 0)))", "it was built for threads"),
+        ("(tag)", "try catch_all end", "it uses legacy exceptions"),
+    ] {
+        let message = refusal(&component(&format!(r#"(module {fields} (func (export "_start") {body}))"#)));
+        assert!(message.starts_with(expected), "{message}");
+    }
+}
+
+#[test]
 fn a_component_of_another_world_is_refused() {
-    let wanted = "; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x`: build it for the \
-        world `job-handler` of wit/, or as a program with a main function";
+    let wanted = "; a handler exports `jobq:handler/handler@0.1.x`, a program `wasi:cli/run@0.2.x` and an HTTP handler \
+        `wasi:http/incoming-handler@0.2.x`: build it for the world `job-handler` of wit/, or as a program with a main function";
     assert_eq!(refusal(&component("(component)")), format!("it exports nothing{wanted}"));
     let adder = r#"(component
         (core module $m (func (export "add") (param i32 i32) (result i32) (i32.const 3)))
@@ -168,15 +186,19 @@ fn a_valid_program_loads() {
 }
 
 #[test]
-fn unknown_imports_are_refused() {
-    let offered = ", which this host does not provide; it provides WASI 0.2, and `log`, `context`, `queue`, \
-        `http` and `steps` of `jobq:handler@0.1.1`. Build it without, or compose it with a component that exports it (`wac plug`)";
-    let expected = refusal(&importing(r#"(import "acme:tools/gears" (instance (export "turn" (func))))"#));
-    assert_eq!(expected, format!("it imports `turn` of `acme:tools/gears`{offered}"));
-    let expected = refusal(&importing(r#"(import "jobq:handler/log@0.1.0" (instance (export "shout" (func))))"#));
-    assert_eq!(expected, format!("it imports `shout` of `jobq:handler/log@0.1.0`{offered}"));
-    let expected = refusal(&importing(r#"(import "lonely" (func))"#));
-    assert_eq!(expected, format!("it imports `lonely`{offered}"));
+fn every_unknown_import_is_listed() {
+    let message = refusal(&importing(
+        r#"(import "acme:tools/gears" (instance (export "turn" (func)) (export "stop" (func))))
+        (import "acme:tools/types" (instance (export "gear" (type (sub resource)))))
+        (import "jobq:handler/log@0.1.0" (instance (export "shout" (func))))
+        (import "lonely" (func))
+        (import "wasi:config/store@0.2.0-rc.9" (instance (export "get" (func))))
+        (import "wasi:random/random@0.2.0" (instance (export "get-random-u64" (func (result u64)))))"#,
+    ));
+    let expected = "it imports `stop`, `turn` of `acme:tools/gears`; `gear` of `acme:tools/types`; `shout` of \
+        `jobq:handler/log@0.1.0`; `lonely`; `get` of `wasi:config/store@0.2.0-rc.9`, which this host does not provide. jobq \
+        provides WASI 0.2";
+    assert!(message.starts_with(expected), "{message}");
 }
 
 #[test]
@@ -231,8 +253,8 @@ fn a_patch_of_the_contract_is_served() {
 
 #[test]
 fn asynchronous_components_are_refused() {
-    let expected = "it uses asynchronous functions of the component model (WASI 0.3), which this host does not support; \
-        build it for WASI 0.2 (with componentize-qjs: `--sync`)";
+    let expected = "it uses asynchronous functions of the component model (WASI 0.3), which stay off until wasmtime \
+        ships security fixes for them; build it for WASI 0.2 (with componentize-qjs: `--sync`)";
     let task = r#"(component
         (core func $return (canon task.return (result u32)))
         (core module $m (import "" "r" (func (param i32))))
@@ -251,8 +273,8 @@ fn an_initial_memory_over_every_limit_is_refused() {
 fn too_many_memories_or_table_elements_are_refused() {
     let expected = refusal(&handler_doing(&"(memory 1)".repeat(10), ""));
     assert!(expected.starts_with("it is larger than a guest may be: "), "{expected}");
-    let expected = refusal(&handler_doing("(table 100000 funcref)", ""));
-    assert!(expected.starts_with("it is larger than a guest may be: "), "{expected}");
+    let expected = refusal(&handler_doing("(table 1000001 funcref)", ""));
+    assert!(expected.starts_with("it needs a table of 1000001 elements"), "{expected}");
 }
 
 #[test]
@@ -268,7 +290,7 @@ fn the_invalid_guests_are_refused() {
     let expected = of("import_unknown");
     assert!(expected.contains("of `example:teleport/beam@2.1.0`, which this host does not provide"), "{expected}");
     let expected = of("newer_function");
-    assert!(expected.contains("of `jobq:handler/context@0.1.9`, which this jobq does not have"), "{expected}");
+    assert!(expected.contains("of `jobq:handler/context@0.1.9`") && expected.contains("update jobq"), "{expected}");
     assert!(of("newer_contract").starts_with("it was built for the contract `jobq:handler@0.2.0`"));
     let expected = of("memory_minimum");
     assert!(
@@ -300,4 +322,13 @@ fn a_handler_that_also_has_a_main_function_is_a_handler() {
 fn a_handler_without_its_function_is_refused() {
     let module = r#"(module (memory (export "memory") 1) (func (export "something") (result i32) (i32.const 1)))"#;
     assert!(matches!(load(&handler(module), Metering::Time), Err(LoadError::Encode(_))));
+}
+
+#[test]
+fn a_table_can_hold_more_functions_than_wasmtime_allows_by_default() {
+    let count = 33_000;
+    let indexes: String = (0..count).map(|index| format!("{index} ")).collect();
+    let functions = "(func)".repeat(count);
+    let module = format!(r#"(module {functions} (table funcref (elem {indexes})) (func (export "_start")))"#);
+    load(&component(&module), Metering::Time).expect("it loads");
 }

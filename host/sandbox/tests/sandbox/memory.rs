@@ -87,7 +87,7 @@ async fn all_memories_together_stay_within_the_limit() {
 #[test]
 async fn all_tables_together_stay_within_the_limit() {
     assert_eq!(granted_memory("hog_tables", (64 << 10) + 3 * 80_000).await, 30);
-    assert_eq!(granted_memory("hog_tables", 64 * MIB).await, 80, "four tables of 20,000");
+    assert_eq!(granted_memory("hog_tables", 64 * MIB).await, 4000, "four tables of a million");
 }
 
 #[test]
@@ -108,7 +108,10 @@ async fn a_guest_finds_no_data_of_the_previous_one() {
 async fn tables_have_a_limit_of_their_own() {
     let grow = "(drop (table.grow 0 (ref.null func) (i32.const 1000000)))";
     let (report, _) = growing("(table 1 funcref)", grow, "unreachable").beside_a_neighbour().await;
-    assert_out_of_memory(&report.outcome, "a table of 1000001 elements, more than the maximum of 20000");
+    assert_out_of_memory(
+        &report.outcome,
+        "a table of 1000001 elements, more than the limit of 1000000; add `max_table_elements",
+    );
 }
 
 #[test]

@@ -61,12 +61,13 @@ async fn the_environment_has_the_job_and_the_grants() {
 }
 
 #[test]
-async fn exit_0_completes_and_any_other_status_fails_with_the_end_of_stderr() {
-    for name in BOTH {
+async fn exit_0_completes_and_any_other_status_fails_with_the_end_of_both_streams() {
+    // The adapter in the component reduces every failure to 1.
+    for (name, status) in BOTH.into_iter().zip([1, 3]) {
         assert_eq!(run(name, json!({"stdout": "r", "exit": 0})).await, GuestOutcome::Completed("r".into()));
         let outcome = run(name, json!({"stdout": "r", "stderr": "first\nthe reason\n", "exit": 3})).await;
-        assert_eq!(outcome, failed("first\nthe reason"));
-        let silent = failed("the program exited with an error and wrote nothing to stderr");
+        assert_eq!(outcome, failed(&format!("the program exited with status {status}: first\nthe reason\nstdout: r")));
+        let silent = failed("the program exited with status 1");
         assert_eq!(run(name, json!({"exit": 1})).await, silent);
     }
 }
@@ -77,6 +78,7 @@ async fn the_error_message_is_the_end_of_a_long_stderr() {
     let GuestOutcome::Failed { message, .. } = run("program", json!({"stderr": text, "exit": 1})).await else {
         panic!("not failed")
     };
+    let message = message.strip_prefix("the program exited with status 1: ").expect("the status");
     assert!(
         message.len() <= 4096 && message.starts_with("a line of talk\n") && message.ends_with("\nthe end"),
         "{message}"
@@ -103,7 +105,10 @@ async fn a_result_over_the_limit_is_a_descriptive_failure() {
         if fits {
             assert_eq!(report.outcome, GuestOutcome::Completed("x".repeat(written)));
         } else {
-            let message = format!("the result has {written} bytes, more than `max_result` allows (1000 B)");
+            let message = format!(
+                "the result has {written} bytes, more than `max_result` allows (1000 B); raise it, or set \
+                 `stdout` in jobq.toml to write the output to a file"
+            );
             assert_eq!(report.outcome, failed(&message));
         }
     }

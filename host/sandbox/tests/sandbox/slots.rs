@@ -8,7 +8,9 @@ use wasmtime::component::Component;
 use super::support::{MIB, TIMEOUT, Taken, call, file, generous_limits, handler_doing};
 
 fn small() -> (Arc<Sandbox>, impl Fn(&[u8]) -> jobq_sandbox::Plugin) {
-    let sandbox = Arc::new(Sandbox::new(SandboxOptions { slots: 2, max_memory: 64 * MIB }).expect("a sandbox"));
+    let sandbox = Arc::new(
+        Sandbox::new(SandboxOptions { slots: 2, max_memory: 64 * MIB, ..Default::default() }).expect("a sandbox"),
+    );
     let load = {
         let sandbox = Arc::clone(&sandbox);
         move |wasm: &[u8]| {
@@ -91,7 +93,7 @@ async fn a_run_that_waits_for_a_slot_can_be_stopped() {
 #[test]
 fn each_engine_has_its_own_hash_that_is_the_same_in_every_sandbox() {
     let hash = |max_memory, metering| {
-        let sandbox = Sandbox::new(SandboxOptions { slots: 2, max_memory }).expect("a sandbox");
+        let sandbox = Sandbox::new(SandboxOptions { slots: 2, max_memory, ..Default::default() }).expect("a sandbox");
         sandbox.settings_hash(metering).expect("an engine")
     };
     assert_eq!(hash(64 * MIB, Metering::Fuel), hash(128 * MIB, Metering::Fuel));

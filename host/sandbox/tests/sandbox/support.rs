@@ -1,14 +1,15 @@
 //! A sandbox shared by all tests, guests by name or from text, and a neighbour.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line,
-    LoadError, MemorySteps, Metering, Owner, Plugin, Sandbox, SandboxOptions, Services, Source, componentize,
-    instrument,
+    AttemptHandle, AttemptReport, Call, Command, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits,
+    Line, LoadError, MemorySteps, Metering, Owner, Plugin, Sandbox, SandboxOptions, Services, Source, Template,
+    componentize, instrument,
 };
 use wasmtime::component::Component;
 use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
@@ -18,9 +19,13 @@ pub(super) const MIB: usize = 1 << 20;
 /// Long enough for a busy machine.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The guest that runs the commands in its arguments, as a component and as a core module.
+pub(super) const TOOLS: [&str; 2] = ["tool", "tool_p1"];
+
 /// One sandbox, so that all tests are neighbours of each other.
 pub(super) static SANDBOX: LazyLock<Sandbox> = LazyLock::new(|| {
-    let sandbox = Sandbox::new(SandboxOptions { slots: 64, max_memory: 256 * MIB }).expect("a sandbox");
+    let sandbox =
+        Sandbox::new(SandboxOptions { slots: 64, max_memory: 256 * MIB, ..Default::default() }).expect("a sandbox");
     sandbox.with_network(super::http_send::network())
 });
 
@@ -103,6 +108,7 @@ pub(super) fn call(payload: &str) -> Call {
         enqueued_at: UNIX_EPOCH + Duration::from_millis(1_700_000_000_123),
         scheduled_at: UNIX_EPOCH + Duration::from_millis(1_700_000_000_456),
         trace_parent: None,
+        command: Default::default(),
     }
 }
 
@@ -142,6 +148,14 @@ impl Run {
         Self::of(guest(name, Metering::Time), payload)
     }
 
+    /// A built guest with these argument templates.
+    pub(super) fn tool(name: &str, args: &[&str]) -> Self {
+        let mut run = Self::guest(name, "{}");
+        let args = args.iter().map(|arg| Template::parse(arg).expect("a template")).collect();
+        run.call.command = Arc::new(Command { args, ..Command::default() });
+        run
+    }
+
     /// A handler from the text of its core module.
     pub(super) fn handler_doing(fields: &str, body: &str) -> Self {
         Self::of(load(&handler_doing(fields, body), Metering::Time).expect("a handler"), "{}")
@@ -158,9 +172,13 @@ impl Run {
     }
 
     pub(super) async fn alone(&self) -> AttemptReport {
+        self.in_sandbox(&SANDBOX).await
+    }
+
+    pub(super) async fn in_sandbox(&self, sandbox: &Sandbox) -> AttemptReport {
         let handle = Arc::clone(&self.handle);
         let services = Services { follow_ups: self.follow_ups.clone(), steps: self.steps.clone() };
-        SANDBOX.run(&self.plugin, self.call.clone(), &self.limits, &self.grants, handle, services).await
+        sandbox.run(&self.plugin, self.call.clone(), &self.limits, &self.grants, handle, services).await
     }
 
     /// Runs it on the same thread as a neighbour, which completes at least three times.
@@ -189,4 +207,8 @@ async fn neighbour() {
 pub(super) fn kept(lines: &[Line], source: Source) -> (usize, usize) {
     let of_source = lines.iter().filter(|line| line.source == source);
     of_source.fold((0, 0), |(bytes, count), line| (bytes + line.message.len(), count + 1))
+}
+
+pub(super) fn names_in(dir: &Path) -> Vec<std::ffi::OsString> {
+    std::fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").file_name()).collect()
 }

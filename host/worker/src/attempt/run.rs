@@ -159,6 +159,7 @@ async fn run(
         enqueued_at: system_time(job.created_at),
         scheduled_at: system_time(job.scheduled_at),
         trace_parent: job.trace_parent.as_ref().map(ToString::to_string),
+        command: Arc::clone(&type_options.command),
     };
     let limits = limits(job, type_options);
     let (started, running) =

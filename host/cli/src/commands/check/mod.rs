@@ -13,7 +13,7 @@ use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
 use jobq_queue::{JobType, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, ignored, load_file, not_pinned};
-use jobq_sandbox::{Sandbox, SandboxOptions};
+use jobq_sandbox::{Kind, Plugin};
 use jobq_worker::Plan;
 use serde::Serialize;
 
@@ -219,9 +219,9 @@ fn check_plugins(
     types: &PluginTypes,
     findings: &mut Findings,
 ) -> anyhow::Result<()> {
-    let sandbox = Sandbox::new(SandboxOptions { slots: 1, max_memory: settings.max_memory() })?;
+    let sandbox = settings.sandbox(1)?;
     let cache = Cache::open_quietly(&settings.plugins.cache_dir).with_shared(users_cache().as_deref());
-    let compiler = compiler::child_process();
+    let compiler = compiler::child_process(settings);
     let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
     for name in types.names().filter(|name| !is_external(name, settings)) {
         let source = match types.serving(name) {
@@ -259,6 +259,7 @@ fn check_plugins(
                 continue;
             }
             check_imports(name, settings, version, written, findings);
+            check_fit(name, settings, version.plugin(), written, findings);
             if settings.worker.types.includes(name) {
                 findings.types.push(name.to_owned());
             }
@@ -293,7 +294,6 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
 
 /// Imports of a plugin that its type is not granted. The plugin runs, and is denied when it calls them.
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
-    let rule = settings.worker.job_types.of(name);
     let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
     let (implicit, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
     for what in wanted {
@@ -303,7 +303,24 @@ fn check_imports(name: &str, settings: &Settings, version: &Version, written: &W
     for what in implicit {
         findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", what.text));
     }
-    let minimum = version.plugin().minimum_memory();
+}
+
+/// Reports a type's settings that are incompatible with its plugin.
+fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written, findings: &mut Findings) {
+    let rule = settings.worker.job_types.of(name);
+    if let Some(setting) = rule.command.program_setting().filter(|_| plugin.kind() != Kind::Program) {
+        let message = format!("`{setting}` only applies to programs, but the plugin of type `{name}` is a handler");
+        findings.problems.push(written.problem(&["jobs", name, setting], message, "fails every attempt", "remove it"));
+    }
+    let elements = plugin.minimum_table();
+    if elements > rule.limits.max_table_elements as u64 {
+        let note = format!(
+            "type `{name}` starts with a table that exceeds its limit, so every attempt ends as out_of_memory; add \
+             `max_table_elements = {elements}`"
+        );
+        findings.notes.push(written.note(&["jobs", name], &note));
+    }
+    let minimum = plugin.minimum_memory();
     if minimum > rule.limits.memory as u64 {
         let minimum = minimum.div_ceil(1 << 20);
         let note = format!(

@@ -126,6 +126,7 @@ impl Setup<'_> {
             enqueued_at: SystemTime::now(),
             scheduled_at: SystemTime::now(),
             trace_parent: None,
+            command: Arc::clone(&self.rule().command),
         };
         let handle = Arc::new(AttemptHandle::default());
         let stored: Arc<dyn Steps> =

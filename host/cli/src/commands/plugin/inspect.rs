@@ -45,7 +45,7 @@ struct Report {
     digest: String,
     /// `component` or `core module`; null if it isn't WebAssembly.
     form: Option<&'static str>,
-    /// `handler` or `program`; null if it can't be loaded.
+    /// `handler`, `http handler` or `program`; null if it can't be loaded.
     kind: Option<&'static str>,
     /// Why it can't be loaded.
     problem: Option<String>,
@@ -141,6 +141,7 @@ const fn form(form: Form) -> &'static str {
 const fn kind(kind: Kind) -> &'static str {
     match kind {
         Kind::Handler => "handler",
+        Kind::Http => "http handler",
         Kind::Program => "program",
     }
 }
@@ -155,7 +156,7 @@ fn render_text(report: &Report) -> String {
     if !missing.is_empty() {
         let name = &report.r#type;
         text = format!(
-            "{text}\n\nNot granted to `{name}`, so calls fail; to grant them, add this under [jobs.{name}] in jobq.toml:\n  {}",
+            "{text}\n\nNot granted to `{name}`, so denied except for the job's variables and /tmp; to grant them, add this under [jobs.{name}] in jobq.toml:\n  {}",
             missing.join("\n  ")
         );
     }

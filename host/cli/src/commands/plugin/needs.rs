@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jobq_daemon::config::Settings;
-use jobq_sandbox::{Grants, Interface, Plugin};
+use jobq_sandbox::{Grants, Interface, Kind, Plugin};
 use serde::Serialize;
 
 /// Whether a type may use an interface.
@@ -33,10 +33,12 @@ pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec
     let grants = &settings.worker.job_types.of(job_type).grants;
     let need = |(granted_as, Interface { name, functions }): (String, Interface)| {
         let access = match granted_as.as_str() {
-            "wasi:cli/environment" => {
+            "wasi:cli/environment" | "wasi:config/store" | "wasi:config/runtime" => {
                 let names = grants.env.keys().map(String::as_str).chain(settings.secret_names(job_type));
                 by_names(names, "env = { NAME = \"value\" }")
             }
+            // An HTTP handler needs these types for its own request.
+            "wasi:http/types" if plugin.kind() == Kind::Http => Access::Free,
             granted_as => access(granted_as, grants),
         };
         Need { interface: name, functions, access }

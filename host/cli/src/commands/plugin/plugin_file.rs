@@ -72,7 +72,7 @@ impl PluginFile {
     pub(super) fn load(&self, sandbox: &Sandbox, cache: &Cache) -> Result<Version, LoadFileError> {
         let mut line = LiveLine::on_stderr();
         line.iter_mut().for_each(|line| line.draw(&format!("loading {}", self.file.display())));
-        load_file(&self.file, self.metering(), sandbox, cache, &compiler::child_process())
+        load_file(&self.file, self.metering(), sandbox, cache, &compiler::child_process(&self.settings))
     }
 
     /// The error for a file that doesn't load.

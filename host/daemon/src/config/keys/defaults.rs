@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use jobq_queue::{AfterTrip, Backoff, Outcome, OutcomePolicy, Priority, TrialRules};
-use jobq_sandbox::DiskReserve;
+use jobq_sandbox::{DiskReserve, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions, StepReuse};
 use serde_json::json;
 
@@ -45,6 +45,9 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("max_write", size(0..=MAX_TRANSFER), &mut limits.max_write);
     let reserve = size(0..=MAX_TRANSFER).map(|bytes| DiskReserve::Bytes(bytes as u64));
     section.key("disk_reserve", reserve.or_word("auto", DiskReserve::Auto), &mut limits.disk_reserve);
+    section.key("max_handles", amount(64..=100_000, "a number of handles"), &mut limits.max_handles);
+    let elements = amount(1..=Limits::MAX_TABLE_ELEMENTS.cast_signed(), "a number of elements");
+    section.key("max_table_elements", elements, &mut limits.max_table_elements);
     section.key("follow_ups", follow_ups(), &mut options.follow_ups);
     section.key("max_attempts", max_attempts(i32::MAX.unsigned_abs()), &mut policy.max_attempts);
     section.key("backoff", backoff(), &mut policy.backoff);
@@ -59,6 +62,10 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
 fn fuel<'k>() -> Kind<'k, Option<u64>> {
     let fuel = integer(1..=i64::MAX, "a number, or \"unlimited\"").map(|fuel| u64::try_from(fuel).ok());
     fuel.or_word("unlimited", None).help("\"unlimited\" counts no fuel, so only the timeout stops a guest")
+}
+
+fn amount<'k>(range: RangeInclusive<i64>, expected: &'static str) -> Kind<'k, usize> {
+    integer(range, expected).map(|number| usize::try_from(number).unwrap_or(usize::MAX))
 }
 
 fn priority<'k>() -> Kind<'k, Priority> {

@@ -12,7 +12,7 @@ use jobq_worker::JobTypeOptions;
 use serde_json::json;
 
 use super::secrets::SecretSource;
-use super::{defaults, grants, limits, secrets};
+use super::{command, defaults, grants, limits, secrets};
 use crate::config::kind;
 use crate::config::kind::{Kind, concurrency, duration};
 use crate::config::problem::{Findings, Problem, shown};
@@ -34,6 +34,8 @@ const FOR_PLUGINS: &[&str] = &[
     "max_transfer",
     "max_write",
     "disk_reserve",
+    "max_handles",
+    "max_table_elements",
     "follow_ups",
     "steps",
     "trial",
@@ -43,6 +45,10 @@ const FOR_PLUGINS: &[&str] = &[
     "http",
     "tcp",
     "enqueue",
+    "args",
+    "stdin",
+    "stdout",
+    "fatal_exit_codes",
 ];
 
 const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
@@ -92,11 +98,13 @@ impl Jobs {
         let pinned = section.optional("digest", digest());
         let (grants, headers) = grants::read(&mut section, &job_type, base);
         let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env));
+        let command = Arc::new(command::read(&mut section, &file, &grants.dirs));
         let inherited = defaults::read(&mut section, default);
         if is_external {
             section.without_effect(FOR_PLUGINS, "handler = \"external\" leaves the jobs to other programs");
         }
-        let options = JobTypeOptions { is_external, concurrency, start_within, queue_limits, grants, ..inherited };
+        let options =
+            JobTypeOptions { is_external, concurrency, start_within, queue_limits, grants, command, ..inherited };
         self.keys = section.close();
         self.secrets.extend(secrets.into_iter().flatten().chain(headers));
         let admission = pinned.map_or_else(|| admission(&options), Admission::Pinned);

@@ -1,5 +1,6 @@
 //! The keys of `jobq.toml`, one file per table or subject.
 
+mod command;
 pub(crate) mod database;
 pub(crate) mod defaults;
 pub(crate) mod grants;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jobq_queue::{Durability, JobType, Retention, TableName, Tags};
+use jobq_sandbox::plugins::CompileLimits;
 use jobq_sandbox::{HttpProxy, OriginError};
 use jobq_worker::{ServedTypes, WorkerOptions, auto_concurrency};
 use serde_json::json;
@@ -128,6 +129,15 @@ pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> (PathBuf, b
     section.key("source", word(&[("directory", false), ("database", true)]), &mut fetches);
     section.key("cache_dir", kind::path("the path of a directory, such as \".jobq/cache\"", base), &mut cache_dir);
     (dir, fetches, cache_dir)
+}
+
+/// Reads the compiler's limits and `wasm_extensions` from `[plugins]`.
+pub(crate) fn compiling(section: &mut Section<'_, '_>) -> (CompileLimits, bool) {
+    let (mut limits, mut wasm_extensions) = (CompileLimits::default(), true);
+    section.key("compiler_memory", size(64 << 20..=1 << 40).map(|bytes| bytes as u64), &mut limits.memory);
+    section.key("compiler_cpu_time", duration(Duration::from_secs(1)..=DAY, limits.cpu_time), &mut limits.cpu_time);
+    section.key("wasm_extensions", kind::switch(wasm_extensions), &mut wasm_extensions);
+    (limits, wasm_extensions)
 }
 
 /// Reads `[http]`: how the requests of handlers reach the network.

@@ -1,8 +1,8 @@
-//! The descriptors of `wasi:filesystem`: the granted directories, their contents, and an empty root directory.
+//! The descriptors of `wasi:filesystem`: the granted directories, their contents, `/tmp`, and an empty root directory.
 //!
 //! For a path in no granted directory, a guest's library returns "no such file" without asking the host. With a root
 //! directory, the host gets these calls: it returns the same error and records the path for the log. The root is only a
-//! handle.
+//! handle, and so is `/tmp` until the guest uses it.
 
 use wasmtime::component::{HasData, Resource};
 use wasmtime_wasi::filesystem::{Descriptor, WasiFilesystemCtxView};
@@ -17,12 +17,17 @@ use super::gate::FileGate;
 use super::listing::Listing;
 use super::path::{MAX_DEPTH, MAX_LINK_DEPTH, is_too_long};
 use super::streams::{FileReader, FileWriter};
+use super::tmp;
 use crate::grants::DirGrant;
+use crate::limits::Limits;
 use crate::limits::write::Charge;
 use crate::output::denials::Denials;
 
 /// The handle of the root. The table of handles never reaches it.
 const ROOT: u32 = u32::MAX;
+
+/// The handle of `/tmp`.
+const TMP: u32 = u32::MAX - 1;
 
 /// The file system of one guest.
 pub(crate) struct Files<'a> {
@@ -30,6 +35,10 @@ pub(crate) struct Files<'a> {
     pub(crate) gate: &'a mut FileGate,
     pub(crate) dirs: &'a [DirGrant],
     pub(crate) denials: &'a mut Denials,
+    /// The real handle behind [`TMP`], once there is one.
+    pub(crate) tmp: &'a mut Option<u32>,
+    pub(crate) job_type: &'a str,
+    pub(crate) limits: &'a Limits,
 }
 
 /// Gives the linker access to [`Files`].
@@ -47,6 +56,24 @@ impl Files<'_> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
 
+    /// Fails if `fd` is the root or `/tmp`. wasmtime-wasi refuses other directories itself.
+    fn file(&self, fd: &Fd) -> FsResult<()> {
+        if is_virtual(fd) { Err(ErrorCode::IsDirectory.into()) } else { Ok(()) }
+    }
+
+    /// Returns wasmtime-wasi's handle for `fd`. Creates `/tmp` on first use.
+    async fn real(&mut self, fd: Fd) -> FsResult<Fd> {
+        match (fd.rep(), *self.tmp) {
+            (TMP, Some(real)) => Ok(Resource::new_borrow(real)),
+            (TMP, None) => {
+                let dir = self.gate.create_tmp(self.job_type, self.limits).await.map_err(FsError::trap)?;
+                let real = self.inner.table.push(Descriptor::Dir(dir))?.rep();
+                Ok(Resource::new_borrow(*self.tmp.insert(real)))
+            }
+            _ => Ok(fd),
+        }
+    }
+
     /// Fails if `path` is too long, or has more than `max_depth` levels.
     fn check_size(&mut self, path: &str, max_depth: usize) -> FsResult<()> {
         if is_too_long(path.as_bytes(), max_depth) {
@@ -56,14 +83,15 @@ impl Files<'_> {
         Ok(())
     }
 
-    /// Fails, and records a denial, if `path` is too long or too deep, or if `fd` is the root, which is never granted.
-    fn granted(&mut self, fd: &Fd, path: &str) -> FsResult<()> {
+    /// Returns the directory in which to look up `path`. Fails, and records a denial, if `path` is too long or too deep, or
+    /// if `fd` is the root, which is never granted.
+    async fn granted(&mut self, fd: Fd, path: &str) -> FsResult<Fd> {
         self.check_size(path, MAX_DEPTH)?;
-        if is_root(fd) {
+        if is_root(&fd) {
             self.denials.deny_path(path);
             return Err(ErrorCode::NoEntry.into());
         }
-        Ok(())
+        self.real(fd).await
     }
 
     /// Records a change that wasn't permitted.
@@ -94,7 +122,7 @@ impl Files<'_> {
 
     /// Opens a stream that writes at `offset`, or appends if it is `None`.
     fn writer(&mut self, fd: Fd, offset: Option<Filesize>) -> FsResult<Resource<DynOutputStream>> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        self.file(&fd)?;
         let meter = self.gate.meter(fd.rep());
         let stream = match offset {
             Some(offset) => self.inner.write_via_stream(fd, offset),
@@ -115,15 +143,18 @@ fn is_root(fd: &Fd) -> bool {
     fd.rep() == ROOT
 }
 
+fn is_virtual(fd: &Fd) -> bool {
+    matches!(fd.rep(), ROOT | TMP)
+}
+
 impl preopens::Host for Files<'_> {
     fn get_directories(&mut self) -> wasmtime::Result<Vec<(Fd, String)>> {
         let mut directories = preopens::Host::get_directories(&mut self.inner)?;
         for (fd, guest) in &directories {
             self.denials.add_dir(fd.rep(), guest, self.dirs);
         }
-        // The root is last, because some runtimes use the first one as working directory.
-        if directories.iter().all(|(_, guest)| guest != "/") {
-            directories.push((Resource::new_own(ROOT), "/".to_owned()));
+        for guest in self.gate.builtin.paths() {
+            directories.push((Resource::new_own(if guest == tmp::TMP { TMP } else { ROOT }), guest.to_owned()));
         }
         Ok(directories)
     }
@@ -142,53 +173,57 @@ impl Host for Files<'_> {
 impl HostDescriptor for Files<'_> {
     async fn advise(&mut self, fd: Fd, offset: Filesize, len: Filesize, advice: Advice) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::BadDescriptor)?;
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.advise(fd, offset, len, advice)).await
     }
 
     async fn sync_data(&mut self, fd: Fd) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.sync_data(fd)).await
     }
 
     async fn get_flags(&mut self, fd: Fd) -> FsResult<DescriptorFlags> {
-        if is_root(&fd) {
-            return Ok(DescriptorFlags::READ);
+        match fd.rep() {
+            ROOT => Ok(DescriptorFlags::READ),
+            TMP => Ok(DescriptorFlags::READ | DescriptorFlags::MUTATE_DIRECTORY),
+            _ => self.gate.threads.scope(self.inner.get_flags(fd)).await,
         }
-        self.gate.threads.scope(self.inner.get_flags(fd)).await
     }
 
     async fn get_type(&mut self, fd: Fd) -> FsResult<DescriptorType> {
-        if is_root(&fd) {
+        if is_virtual(&fd) {
             return Ok(DescriptorType::Directory);
         }
         self.gate.threads.scope(self.inner.get_type(fd)).await
     }
 
     async fn set_size(&mut self, fd: Fd, size: Filesize) -> FsResult<()> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        self.file(&fd)?;
         self.gate.meter(fd.rep()).map(|meter| meter.resize(size)).transpose().map_err(FsError::trap)?;
         self.gate.threads.scope(self.inner.set_size(fd, size)).await
     }
 
     async fn set_times(&mut self, fd: Fd, accessed: NewTimestamp, modified: NewTimestamp) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.set_times(fd, accessed, modified)).await
     }
 
     async fn read(&mut self, fd: Fd, len: Filesize, offset: Filesize) -> FsResult<(Vec<u8>, bool)> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        self.file(&fd)?;
         self.gate.threads.scope(self.inner.read(fd, len, offset)).await
     }
 
     async fn write(&mut self, fd: Fd, bytes: Vec<u8>, offset: Filesize) -> FsResult<Filesize> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        self.file(&fd)?;
         let charge = self.gate.meter(fd.rep()).map(|meter| meter.write(Some(offset), bytes.len() as u64));
         let _charge = charge.transpose().map_err(FsError::trap)?;
         self.gate.threads.scope(self.inner.write(fd, bytes, offset)).await
     }
 
     async fn read_directory(&mut self, fd: Fd) -> FsResult<Resource<DirectoryEntryStream>> {
-        self.granted(&fd, ".")?;
+        let fd = self.granted(fd, ".").await?;
         let stream = self.gate.threads.scope(self.inner.read_directory(fd)).await?;
         let listing = Listing::from(self.inner.table.delete(stream)?);
         Ok(Resource::new_own(self.inner.table.push(listing)?.rep()))
@@ -196,11 +231,12 @@ impl HostDescriptor for Files<'_> {
 
     async fn sync(&mut self, fd: Fd) -> FsResult<()> {
         self.not_root(&fd, ErrorCode::NotPermitted)?;
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.sync(fd)).await
     }
 
     async fn create_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         let rep = fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let created = self.gate.threads.scope(self.inner.create_directory_at(fd, path.clone())).await;
@@ -218,11 +254,12 @@ impl HostDescriptor for Files<'_> {
                 status_change_timestamp: None,
             });
         }
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.stat(fd)).await
     }
 
     async fn stat_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<DescriptorStat> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         self.gate.threads.scope(self.inner.stat_at(fd, flags, path)).await
     }
 
@@ -234,15 +271,15 @@ impl HostDescriptor for Files<'_> {
         accessed: NewTimestamp,
         modified: NewTimestamp,
     ) -> FsResult<()> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         let rep = fd.rep();
         let set = self.gate.threads.scope(self.inner.set_times_at(fd, flags, path.clone(), accessed, modified)).await;
         self.noted(rep, &path, set)
     }
 
     async fn link_at(&mut self, fd: Fd, flags: PathFlags, old: String, new_fd: Fd, new: String) -> FsResult<()> {
-        self.granted(&fd, &old)?;
-        self.granted(&new_fd, &new)?;
+        let fd = self.granted(fd, &old).await?;
+        let new_fd = self.granted(new_fd, &new).await?;
         let rep = new_fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let linked = self.gate.threads.scope(self.inner.link_at(fd, flags, old, new_fd, new.clone())).await;
@@ -257,7 +294,7 @@ impl HostDescriptor for Files<'_> {
         how: OpenFlags,
         flags: DescriptorFlags,
     ) -> FsResult<Fd> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         let changes = how.intersects(OpenFlags::CREATE | OpenFlags::TRUNCATE)
             || flags.intersects(DescriptorFlags::WRITE | DescriptorFlags::MUTATE_DIRECTORY);
         let rep = fd.rep();
@@ -271,20 +308,20 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn readlink_at(&mut self, fd: Fd, path: String) -> FsResult<String> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         self.gate.threads.scope(self.inner.readlink_at(fd, path)).await
     }
 
     async fn remove_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         let rep = fd.rep();
         let removed = self.gate.threads.scope(self.inner.remove_directory_at(fd, path.clone())).await;
         self.noted(rep, &path, removed)
     }
 
     async fn rename_at(&mut self, fd: Fd, old: String, new_fd: Fd, new: String) -> FsResult<()> {
-        self.granted(&fd, &old)?;
-        self.granted(&new_fd, &new)?;
+        let fd = self.granted(fd, &old).await?;
+        let new_fd = self.granted(new_fd, &new).await?;
         let (rep, new_rep) = (fd.rep(), new_fd.rep());
         // Charge for a new entry: the destination directory may grow, and the source directory doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
@@ -294,7 +331,7 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn symlink_at(&mut self, fd: Fd, target: String, path: String) -> FsResult<()> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         self.check_size(&target, MAX_LINK_DEPTH)?;
         let rep = fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
@@ -303,14 +340,14 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn unlink_file_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         let rep = fd.rep();
         let unlinked = self.gate.threads.scope(self.inner.unlink_file_at(fd, path.clone())).await;
         self.noted(rep, &path, unlinked)
     }
 
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
-        self.not_root(&fd, ErrorCode::IsDirectory)?;
+        self.file(&fd)?;
         let stream = self.inner.read_via_stream(fd, offset)?;
         let reader = FileReader { inner: self.inner.table.delete(stream)?, threads: self.gate.threads.clone() };
         Ok(self.inner.table.push::<DynInputStream>(Box::new(reader))?)
@@ -328,6 +365,7 @@ impl HostDescriptor for Files<'_> {
         if is_root(&a) || is_root(&b) {
             return Ok(is_root(&a) && is_root(&b));
         }
+        let (a, b) = (self.real(a).await?, self.real(b).await?);
         self.gate.threads.scope(self.inner.is_same_object(a, b)).await
     }
 
@@ -335,16 +373,17 @@ impl HostDescriptor for Files<'_> {
         if is_root(&fd) {
             return Ok(MetadataHashValue { lower: 0, upper: 0 });
         }
+        let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.metadata_hash(fd)).await
     }
 
     async fn metadata_hash_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<MetadataHashValue> {
-        self.granted(&fd, &path)?;
+        let fd = self.granted(fd, &path).await?;
         self.gate.threads.scope(self.inner.metadata_hash_at(fd, flags, path)).await
     }
 
     fn drop(&mut self, fd: Fd) -> wasmtime::Result<()> {
-        if is_root(&fd) {
+        if is_virtual(&fd) {
             return Ok(());
         }
         self.denials.remove_dir(fd.rep());

@@ -1,24 +1,95 @@
 //! The file system state of one attempt, shared by WASI 0.2 and preview 1.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 
-use crate::limits::file_threads::FileThreads;
+use thiserror::Error;
+use tokio::task::JoinHandle;
+use wasmtime_wasi::FsPerms;
+use wasmtime_wasi::filesystem::{Dir, OpenMode};
+
+use super::builtin::Builtin;
+use super::tmp::{TMP, TmpDir, TmpDirs};
+use crate::limits::Limits;
+use crate::limits::disk::{Disk, Disks};
+use crate::limits::file_threads::{FilePools, FileThreads};
 use crate::limits::write::{Charge, FileMeter, WriteBudget, WriteRefused};
 
+/// The file system state that all attempts share.
+pub(crate) struct SharedFiles {
+    pools: FilePools,
+    pub(crate) disks: Disks,
+    pub(crate) tmp_dirs: TmpDirs,
+}
+
+impl SharedFiles {
+    pub(crate) fn new(tmp_dirs: TmpDirs) -> Self {
+        Self { pools: FilePools::default(), disks: Disks::default(), tmp_dirs }
+    }
+}
+
+/// A failure to create `/tmp`. It ends the attempt, because the guest expects `/tmp` to exist.
+#[derive(Debug, Error)]
+#[error("cannot create the attempt's {TMP}; make `plugins.cache_dir` or `TMPDIR` writable")]
+pub(crate) struct NoTmp(#[from] io::Error);
+
 /// Decides where an attempt's file calls run, and charges for what they write.
-#[derive(Default)]
 pub(crate) struct FileGate {
+    pub(crate) shared: Arc<SharedFiles>,
     pub(crate) threads: FileThreads,
-    /// `None` if no grant is writable.
+    pub(crate) builtin: Builtin,
+    /// `None` while nothing is writable.
     budget: Option<Arc<WriteBudget>>,
     /// The open files, by handle or preview 1 descriptor.
     meters: BTreeMap<u32, Arc<FileMeter>>,
+    /// `None` until the guest uses it.
+    tmp: Option<TmpDir>,
 }
 
 impl FileGate {
-    pub(crate) fn new(threads: FileThreads, budget: Option<WriteBudget>) -> Self {
-        Self { threads, budget: budget.map(Arc::new), meters: BTreeMap::new() }
+    /// Creates the gate of an attempt that has no directories yet.
+    pub(crate) fn new(shared: Arc<SharedFiles>) -> Self {
+        Self {
+            shared,
+            threads: FileThreads::default(),
+            builtin: Builtin::ALL,
+            budget: None,
+            meters: BTreeMap::new(),
+            tmp: None,
+        }
+    }
+
+    /// Moves file calls to the threads of `job_type`. Call it before opening a directory.
+    pub(crate) fn use_threads_of(&mut self, job_type: &str) -> io::Result<()> {
+        self.threads = self.shared.pools.of(job_type)?;
+        Ok(())
+    }
+
+    /// Starts charging for writes, which may go to `disks`.
+    pub(crate) fn allow_writes(&mut self, limits: &Limits, disks: impl IntoIterator<Item = Arc<Disk>>) {
+        let new = || Arc::new(WriteBudget::new(limits.max_write as u64, limits.disk_reserve, self.threads.clone()));
+        let budget = self.budget.get_or_insert_with(new);
+        disks.into_iter().for_each(|disk| budget.add_disk(disk));
+    }
+
+    /// Creates the attempt's `/tmp`. Call it once, when the guest first uses it.
+    pub(crate) async fn create_tmp(&mut self, job_type: &str, limits: &Limits) -> Result<Dir, NoTmp> {
+        self.use_threads_of(job_type)?;
+        let shared = Arc::clone(&self.shared);
+        let create = move || {
+            let tmp = shared.tmp_dirs.create()?;
+            io::Result::Ok((tmp.open()?, shared.disks.open(&tmp.path)?, tmp))
+        };
+        let (dir, disk, tmp) = self.threads.run(create).await??;
+        self.tmp = Some(tmp);
+        self.allow_writes(limits, disk);
+        Ok(Dir::new(dir, FsPerms::ReadWrite, OpenMode::READ | OpenMode::WRITE, false))
+    }
+
+    /// Starts removing the attempt's `/tmp`, if it was created.
+    pub(crate) fn remove_tmp(&mut self) -> Option<JoinHandle<()>> {
+        self.tmp.take().map(|tmp| self.threads.spawn(move || drop(tmp)))
     }
 
     /// Charges for a new file, directory or link.
@@ -26,10 +97,13 @@ impl FileGate {
         self.budget.as_ref().map(WriteBudget::create).transpose()
     }
 
+    /// Returns a meter for a file of `size` bytes, or `None` if nothing is writable.
+    pub(crate) fn new_meter(&self, size: u64) -> Option<FileMeter> {
+        self.budget.as_ref().map(|budget| FileMeter::new(Arc::clone(budget), size))
+    }
+
     pub(crate) fn opened(&mut self, fd: u32, size: u64) {
-        if let Some(budget) = &self.budget {
-            self.meters.insert(fd, Arc::new(FileMeter::new(Arc::clone(budget), size)));
-        }
+        self.meters.extend(self.new_meter(size).map(|meter| (fd, Arc::new(meter))));
     }
 
     pub(crate) fn meter(&self, fd: u32) -> Option<Arc<FileMeter>> {
@@ -45,5 +119,11 @@ impl FileGate {
 
     pub(crate) fn closed(&mut self, fd: u32) {
         self.meters.remove(&fd);
+    }
+}
+
+impl Drop for FileGate {
+    fn drop(&mut self) {
+        self.remove_tmp();
     }
 }

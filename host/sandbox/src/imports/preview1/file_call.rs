@@ -15,6 +15,10 @@ const MAX_BUFFERS: u32 = 1024;
 #[derive(Clone, Copy)]
 pub(super) enum Effect {
     None,
+    /// Reads or changes a descriptor that may be a directory.
+    Access {
+        fd: u32,
+    },
     /// Modifies or removes a directory entry.
     Change,
     /// Adds a directory entry. This includes renames, because the source directory doesn't shrink.
@@ -113,6 +117,12 @@ impl<'a> FileCall<'a> {
         Self { effect, paths, charge: None, size: None }
     }
 
+    /// Returns the descriptors that the call may use as directories.
+    pub(super) fn directories(&self) -> impl Iterator<Item = u32> + use<'a> {
+        let accessed = if let Effect::Access { fd } = self.effect { Some(fd) } else { None };
+        self.paths.iter().map(|path| path.dir).chain(accessed)
+    }
+
     /// Returns an errno or a trap if the call must not be made.
     pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
         if let Effect::Symlink { target } = self.effect {
@@ -120,7 +130,7 @@ impl<'a> FileCall<'a> {
         }
         for path in self.paths {
             check_size(host, memory, path.text, MAX_DEPTH)?;
-            if host.denials.is_root(path.dir) {
+            if host.builtin_dirs.is_root(path.dir) {
                 host.denials.deny_path(&read_lossy(memory, path.text));
                 return Err(Errno::Noent.into());
             }
@@ -174,10 +184,12 @@ impl<'a> FileCall<'a> {
                 host.denials.remove_dir(from);
                 host.denials.remove_dir(to);
                 host.files.renumbered(from, to);
+                host.builtin_dirs.renumbered(from, Some(to));
             }
             Effect::Close { fd } => {
                 host.denials.remove_dir(fd);
                 host.files.closed(fd);
+                host.builtin_dirs.renumbered(fd, None);
             }
             _ => {}
         }

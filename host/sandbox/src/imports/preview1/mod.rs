@@ -1,9 +1,10 @@
 //! `wasi_snapshot_preview1`, for core modules: wasmtime-wasi's implementation, wrapped in an attempt's limits.
 //!
 //! As with components, an empty root directory makes the guest's libc pass ungranted paths to the host, which logs them.
-//! Here it must be a real directory, because wasmtime-wasi assigns the descriptors.
 
+pub(crate) mod builtin_dirs;
 mod file_call;
+mod lazy_tmp;
 mod poll;
 
 use wasmtime::{Caller, Engine, Extern, Linker};
@@ -14,24 +15,9 @@ use wiggle::{GuestMemory, GuestPtr};
 use self::file_call::{Effect, FileCall, Path};
 use super::random;
 use crate::attempt::state::Host;
-use crate::grants::DirGrant;
-use crate::output::denials::Denials;
 
 /// The name under which modules import it.
 pub(crate) const PREVIEW1: &str = "wasi_snapshot_preview1";
-
-/// The descriptor of the first directory. Those before it are stdin, stdout and stderr.
-const FIRST_DIR: u32 = 3;
-
-/// Tells `denials` the descriptors of the directories that a program starts with.
-pub(crate) fn add_dirs(denials: &mut Denials, dirs: &[DirGrant], has_root: bool) {
-    for (descriptor, dir) in (FIRST_DIR..).zip(dirs) {
-        denials.add_dir(descriptor, &dir.guest, dirs);
-    }
-    if has_root {
-        denials.add_root(FIRST_DIR + dirs.len() as u32);
-    }
-}
 
 /// Wraps each `function(parameters) => effect, paths;` in a [`FileCall`], and runs it on the job type's threads.
 macro_rules! wrap {
@@ -42,8 +28,12 @@ macro_rules! wrap {
             |mut caller: Caller<'_, Host>, ($($name,)+): ($($type,)+)| {
                 Box::new(async move {
                     let (mut memory, host) = parts(&mut caller)?;
-                    let (threads, paths) = (host.files.threads.clone(), [$(Path::from($path)),*]);
+                    let paths = [$(Path::from($path)),*];
                     let mut call = FileCall::new($effect, &paths);
+                    for fd in call.directories() {
+                        lazy_tmp::prepare(host, fd).await?;
+                    }
+                    let threads = host.files.threads.clone();
                     if let Err(error) = threads.scope(call.begin(host, &mut memory)).await {
                         return Ok(error.downcast()? as i32);
                     }
@@ -82,19 +72,19 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     wrap! { linker;
         fd_advise(fd: u32, offset: u64, len: u64, advice: u32) => Effect::None;
         fd_close(fd: u32) => Effect::Close { fd };
-        fd_datasync(fd: u32) => Effect::None;
+        fd_datasync(fd: u32) => Effect::Access { fd };
         fd_fdstat_get(fd: u32, out: u32) => Effect::None;
-        fd_filestat_get(fd: u32, out: u32) => Effect::None;
+        fd_filestat_get(fd: u32, out: u32) => Effect::Access { fd };
         fd_filestat_set_size(fd: u32, size: u64) => Effect::Resize { fd, size };
-        fd_filestat_set_times(fd: u32, accessed: u64, modified: u64, which: u32) => Effect::None;
+        fd_filestat_set_times(fd: u32, accessed: u64, modified: u64, which: u32) => Effect::Access { fd };
         fd_pread(fd: u32, buffers: u32, count: u32, offset: u64, out: u32) => Effect::Read { buffers, count };
         fd_pwrite(fd: u32, buffers: u32, count: u32, offset: u64, out: u32)
             => Effect::Write { fd, buffers, count, offset: Some(offset) };
         fd_read(fd: u32, buffers: u32, count: u32, out: u32) => Effect::Read { buffers, count };
-        fd_readdir(fd: u32, buffer: u32, len: u32, cookie: u64, out: u32) => Effect::None;
+        fd_readdir(fd: u32, buffer: u32, len: u32, cookie: u64, out: u32) => Effect::Access { fd };
         fd_renumber(from: u32, to: u32) => Effect::Renumber { from, to };
         fd_seek(fd: u32, offset: u64, whence: u32, out: u32) => Effect::None;
-        fd_sync(fd: u32) => Effect::None;
+        fd_sync(fd: u32) => Effect::Access { fd };
         fd_write(fd: u32, buffers: u32, count: u32, out: u32) => Effect::Write { fd, buffers, count, offset: None };
         path_create_directory(dir: u32, path: u32, len: u32) => Effect::Create, (dir, path, len);
         path_filestat_get(dir: u32, follow: u32, path: u32, len: u32, out: u32) => Effect::None, (dir, path, len);

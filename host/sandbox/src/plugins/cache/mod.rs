@@ -25,6 +25,7 @@ use wasmtime::Engine;
 use wasmtime::component::Component;
 
 use self::private::{EXTENSIONS, private_dir};
+use crate::load::instrument::precompile;
 
 /// How long an unused entry is kept, so that going back to an earlier version needs no compilation.
 const KEPT: Duration = Duration::from_secs(14 * 86_400);
@@ -261,7 +262,7 @@ impl Compiled {
     /// # Errors
     /// When it is invalid.
     pub(super) fn new(engine: &Engine, component: &[u8]) -> wasmtime::Result<Self> {
-        engine.precompile_component(&crate::instrument(component)?).map(Self::InMemory)
+        precompile(engine, component).map(Self::InMemory)
     }
 
     /// Reads stored code; `None` if it doesn't match its sum.

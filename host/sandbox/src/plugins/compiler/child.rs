@@ -11,8 +11,9 @@ use rustix::process::{Resource, Rlimit, Signal, getpid, kill_process, setrlimit}
 use wasmtime::CacheStore;
 
 use super::request::{CompileRequest, Functions, MAX_REQUEST, REFUSED, Refusal};
+use crate::componentize;
+use crate::load::instrument::precompile;
 use crate::plugins::cache::function_store::FunctionStore;
-use crate::{componentize, instrument};
 
 /// Seconds between SIGXCPU and SIGKILL, once the CPU time is used up.
 const BEFORE_KILL: u64 = 5;
@@ -42,7 +43,7 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
     let open = |functions: &Functions| FunctionStore::open(&functions.dir, &functions.settings).ok();
     let functions = request.functions.as_ref().and_then(open).map(Arc::new);
     let store = functions.clone().map(|functions| functions as Arc<dyn CacheStore>);
-    match request.settings.compiler(store).and_then(|engine| engine.precompile_component(&instrument(&component)?)) {
+    match request.settings.compiler(store).and_then(|engine| precompile(&engine, &component)) {
         Ok(code) => {
             output.write_all(&code)?;
             // Without them, the next compilation takes longer, and nothing else.

@@ -47,14 +47,15 @@ pub enum CompileError {
     Unconvertible(String),
     /// Compiling it needs too much memory.
     #[error(
-        "compiling it needs more than {}, the most memory that the compiler may use; remove code that it does not need, \
-         or split it into several handlers", bytesize::ByteSize::b(*.0).display().iec()
+        "compiling it needs more than {}, the most memory that the compiler may use; add `compiler_memory = \"{}MiB\"` \
+         under `[plugins]` in jobq.toml, and restart the daemon", bytesize::ByteSize::b(*.0).display().iec(), *.0 >> 19
     )]
     OutOfMemory(u64),
     /// Compiling it takes too long.
     #[error(
-        "compiling it takes more than {} of CPU time, the most that the compiler may use; remove code that it does not \
-         need, or split it into several handlers", jobq_duration::format(*.0)
+        "compiling it takes more than {} of CPU time, the most that the compiler may use; add \
+         `compiler_cpu_time = \"{}\"` under `[plugins]` in jobq.toml, and restart the daemon",
+        jobq_duration::format(*.0), jobq_duration::format(*.0 * 2)
     )]
     TooSlow(std::time::Duration),
     /// The kernel or a user killed the process.

@@ -19,7 +19,7 @@ pub(crate) const MAX_REQUEST: u64 = 64 << 10;
 /// What a process that compiles one component may use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CompileLimits {
-    /// Memory in bytes. Default 2 GiB.
+    /// Memory in bytes. Default 4 GiB.
     pub memory: u64,
     /// CPU time. Default 10 minutes; seconds count.
     pub cpu_time: Duration,
@@ -27,7 +27,7 @@ pub struct CompileLimits {
 
 impl Default for CompileLimits {
     fn default() -> Self {
-        Self { memory: 2 << 30, cpu_time: Duration::from_secs(600) }
+        Self { memory: 4 << 30, cpu_time: Duration::from_secs(600) }
     }
 }
 

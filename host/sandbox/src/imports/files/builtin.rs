@@ -1,0 +1,31 @@
+//! Decides which built-in directories a guest gets: the empty root and the private `/tmp`.
+
+use super::tmp;
+use crate::grants::DirGrant;
+
+/// The directories that a guest gets after its grants. Each is omitted if it would shadow granted files.
+#[derive(Clone, Copy)]
+pub(crate) struct Builtin {
+    root: bool,
+    tmp: bool,
+}
+
+impl Builtin {
+    /// The directories of a guest without grants.
+    pub(crate) const ALL: Self = Self { root: true, tmp: true };
+
+    /// Returns the built-in directories for a guest granted `dirs`. This blocks.
+    pub(crate) fn beside(dirs: &[DirGrant]) -> Self {
+        let at = |guest| dirs.iter().find(|dir| dir.guest == guest);
+        let root_has_tmp = at("/").is_some_and(|root| root.host.join("tmp").symlink_metadata().is_ok());
+        Self { root: at("/").is_none(), tmp: at(tmp::TMP).is_none() && !root_has_tmp }
+    }
+
+    /// Returns their guest paths.
+    ///
+    /// `/tmp` is last because some runtimes use the first directory as their working directory. Output that went there by
+    /// accident would be lost silently.
+    pub(crate) fn paths(self) -> impl Iterator<Item = &'static str> {
+        self.root.then_some("/").into_iter().chain(self.tmp.then_some(tmp::TMP))
+    }
+}

@@ -1,0 +1,91 @@
+//! The empty root directory and the private `/tmp` of a core module.
+//!
+//! wasmtime-wasi assigns the descriptors itself, so both must be real directories. Both start as the same empty, read-only
+//! one. The first use of `/tmp` swaps the directory behind its descriptor.
+
+use wasmtime_wasi::filesystem::{WasiFilesystemCtx, WasiFilesystemView as _};
+use wasmtime_wasi::p1::WasiP1Ctx;
+use wasmtime_wasi::{FsPerms, WasiCtxBuilder};
+
+use crate::engine::empty_dir::EmptyDir;
+use crate::grants::DirGrant;
+use crate::imports::files::builtin::Builtin;
+use crate::imports::files::tmp::TMP;
+use crate::output::denials::Denials;
+
+/// The descriptor of the first directory. Those before it are stdin, stdout and stderr.
+pub(super) const FIRST_DIR: u32 = 3;
+
+/// The descriptors of the built-in directories.
+#[derive(Default)]
+pub(crate) struct BuiltinDirs {
+    root: Option<u32>,
+    /// `None` once `/tmp` has been created.
+    unused_tmp: Option<u32>,
+}
+
+/// The initial built-in directories, shared by all attempts.
+pub(crate) struct Placeholders {
+    empty: EmptyDir,
+    /// Both directories, already open, so that an attempt without grants needs no system call.
+    without_grants: WasiFilesystemCtx,
+}
+
+impl Placeholders {
+    pub(crate) fn new(empty: EmptyDir) -> wasmtime::Result<Self> {
+        let without_grants = open(&empty, &mut WasiCtxBuilder::new(), Builtin::ALL)?.filesystem().ctx.clone();
+        Ok(Self { empty, without_grants })
+    }
+
+    /// Builds `wasi`, which already has `dirs`, with the built-in directories after them.
+    pub(crate) fn build(
+        &self,
+        wasi: &mut WasiCtxBuilder,
+        dirs: &[DirGrant],
+        builtin: Builtin,
+    ) -> wasmtime::Result<WasiP1Ctx> {
+        if !dirs.is_empty() {
+            return open(&self.empty, wasi, builtin);
+        }
+        let mut wasi = wasi.build_p1();
+        wasi.filesystem().ctx.clone_from(&self.without_grants);
+        Ok(wasi)
+    }
+}
+
+fn open(empty: &EmptyDir, wasi: &mut WasiCtxBuilder, builtin: Builtin) -> wasmtime::Result<WasiP1Ctx> {
+    for guest in builtin.paths() {
+        wasi.preopened_dir(empty.path(), guest, FsPerms::ReadOnly)?;
+    }
+    Ok(wasi.build_p1())
+}
+
+impl BuiltinDirs {
+    /// Returns the descriptors that a program starts with, and tells `denials` those of `dirs`.
+    pub(crate) fn assign(dirs: &[DirGrant], builtin: Option<Builtin>, denials: &mut Denials) -> Self {
+        let (mut assigned, mut descriptors) = (Self::default(), FIRST_DIR..);
+        for (dir, descriptor) in dirs.iter().zip(&mut descriptors) {
+            denials.add_dir(descriptor, &dir.guest, dirs);
+        }
+        for (guest, descriptor) in builtin.into_iter().flat_map(Builtin::paths).zip(descriptors) {
+            *(if guest == TMP { &mut assigned.unused_tmp } else { &mut assigned.root }) = Some(descriptor);
+        }
+        assigned
+    }
+
+    /// Returns whether `fd` is `/tmp` and this is its first use.
+    pub(super) fn take_unused_tmp(&mut self, fd: u32) -> bool {
+        self.unused_tmp.take_if(|tmp| *tmp == fd).is_some()
+    }
+
+    pub(super) fn is_root(&self, fd: u32) -> bool {
+        self.root == Some(fd)
+    }
+
+    /// Records that descriptor `from` was renumbered to `to`, or closed if `to` is `None`.
+    pub(super) fn renumbered(&mut self, from: u32, to: Option<u32>) {
+        for fd in [&mut self.root, &mut self.unused_tmp] {
+            *fd = if *fd == Some(from) { to } else { fd.filter(|fd| Some(*fd) != to) };
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! A file that has no name until it is complete, so that a crash while writing it leaves nothing behind. All calls block.
+
+use std::fs::File;
+use std::io::{self, Seek};
+use std::os::fd::{AsRawFd, OwnedFd};
+
+use rustix::fs::{AtFlags, CWD, Mode, OFlags, fsync, linkat, mkdirat, openat, renameat, unlinkat};
+use rustix::io::Errno;
+
+use crate::command::path::Destination;
+use crate::imports::files::path::open_subdir;
+
+/// The mode of new files, before the umask.
+const FILE_MODE: Mode = Mode::from_raw_mode(0o666);
+
+/// The mode of new directories, before the umask.
+const DIR_MODE: Mode = Mode::from_raw_mode(0o777);
+
+pub(super) struct StagedFile {
+    pub(super) file: File,
+    /// The destination's deepest existing ancestor.
+    dir: OwnedFd,
+    /// The directories below it that [`publish`](Self::publish) creates.
+    pub(super) missing: Vec<String>,
+    name: String,
+}
+
+impl StagedFile {
+    /// Creates the file. Symbolic links inside the grant aren't followed, because a guest may have planted them.
+    pub(super) fn create(destination: &Destination) -> io::Result<Self> {
+        let mut dir = OwnedFd::from(File::open(&destination.grant.host)?);
+        let mut missing = destination.parents.as_slice();
+        while let [name, below @ ..] = missing {
+            match open_subdir(&dir, name) {
+                Ok(parent) => (dir, missing) = (parent, below),
+                Err(Errno::NOENT) => break,
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let file = match openat(&dir, ".", OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, FILE_MODE) {
+            Ok(file) => file.into(),
+            // NFS and older overlay file systems lack `O_TMPFILE`.
+            Err(_) => create_unlinked(&dir)?,
+        };
+        Ok(Self { file, dir, missing: missing.to_vec(), name: destination.name.clone() })
+    }
+
+    /// Gives the file its name durably, replacing any previous file. The caller must have synced its content.
+    pub(super) fn publish(self) -> io::Result<()> {
+        let Self { mut file, mut dir, missing, name } = self;
+        for parent in &missing {
+            match mkdirat(&dir, parent, DIR_MODE) {
+                Ok(()) | Err(Errno::EXIST) => sync_dir(&dir)?,
+                Err(error) => return Err(error.into()),
+            }
+            dir = open_subdir(&dir, parent)?;
+        }
+        // A link can't replace a file, but a rename can.
+        let temporary = temporary_name()?;
+        let source = format!("/proc/self/fd/{}", file.as_raw_fd());
+        linkat(CWD, source, &dir, &temporary, AtFlags::SYMLINK_FOLLOW)
+            .or_else(|_| copy(&mut file, create_new(&dir, &temporary)?))
+            .and_then(|()| Ok(renameat(&dir, &temporary, &dir, name)?))
+            .inspect_err(|_| _ = unlinkat(&dir, &temporary, AtFlags::empty()))?;
+        sync_dir(&dir)
+    }
+}
+
+fn sync_dir(dir: &OwnedFd) -> io::Result<()> {
+    match fsync(dir) {
+        // Some file systems can't sync a directory.
+        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn create_unlinked(dir: &OwnedFd) -> io::Result<File> {
+    let name = temporary_name()?;
+    let file = create_new(dir, &name)?;
+    unlinkat(dir, &name, AtFlags::empty())?;
+    Ok(file)
+}
+
+fn create_new(dir: &OwnedFd, name: &str) -> io::Result<File> {
+    Ok(openat(dir, name, OFlags::CREATE | OFlags::EXCL | OFlags::RDWR | OFlags::CLOEXEC, FILE_MODE)?.into())
+}
+
+fn copy(from: &mut File, mut to: File) -> io::Result<()> {
+    from.rewind()?;
+    io::copy(from, &mut to)?;
+    to.sync_all()
+}
+
+fn temporary_name() -> io::Result<String> {
+    let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
+    Ok(format!(".jobq-{random:016x}.part"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::io::Write;
+
+    use super::*;
+    use crate::grants::DirGrant;
+
+    #[test]
+    fn a_file_that_cannot_be_linked_is_copied() {
+        let dir = tempfile::tempdir().unwrap();
+        let grant = DirGrant { host: dir.path().to_owned(), guest: "/out".to_owned(), write: true };
+        let mut staged = StagedFile::create(&Destination { grant, parents: Vec::new(), name: "a".to_owned() }).unwrap();
+        staged.file = create_unlinked(&staged.dir).unwrap();
+        staged.file.write_all(b"content").unwrap();
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+        staged.publish().unwrap();
+        assert_eq!(fs::read(dir.path().join("a")).unwrap(), b"content");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
+    }
+}
