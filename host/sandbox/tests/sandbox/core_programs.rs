@@ -146,3 +146,29 @@ async fn the_limits_of_time_and_memory_apply() {
     let (report, _) = hog.memory(32 * MIB).beside_a_neighbour().await;
     assert!(matches!(report.outcome, GuestOutcome::OutOfMemory(_)), "{report:?}");
 }
+
+#[test]
+async fn stdout_can_be_moved_away_and_back() {
+    let module = r#"(module
+        (import "wasi_snapshot_preview1" "path_open" (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
+        (import "wasi_snapshot_preview1" "fd_renumber" (func $renumber (param i32 i32) (result i32)))
+        (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
+        (memory (export "memory") 1)
+        (data (i32.const 0) "\10\00\00\00\02\00\00\00") (data (i32.const 16) "ok")
+        (func $file (result i32)
+            (drop (call $open (i32.const 4) (i32.const 0) (i32.const 16) (i32.const 2) (i32.const 1) (i64.const 64)
+                (i64.const 0) (i32.const 0) (i32.const 8)))
+            (i32.load (i32.const 8)))
+        (func $print (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 8))))
+        (func (export "_start") (local $saved i32) (local $log i32)
+            (local.set $saved (call $file))
+            (local.set $log (call $file))
+            (if (call $renumber (i32.const 1) (local.get $saved)) (then unreachable))
+            (if (call $renumber (local.get $log) (i32.const 1)) (then unreachable))
+            (call $print)
+            (if (call $renumber (i32.const 1) (call $file)) (then unreachable))
+            (if (call $renumber (local.get $saved) (i32.const 1)) (then unreachable))
+            (call $print)))"#;
+    let plugin = load(&wat::parse_str(module).unwrap(), Metering::Time).unwrap();
+    assert_eq!(Run::of(plugin, "{}").alone().await.outcome, GuestOutcome::Completed("ok".into()));
+}

@@ -4,6 +4,7 @@ use wasmtime_wasi::p1::types::{Ciovec, Errno, Error, Filetype, Lookupflags, Ofla
 use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
 use wiggle::{GuestMemory, GuestPtr};
 
+use super::renumber::occupy_target;
 use crate::attempt::state::Host;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
@@ -125,8 +126,10 @@ impl<'a> FileCall<'a> {
 
     /// Returns an errno or a trap if the call must not be made.
     pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
-        if let Effect::Symlink { target } = self.effect {
-            check_size(host, memory, target, MAX_LINK_DEPTH)?;
+        match self.effect {
+            Effect::Symlink { target } => check_size(host, memory, target, MAX_LINK_DEPTH)?,
+            Effect::Renumber { from, to } => occupy_target(host.preview1(), from, to).await?,
+            _ => {}
         }
         for path in self.paths {
             check_size(host, memory, path.text, MAX_DEPTH)?;

@@ -6,6 +6,7 @@ pub(crate) mod builtin_dirs;
 mod file_call;
 mod lazy_tmp;
 mod poll;
+mod renumber;
 
 use wasmtime::{Caller, Engine, Extern, Linker};
 use wasmtime_wasi::I32Exit;
