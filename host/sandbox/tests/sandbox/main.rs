@@ -5,6 +5,7 @@
 #[macro_use]
 extern crate jobq_harness;
 
+mod commands;
 mod contract;
 mod core_programs;
 mod follow_ups;
