@@ -32,6 +32,7 @@ mod stop;
 mod support;
 mod tcp;
 mod time;
+mod tmp;
 mod traces;
 
 fn main() -> std::process::ExitCode {
