@@ -50,6 +50,7 @@ fn config() -> Config {
         max_instructions: 400,
         max_memories: 2,
         max_memory32_bytes: 4 << 20,
+        max_memory64_bytes: 4 << 20,
         max_tables: 3,
         max_table_elements: 1_000,
         ..Config::default()
@@ -58,15 +59,15 @@ fn config() -> Config {
 
 fn module(seed: u64, config: Config) -> Vec<u8> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    // The engine has these proposals turned off, and must refuse them without harm.
-    let mut rarely = || rng.u8(..32) == 0;
+    let (has_references, has_threads) = (rng.bool(), rng.u8(..32) == 0);
     let config = Config {
-        gc_enabled: rarely(),
-        exceptions_enabled: rarely(),
-        threads_enabled: rarely(),
-        memory64_enabled: rarely(),
-        wide_arithmetic_enabled: rarely(),
-        reference_types_enabled: rarely(),
+        reference_types_enabled: has_references,
+        gc_enabled: has_references && rng.bool(),
+        exceptions_enabled: rng.bool(),
+        memory64_enabled: rng.bool(),
+        // The engine has these turned off, and must reject them safely.
+        threads_enabled: has_threads,
+        wide_arithmetic_enabled: has_threads,
         // Otherwise, most modules trap within a few instructions.
         disallow_traps: rng.bool(),
         ..config

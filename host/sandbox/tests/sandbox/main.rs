@@ -8,6 +8,7 @@ extern crate jobq_harness;
 mod commands;
 mod contract;
 mod core_programs;
+mod extensions;
 mod follow_ups;
 mod fuel;
 mod grants;
