@@ -13,6 +13,7 @@ mod follow_ups;
 mod fuel;
 mod grants;
 mod http;
+mod http_handlers;
 mod http_headers;
 mod http_pool;
 mod http_proxy;
