@@ -16,6 +16,7 @@ mod log;
 mod otlp;
 mod pause;
 mod pool;
+mod programs;
 mod queue_limits;
 mod reload;
 mod schedules;
