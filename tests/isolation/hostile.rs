@@ -358,6 +358,11 @@ attacks! {
         )),
     ));
     endless_garbage: is_preempted(&program(OBJECTS, &forever("", "(array.new_default $bytes [1000]) drop")));
+    function_references_in_objects: is_preempted(&program(
+        "(type $box (struct (field (mut funcref)))) (func $f) (elem declare func $f)
+         (global $box (ref $box) (struct.new_default $box))",
+        &forever("", &"(struct.set $box 0 (global.get $box) (ref.func $f))".repeat(1000)),
+    ));
     endless_list: ends(MEMORY, &program(OBJECTS, &forever("", PREPEND)));
     huge_array: ends(MEMORY, &program(OBJECTS, "(array.new_default $bytes [0x7fffffff])"));
     overflowing_array: ends(MEMORY, &program("(type $longs (array i64))", "(array.new_default $longs [-1])"));

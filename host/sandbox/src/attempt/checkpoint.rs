@@ -2,6 +2,9 @@
 //!
 //! wasmtime checks the epoch only in loops and at function entries, so a straight run of host calls would never reach the
 //! epoch callback. A call hook covers those. It runs before every import, so a new import can't omit it.
+//!
+//! The hook also runs before wasmtime's own helper functions, and compiled code ignores a failure of the one that stores a
+//! function reference in a GC object. An error is therefore remembered, and repeated until it has stopped the guest.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -10,7 +13,7 @@ use std::time::Instant;
 
 use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline};
 
-use super::outcome::Interrupt;
+use super::halt::{Halt, Interrupt};
 use super::state::Host;
 
 /// Host memory is measured at every tick, and after this many host calls plus one per handle in the last measurement.
@@ -35,10 +38,14 @@ enum Next {
 
 /// Returns an error if the attempt must end.
 fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
+    host.halt.map_or_else(|| check(host), Err).map_err(|halt| host.halt.insert(halt).error())
+}
+
+fn check(host: &mut Host) -> Result<Next, Halt> {
     let has_ticked = host.ticks.advance();
     host.unmeasured_calls += 1;
     if has_ticked || host.unmeasured_calls >= CALLS_PER_MEASUREMENT + host.measured_handles {
-        host.measure_memory()?;
+        host.measure_memory().map_err(Halt::Memory)?;
     }
     if !has_ticked {
         return Ok(Next::Continue);
@@ -46,10 +53,10 @@ fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
     let handle = host.output.handle();
     handle.tick();
     if handle.is_stopped() {
-        return Err(Interrupt::Stopped.into());
+        return Err(Halt::Interrupt(Interrupt::Stopped));
     }
     if Instant::now() >= host.deadline {
-        return Err(Interrupt::Deadline.into());
+        return Err(Halt::Interrupt(Interrupt::Deadline));
     }
     Ok(Next::Yield)
 }
@@ -74,7 +81,10 @@ impl CallHookHandler<Host> for BeforeHostCall {
         }
         Box::pin(async move {
             next?;
+            // If the attempt is dropped here, the resulting error may be ignored too.
+            store.data_mut().halt = Some(Halt::Interrupt(Interrupt::Stopped));
             tokio::task::yield_now().await;
+            store.data_mut().halt = None;
             // Time spent waiting for a thread isn't part of the guest's next time slice.
             store.data_mut().ticks.advance();
             Ok(())

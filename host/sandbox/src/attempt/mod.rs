@@ -4,6 +4,7 @@ pub(crate) mod call;
 mod checkpoint;
 pub(crate) mod debug_info;
 mod dirs;
+mod halt;
 pub(crate) mod outcome;
 pub(crate) mod request;
 pub(crate) mod run;

@@ -4,12 +4,12 @@ use std::str::Utf8Error;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use thiserror::Error;
 use wasmtime::component::ResourceTableError;
 use wasmtime::{GcHeapOutOfMemory, ThrownException, Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 
 use super::call::Kind;
+use super::halt::Interrupt;
 use super::request::{NoResponse, Response};
 use super::trace;
 use crate::bindings::jobq::handler::types::{DelayedRetry, JobError};
@@ -107,15 +107,6 @@ pub(crate) enum GuestReturn {
     Http(Result<Response, NoResponse>),
     /// The exit status of a program.
     Exit(i32),
-}
-
-/// Why the host interrupted a guest.
-#[derive(Clone, Copy, Debug, Error)]
-pub(crate) enum Interrupt {
-    #[error("the time limit was reached")]
-    Deadline,
-    #[error("the attempt was stopped")]
-    Stopped,
 }
 
 impl Interrupt {

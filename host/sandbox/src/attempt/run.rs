@@ -8,7 +8,8 @@ use wasmtime::Store;
 use wasmtime_wasi::WasiView as _;
 
 use super::call::Call;
-use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn, Interrupt};
+use super::halt::Interrupt;
+use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
 use super::state::{Host, Times};
 use super::{checkpoint, dirs, trace, wasi};
 use crate::attempt_handle::AttemptHandle;
@@ -79,6 +80,10 @@ impl Sandbox {
         let result = {
             let run = pin!(plugin.enter(&mut store, call));
             until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
+        };
+        let result = match store.data().halt {
+            Some(halt) => Err(halt.overrule(result)),
+            None => result,
         };
         let duration = start.elapsed();
         let frames = match &result {

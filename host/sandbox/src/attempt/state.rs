@@ -10,6 +10,7 @@ use wasmtime_wasi::sockets::WasiSocketsCtxView;
 use wasmtime_wasi::{WasiCtxView, WasiView};
 use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
+use super::halt::Halt;
 use crate::engine::ticker::Ticks;
 use crate::grants::{DirGrant, Grants};
 use crate::imports::files::descriptor::Files;
@@ -50,6 +51,8 @@ pub(crate) struct Host {
     /// When the time limit ends.
     pub(crate) deadline: Instant,
     pub(super) ticks: Ticks,
+    /// Set once a checkpoint has failed.
+    pub(super) halt: Option<Halt>,
     /// The number of host calls since memory was last measured.
     pub(super) unmeasured_calls: usize,
     /// The number of handles at that time.
@@ -98,6 +101,7 @@ impl Host {
             limits: limits.clone(),
             deadline,
             ticks,
+            halt: None,
             unmeasured_calls: 0,
             measured_handles: 0,
         }

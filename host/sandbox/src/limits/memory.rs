@@ -14,7 +14,7 @@ const ELEMENT: usize = size_of::<usize>();
 const HOST_ALLOWANCE: usize = 4 << 20;
 
 /// The guest's handles hold more host memory than its limit leaves room for.
-#[derive(Debug, Error)]
+#[derive(Clone, Copy, Debug, Error)]
 #[error(
     "it held {guest} and kept another {host} in open streams, listings and HTTP messages, more than `memory` allows \
      ({limit}); close them after use"
