@@ -203,7 +203,7 @@ async fn a_failed_attempt_logs_the_directories_it_missed() {
     assert_eq!(named, ["denied /one/a", "denied /data/in.csv", "denied /relative.txt"], "the first three, each once");
     let wanted = r#"it needs { host = "DIRECTORY", guest = "/data" } in `dirs` under `[jobs.tested]` in jobq.toml"#;
     assert!(lines[1].contains(wanted), "{lines:?}");
-    assert!(lines[2].contains(r#"guest = "/relative.txt""#), "nobody is told to grant the root: {lines:?}");
+    assert!(lines[2].contains(r#"guest = "/" }"#), "a relative path needs a grant at the root: {lines:?}");
 }
 
 #[test]
