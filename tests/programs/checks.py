@@ -37,7 +37,7 @@ def prints_to(name: str, is_right):
     def check(daemon, job):
         writes(name, is_right)(daemon, job)
         size = (daemon.dir / "work" / name).stat().st_size
-        expect(json.loads(result(job)) == {"path": f"/work/{name}", "bytes": size}, job)
+        expect(json.loads(result(job)) == {"path": f"/files/{name}", "bytes": size}, job)
 
     return check
 
