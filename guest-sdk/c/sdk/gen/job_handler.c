@@ -64,6 +64,9 @@ extern void __wasm_import_jobq_handler_steps_finish(uint8_t *, size_t, uint8_t *
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("forget")))
 extern void __wasm_import_jobq_handler_steps_forget(uint8_t *, size_t, uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("sleep")))
+extern void __wasm_import_jobq_handler_steps_sleep(uint8_t *, size_t, int64_t);
+
 // Exported Functions from `jobq:handler/handler@0.1.1`
 
 __attribute__((__weak__, __export_name__("cabi_post_jobq:handler/handler@0.1.1#handle")))
@@ -936,6 +939,10 @@ bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_st
     *err = result.val.err;
     return 0;
   }
+}
+
+void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms) {
+  __wasm_import_jobq_handler_steps_sleep((uint8_t *) (*name).ptr, (*name).len, (int64_t) (duration_ms));
 }
 
 __attribute__((__export_name__("jobq:handler/handler@0.1.1#handle")))

@@ -297,6 +297,13 @@ extern bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_st
 extern bool jobq_handler_steps_finish(job_handler_string_t *name, job_handler_list_u8_t *value, jobq_handler_steps_step_error_t *err);
 // Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed stay.
 extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
+// Waits durably. The first call stores the wake-up time as the value of the step `name`, in milliseconds since the
+// Unix epoch. Returns once that time has passed.
+// 
+// Until then, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the sleep.
+// Nothing is unwound or flushed, and other open steps are interrupted. A `step-error` also ends the attempt, which
+// is then fatal unless the lease was lost.
+extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *job, job_handler_string_t *ret, exports_jobq_handler_handler_job_error_t *err);

@@ -258,3 +258,18 @@ result0 := result;
 return result0
 
 }
+
+//go:wasmimport jobq:handler/steps@0.1.1 sleep
+func wasm_import_sleep(arg0 uintptr, arg1 uint32, arg2 int64) 
+
+
+func Sleep(name string, durationMs uint64)  {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+wasm_import_sleep(uintptr(utf8), uint32(len(name)), int64(durationMs))
+
+}
