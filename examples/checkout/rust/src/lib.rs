@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use jobq_guest::{Context, Result, fatal, http, log};
+use jobq_guest::{Context, JobOptions, Result, fatal, http, log};
 use serde::{Deserialize, Serialize};
 
 /// How long a service may take.
@@ -58,16 +58,15 @@ fn run(number: u64, settings: &Settings, ctx: &Context) -> Result<Done> {
     log::info!("order {number} is paid by charge {}", charge.id);
 
     // Until the time is over, this ends the attempt. It holds no slot and isn't counted.
-    ctx.sleep("remind", settings.remind_after)?;
+    ctx.sleep("remind", settings.remind_after);
 
+    let email = Email {
+        to: order.email,
+        subject: format!("Your order {number}"),
+        text: "How do you like it? We would be glad about a review.".into(),
+    };
     // Enqueued in the transaction that completes this job: once, or not at all.
-    ctx.enqueue("send_email")
-        .payload(Email {
-            to: order.email,
-            subject: format!("Your order {number}"),
-            text: "How do you like it? We would be glad about a review.".into(),
-        })
-        .send()?;
+    ctx.enqueue("send_email", email, JobOptions::new())?;
     Ok(Done { charged: charge.id })
 }
 

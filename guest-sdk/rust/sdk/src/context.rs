@@ -5,9 +5,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::dir::Dir;
 use crate::error::{Result, fatal};
-use crate::follow_up::Enqueue;
+use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::{Host, Job};
-use crate::http::{ErrorKind, Outgoing, Response};
+use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step;
 
@@ -24,8 +24,8 @@ impl Context {
         Context { job, host, step: RefCell::default() }
     }
 
-    pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
-        self.host.http(request)
+    pub(crate) fn host(&self) -> &Host {
+        &self.host
     }
 
     #[cfg(not(target_arch = "wasm32"))]
@@ -139,30 +139,36 @@ impl Context {
         Dir::open(guest, self.host.directory(guest), &self.job)
     }
 
-    /// Starts building a follow-up job. Inside a [step](Self::step), it is enqueued when that step finishes. Otherwise it
-    /// is enqueued when this attempt completes. If neither happens, nothing is enqueued.
+    /// Enqueues a follow-up job and returns its id. Inside a [step](Self::step), the job is committed when that step
+    /// finishes. Otherwise it is committed when this attempt completes. If that doesn't happen, the job is dropped.
     ///
     /// jobq.toml must allow it: `enqueue = ["send_email"]` under the handler's own type.
     ///
     /// ```
-    /// # use jobq_guest::{Context, Result, testing::Fake};
+    /// # use jobq_guest::{Context, JobOptions, Result, testing::Fake};
     /// # use std::time::Duration;
     /// fn sign_up(address: String, ctx: &Context) -> Result<()> {
-    ///     ctx.enqueue("send_email")
-    ///         .payload(serde_json::json!({"to": address, "subject": "Welcome", "text": "It is good to have you."}))
-    ///         .priority(10)
-    ///         .delay(Duration::from_secs(60))
-    ///         .key(format!("welcome {address}"))
-    ///         .send()?;
+    ///     let mail = serde_json::json!({"to": address, "subject": "Welcome", "text": "It is good to have you."});
+    ///     ctx.enqueue("send_email", mail, JobOptions::new().in_(Duration::from_secs(60)).key(address))?;
     ///     Ok(())
     /// }
     ///
     /// let fake = Fake::new();
     /// fake.run(sign_up, r#""ana@example.com""#).unwrap();
-    /// assert_eq!(fake.follow_ups()[0].key.as_deref(), Some("welcome ana@example.com"));
+    /// assert_eq!(fake.follow_ups()[0].job_type, "send_email");
     /// ```
-    pub fn enqueue(&self, job_type: &str) -> Enqueue<'_> {
-        Enqueue::new(&self.host, &self.step, job_type)
+    ///
+    /// # Errors
+    /// If the payload can't be serialized, or the host doesn't accept the job: jobq.toml doesn't allow it, its type
+    /// doesn't exist, an option is wrong, or the attempt has enqueued too much. The handler may continue without it.
+    pub fn enqueue(
+        &self,
+        job_type: &str,
+        payload: impl ToJson,
+        options: JobOptions,
+    ) -> std::result::Result<String, EnqueueError> {
+        let job = FollowUp::new(job_type, &payload, options)?;
+        self.host.enqueue(self.step.borrow().as_deref(), job)
     }
 
     /// Runs a part of the job once: returns what the step of this name stored in an earlier attempt, or runs `work` and stores
@@ -265,16 +271,20 @@ impl Context {
         step::forget(&self.host, name)
     }
 
-    /// Waits without occupying a slot: returns `Ok` if the time is over, and otherwise a [snooze](crate::snooze) until then.
+    /// Waits without occupying a slot. The time counts from the first attempt that gets here, which stores the wake-up
+    /// time as the step `name`.
     ///
-    /// It is a step that stores the instant when the time is over, so the time counts from the first attempt that gets here.
-    /// The attempt ends, isn't counted, and the next one starts from the top. Put what comes before in steps.
+    /// Until then, this function doesn't return: the host ends the attempt as snoozed, and the attempt isn't counted.
+    /// The next one starts from the top, so put what comes before in steps. As with [`std::process::exit`],
+    /// destructors don't run: flush a [`BufWriter`](std::io::BufWriter) before you sleep.
+    ///
+    /// If the host refuses the name, for the same reasons as that of a [step](Context::step), the job is dead.
     ///
     /// ```
     /// # use jobq_guest::{Context, Error, Result, testing::Fake};
     /// # use std::time::Duration;
     /// fn trial((): (), ctx: &Context) -> Result<&'static str> {
-    ///     ctx.sleep("trial", Duration::from_secs(14 * 86_400))?;
+    ///     ctx.sleep("trial", Duration::from_secs(14 * 86_400));
     ///     Ok("over")
     /// }
     ///
@@ -282,11 +292,8 @@ impl Context {
     /// assert_eq!(fake.run(trial, "null"), Err(Error::Snooze(Duration::from_secs(14 * 86_400))));
     /// assert_eq!(fake.run(trial, "null"), Ok(r#""over""#.into())); // the fake's clock has moved on
     /// ```
-    ///
-    /// # Errors
-    /// A snooze until the time is over. Those of [`step`](Context::step).
-    pub fn sleep(&self, name: &str, time: Duration) -> Result<()> {
-        step::sleep(&self.host, name, time)
+    pub fn sleep(&self, name: &str, time: Duration) {
+        self.host.sleep(name, time);
     }
 }
 

@@ -51,7 +51,7 @@
 //! The second argument is the [`Context`]: the job and its attempt, [progress](Context::progress), the
 //! [remaining time](Context::remaining), [cancellation](Context::is_cancelled), [granted directories](Context::dir),
 //! [follow-up jobs](Context::enqueue), and [steps](Context::step), whose results outlive the attempt. The module [`http`] sends
-//! requests.
+//! requests, streams their bodies, and sends many at once.
 //!
 //! # Return values
 //!
@@ -94,6 +94,7 @@ mod follow_up;
 mod handler;
 mod host;
 pub mod http;
+mod job_options;
 mod json;
 mod step;
 #[cfg(not(target_arch = "wasm32"))]
@@ -105,6 +106,7 @@ pub use context::Context;
 pub use dir::Dir;
 pub use error::{Error, Result, fatal, retry, retry_after, snooze};
 pub use follow_up::{EnqueueError, FollowUp};
+pub use job_options::JobOptions;
 pub use json::{FromJson, RawJson, ToJson};
 pub use log;
 

@@ -1,10 +1,9 @@
 //! Steps: parts of a job whose results outlive the attempt.
 
 use std::cell::RefCell;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::error::{Error, Result, snooze};
-use crate::host::{Host, milliseconds};
+use crate::error::{Error, Result};
+use crate::host::Host;
 use crate::json::{FromJson, ToJson};
 
 /// A step that the host has begun.
@@ -65,16 +64,6 @@ pub(crate) fn forget(host: &Host, name: &str) -> Result<()> {
     host.forget_step(name).map_err(|error| error.into_answer(name))
 }
 
-/// A step whose value is the instant when the time is over, in milliseconds since the Unix epoch.
-pub(crate) fn sleep(host: &Host, name: &str, time: Duration) -> Result<()> {
-    let end = || Ok(unix(host.now()).saturating_add(milliseconds(time)));
-    let until: u64 = run(host, &RefCell::default(), name, Repeat::Allowed, end)?;
-    match Duration::from_millis(until.saturating_sub(unix(host.now()))) {
-        Duration::ZERO => Ok(()),
-        left => Err(snooze(left)),
-    }
-}
-
 fn parse<T: FromJson>(name: &str, stored: &[u8]) -> Result<T> {
     let read = match std::str::from_utf8(stored) {
         Ok(text) => T::from_json(text),
@@ -96,7 +85,7 @@ fn interrupted(name: &str) -> Error {
 }
 
 impl StepError {
-    fn into_answer(self, name: &str) -> Error {
+    pub(crate) fn into_answer(self, name: &str) -> Error {
         Error::Fatal(match self {
             // What this attempt returns has no effect any more.
             StepError::LeaseLost => {
@@ -112,17 +101,15 @@ impl StepError {
     }
 }
 
-fn unix(instant: SystemTime) -> u64 {
-    milliseconds(instant.duration_since(UNIX_EPOCH).unwrap_or_default())
-}
-
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+    use std::time::{Duration, UNIX_EPOCH};
 
     use super::*;
     use crate::testing::Fake;
-    use crate::{Context, RawJson, fatal, retry};
+    use crate::{Context, JobOptions, RawJson, fatal, retry};
 
     /// Runs a handler that takes no payload.
     fn run<T: ToJson>(fake: &Fake, handler: impl Fn(&Context) -> Result<T>) -> Result<String> {
@@ -283,13 +270,63 @@ mod tests {
     #[test]
     fn a_sleep_counts_from_its_first_attempt() {
         let begin = UNIX_EPOCH + Duration::from_secs(1_000_000);
-        let handler = |ctx: &Context| ctx.sleep("wait", Duration::from_secs(60));
+        let handler = |ctx: &Context| {
+            ctx.sleep("wait", Duration::from_secs(60));
+            Ok(())
+        };
         let fake = Fake::new().started_at(begin);
         assert_eq!(run(&fake, handler), Err(Error::Snooze(Duration::from_secs(60))));
         let fake = fake.started_at(begin + Duration::from_millis(20_500));
         assert_eq!(run(&fake, handler), Err(Error::Snooze(Duration::from_millis(39_500))));
         assert_eq!(run(&fake, handler), Ok(String::new()));
         assert_eq!(fake.steps(), [("wait".into(), "1000060000".into())]);
+    }
+
+    #[test]
+    fn a_sleep_cannot_be_swallowed() {
+        let month = Duration::from_secs(30 * 86_400);
+        let handler = |ctx: &Context| {
+            _ = catch_unwind(AssertUnwindSafe(|| ctx.sleep("grace", month)));
+            log::info!("deleting");
+            ctx.step("delete", || Ok(ctx.enqueue("delete", (), JobOptions::new())?))
+        };
+        let fake = Fake::new();
+        assert_eq!(run(&fake, handler), Err(Error::Snooze(month)));
+        assert_eq!((fake.steps().len(), fake.follow_ups(), fake.logs()), (1, vec![], vec![]));
+        assert!(run(&fake, handler).is_ok());
+        assert_eq!((fake.steps().len(), fake.follow_ups().len()), (2, 1));
+    }
+
+    #[test]
+    fn a_sleep_with_the_name_of_another_step_is_fatal() {
+        let handler = |ctx: &Context| {
+            ctx.sleep("wait", Duration::ZERO);
+            Ok(())
+        };
+        assert_eq!(run(&Fake::new(), handler), Ok(String::new()));
+        let answer = run(&Fake::new().step("wait", "text"), handler);
+        assert!(matches!(answer, Err(Error::Fatal(message)) if message.contains("isn't a sleep")));
+    }
+
+    #[test]
+    fn a_job_exists_only_if_its_step_finishes_or_its_attempt_completes() {
+        let handler = |ctx: &Context| {
+            let enqueue = |job_type| ctx.enqueue(job_type, (), JobOptions::new());
+            enqueue("of_attempt")?;
+            _ = ctx.step("doomed", || -> Result<()> {
+                ctx.step("inner", || Ok(enqueue("of_inner")?))?;
+                enqueue("of_doomed")?;
+                Err(retry("down"))
+            });
+            ctx.sleep("nap", Duration::from_secs(1));
+            Ok(())
+        };
+        let fake = Fake::new();
+        let job_types = || fake.follow_ups().into_iter().map(|job| job.job_type).collect::<Vec<_>>();
+        assert!(run(&fake, handler).is_err());
+        assert_eq!(job_types(), ["of_inner"]);
+        assert!(run(&fake, handler).is_ok());
+        assert_eq!(job_types(), ["of_inner", "of_attempt"]);
     }
 
     #[test]

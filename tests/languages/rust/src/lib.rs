@@ -1,14 +1,16 @@
 //! Does what no handler should, and what the template's does not:
-//! `{"do": "panic" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print", "type", "url"}`.
+//! `{"do": "panic" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print" | "swallow_sleep" |
+//! "failed_step", "type", "url"}`.
 
 use std::hash::{BuildHasher, RandomState};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use jobq_guest::{Context, Result, http, retry_after};
+use jobq_guest::{Context, JobOptions, Result, http, retry, retry_after};
 use serde::{Deserialize, Serialize};
 
 #[derive(Deserialize)]
-#[serde(tag = "do", rename_all = "lowercase")]
+#[serde(tag = "do", rename_all = "snake_case")]
 enum Deed {
     Panic,
     Loop,
@@ -26,6 +28,11 @@ enum Deed {
         job_type: String,
     },
     Print,
+    SwallowSleep,
+    FailedStep {
+        #[serde(rename = "type")]
+        job_type: String,
+    },
 }
 
 #[derive(Serialize)]
@@ -58,6 +65,12 @@ enum Done {
         at: u32,
         key: String,
     },
+    Slept {
+        slept: bool,
+    },
+    Ignored {
+        ignored: bool,
+    },
 }
 
 fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
@@ -73,15 +86,15 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
             }
         }
         Deed::Follow { job_type } => {
-            let id = ctx.enqueue(&job_type).payload(Double { n: 21 }).send()?;
+            let id = ctx.enqueue(&job_type, Double { n: 21 }, JobOptions::new())?;
             Ok(Done::Followed { id })
         }
         Deed::Random => Ok(Done::Drew { random: [RandomState::new().hash_one(0)] }),
         Deed::Fetch { url } => fetch(url, ctx),
         Deed::Steps { job_type } => {
-            ctx.step("mail", || Ok(ctx.enqueue(&job_type).payload(Double { n: 1234 }).send()?))?;
+            ctx.step("mail", || Ok(ctx.enqueue(&job_type, Double { n: 1234 }, JobOptions::new())?))?;
             let at = ctx.step("at", || Ok(ctx.attempt()))?;
-            ctx.sleep("nap", Duration::from_millis(100))?;
+            ctx.sleep("nap", Duration::from_millis(100));
             if ctx.attempt() == 1 {
                 return Err(retry_after("once more", Duration::ZERO));
             }
@@ -90,6 +103,17 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
         Deed::Print => {
             print!("no newline");
             Ok(Done::Printed {})
+        }
+        Deed::SwallowSleep => {
+            _ = catch_unwind(AssertUnwindSafe(|| ctx.sleep("grace", Duration::from_secs(30 * 86_400))));
+            Ok(Done::Slept { slept: true })
+        }
+        Deed::FailedStep { job_type } => {
+            _ = ctx.step("doomed", || -> Result<()> {
+                ctx.enqueue(&job_type, Double { n: 21 }, JobOptions::new())?;
+                Err(retry("doomed"))
+            });
+            Ok(Done::Ignored { ignored: true })
         }
     }
 }

@@ -45,6 +45,9 @@ pub enum ErrorKind {
     },
     /// The body isn't the expected JSON.
     Json(String),
+    /// The reader of an [`upload`](super::Request::upload) failed, and the request was aborted. This is the reader's
+    /// error as `?` converts it.
+    Upload(Answer),
 }
 
 impl Error {
@@ -75,6 +78,8 @@ impl ErrorKind {
             | ErrorKind::Timeout(_)
             | ErrorKind::Broken(_)
             | ErrorKind::Json(_) => Answer::Retry(message),
+            ErrorKind::Upload(Answer::Fatal(_)) => Answer::Fatal(message),
+            ErrorKind::Upload(_) => Answer::Retry(message),
             ErrorKind::Status { status: 408 | 425 | 429 | 500..=599, retry_after, .. } => match retry_after {
                 Some(delay) => Answer::RetryAfter(message, *delay),
                 None => Answer::Retry(message),
@@ -107,9 +112,13 @@ impl fmt::Display for ErrorKind {
             ErrorKind::Tls(why) => write!(f, "TLS failed: {why}"),
             ErrorKind::Timeout(time) => write!(f, "no complete response within {time:?}"),
             ErrorKind::Broken(why) => write!(f, "invalid response: {why}"),
-            ErrorKind::TooLong(limit) => write!(f, "the body is longer than {limit} bytes"),
+            ErrorKind::TooLong(limit) => write!(
+                f,
+                "the body is longer than {limit} bytes; raise `max_response` in jobq.toml, or the request's `max_body`"
+            ),
             ErrorKind::Status { status, detail, .. } => write!(f, "answered {status}{detail}"),
             ErrorKind::Json(why) => write!(f, "didn't return the expected JSON{why}"),
+            ErrorKind::Upload(why) => write!(f, "failed to read the body to upload: {why}"),
         }
     }
 }

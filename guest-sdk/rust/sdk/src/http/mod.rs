@@ -26,6 +26,18 @@
 //!
 //! jobq.toml must allow the request: `http = ["https://api.example.com"]` under the handler's own type.
 //!
+//! # Large bodies and concurrent requests
+//!
+//! | call | body of the request | body of the response |
+//! |---|---|---|
+//! | [`Request::send`] | in memory | in memory |
+//! | [`Request::stream`] | in memory | [`Read`](std::io::Read) |
+//! | [`Request::upload`] | from a [`Read`](std::io::Read) | in memory |
+//! | [`send_all`], for many requests at once | in memory | in memory |
+//!
+//! All of them block, so they can be used inside a [step](crate::Context::step) and need no async runtime. The last
+//! three use `wasi:http`, which a component imports only if its handler calls one of them.
+//!
 //! # Failures
 //!
 //! `?` converts an [`Error`] of this module as follows, even if it is the source of another error:
@@ -42,24 +54,33 @@
 //!
 //! # Defaults
 //!
-//! - The [`timeout`](Request::timeout) of a request is 30 seconds. Every request ends shortly before the attempt does, so that
-//!   the handler can still handle the failure.
-//! - The whole response is read, up to 8 MiB or [`max_body`](Request::max_body). The body of an error response (status 400 or
+//! - The [`timeout`](Request::timeout) of a request is 30 seconds, unless a body is streamed. Every request ends shortly
+//!   before the attempt does, so that the handler can still handle the failure.
+//! - A response in memory may have 8 MiB or [`max_body`](Request::max_body). The body of an error response (status 400 or
 //!   higher) is cut at that limit.
 //! - Up to five [redirects](Request::max_redirects) are followed, to granted origins only. As in browsers, a POST becomes a GET
 //!   with 301, 302 and 303, and an `Authorization` header isn't sent to another origin.
-//! - Bodies with the encodings gzip and brotli are decoded, unless the request has an `Accept-Encoding` of its own.
+//! - `send` decodes gzip and brotli. The other calls ask for an unencoded body, and fail if the server encodes it anyway.
+//!   If the request has its own `Accept-Encoding`, all of them return the body as it was sent.
 //! - Errors contain the method and the origin of a request, never its path or query, which may contain secrets.
 
+mod body_limit;
 mod error;
+mod exchange;
+mod executor;
+mod redirect;
 mod request;
 mod response;
 mod retry_after;
+mod stream;
+mod upload;
 mod url;
 
 pub use error::{Error, ErrorKind};
-pub use request::{Request, delete, get, patch, post, put, request};
+pub use request::{Request, delete, get, patch, post, put, request, send_all};
 pub use response::Response;
+pub use stream::StreamingResponse;
 pub use url::{Url, UrlError};
 
 pub(crate) use request::Outgoing;
+pub(crate) use upload::Upload;

@@ -1,16 +1,25 @@
 //! Building and sending requests.
 
+use std::io::Read;
 use std::time::Duration;
 
+use super::body_limit::BodyLimit;
 use super::error::{Error, ErrorKind};
+use super::exchange::exchange;
+use super::executor::{block_on, join_all};
 use super::response::Response;
+use super::stream::StreamingResponse;
+use super::upload::Upload;
 use super::url::Url;
 use crate::context::Context;
 use crate::json::ToJson;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-const MAX_BODY: usize = 8 << 20;
 const MAX_REDIRECTS: u32 = 5;
+
+/// Half of the 64 connections that an attempt may have open. The rest is for streams that the handler holds, and for
+/// connections that the host is still closing.
+const MAX_CONCURRENCY: usize = 32;
 
 /// A request may not use the last tenth of the attempt's remaining time (at most one second).
 const RESERVED_PART: u32 = 10;
@@ -64,10 +73,9 @@ pub fn request(method: &str, url: impl AsRef<str>) -> Request {
         url: None,
         headers: Vec::new(),
         body: None,
-        timeout: TIMEOUT,
+        timeout: None,
         max_redirects: MAX_REDIRECTS,
-        max_body: MAX_BODY,
-        cut: false,
+        limit: BodyLimit::default(),
         problem: None,
     };
     if !is_token(method) {
@@ -80,6 +88,39 @@ pub fn request(method: &str, url: impl AsRef<str>) -> Request {
     request
 }
 
+/// Sends requests concurrently and waits for all of them. Returns their results in the order of `requests`; one that
+/// fails doesn't affect the others.
+///
+/// At most `concurrency` requests are in flight at once; it is clamped to the range 1 to 32. The
+/// [`timeout`](Request::timeout) of a request starts when it is sent. All requests and responses are held in memory.
+///
+/// ```
+/// # use jobq_guest::{Context, Result, http, testing::Fake};
+/// fn notify(hooks: Vec<String>, ctx: &Context) -> Result<()> {
+///     let requests = hooks.iter().map(|url| http::post(url).header("Idempotency-Key", ctx.job_id()).body("paid"));
+///     for response in http::send_all(requests, 8, ctx) {
+///         response?.error_for_status()?;
+///     }
+///     Ok(())
+/// }
+///
+/// let fake = Fake::new().http(http::Response::new(503)).http(http::Response::new(204));
+/// let error = fake.run(notify, r#"["https://a.example", "https://b.example"]"#).unwrap_err();
+/// assert_eq!(error.to_string(), "POST https://a.example answered 503");
+/// assert_eq!(fake.requests().len(), 2);
+/// ```
+#[must_use = "each request may have failed"]
+pub fn send_all(
+    requests: impl IntoIterator<Item = Request>,
+    concurrency: usize,
+    ctx: &Context,
+) -> Vec<Result<Response, Error>> {
+    // The iterator may itself read from a stream, which must not happen while the executor runs other requests.
+    let requests: Vec<Request> = requests.into_iter().collect();
+    let send = |request: Request| async { request.open(None, TIMEOUT, ctx).await?.buffer().await };
+    join_all(requests.into_iter().map(send), concurrency.clamp(1, MAX_CONCURRENCY))
+}
+
 /// Builder of a request, made by [`get`], [`post`] and similar functions.
 #[derive(Clone, Debug)]
 #[must_use = "call `send` to send the request"]
@@ -88,10 +129,9 @@ pub struct Request {
     url: Option<Url>,
     headers: Vec<(String, String)>,
     body: Option<Vec<u8>>,
-    timeout: Duration,
+    timeout: Option<Duration>,
     max_redirects: u32,
-    max_body: usize,
-    cut: bool,
+    limit: BodyLimit,
     /// The first problem that makes this request invalid.
     problem: Option<String>,
 }
@@ -106,6 +146,12 @@ pub(crate) struct Outgoing {
     /// The time limit for sending the request and reading the response.
     pub(crate) timeout: Duration,
     pub(crate) max_redirects: u32,
+}
+
+impl Outgoing {
+    pub(crate) fn has_header(&self, name: &str) -> bool {
+        self.headers.iter().any(|(other, _)| other.eq_ignore_ascii_case(name))
+    }
 }
 
 impl Request {
@@ -144,9 +190,11 @@ impl Request {
         self
     }
 
-    /// Sets the time limit for the complete response. Defaults to 30 seconds, and is never longer than the attempt's remaining time.
+    /// Sets the time limit for the whole exchange, including both bodies. It is never longer than the attempt's
+    /// remaining time. Defaults to 30 seconds, or with [`stream`](Self::stream) and [`upload`](Self::upload) to the
+    /// remaining time.
     pub fn timeout(mut self, timeout: Duration) -> Request {
-        self.timeout = timeout;
+        self.timeout = Some(timeout);
         self
     }
 
@@ -156,17 +204,16 @@ impl Request {
         self
     }
 
-    /// Sets the maximum size of the response's body. Defaults to 8 MiB. A response longer than `max_response` of jobq.toml is
-    /// always an error.
+    /// Sets the maximum size of the response's body. Defaults to 8 MiB, or with [`stream`](Self::stream) to no limit. A
+    /// response longer than `max_response` of jobq.toml is always an error.
     pub fn max_body(mut self, bytes: usize) -> Request {
-        self.max_body = bytes;
+        self.limit.bytes = Some(bytes);
         self
     }
 
     /// Keeps only this many bytes of the response's body, and ignores the rest. Use it if only the status matters.
     pub fn first_bytes(mut self, bytes: usize) -> Request {
-        self.max_body = bytes;
-        self.cut = true;
+        self.limit = BodyLimit { bytes: Some(bytes), cuts: true };
         self
     }
 
@@ -174,21 +221,99 @@ impl Request {
     ///
     /// # Errors
     /// If there is no complete response. The [module](super) describes how `?` converts the error.
-    pub fn send(mut self, ctx: &Context) -> Result<Response, Error> {
-        self.default_header("User-Agent", concat!("jobq-guest/", env!("CARGO_PKG_VERSION")));
-        let name = match &self.url {
-            Some(url) => format!("{} {}", self.method, url.origin()),
-            None => self.method.clone(),
-        };
-        let (url, headers, timeout) = match (self.problem, self.url) {
-            (None, Some(url)) => (url, self.headers, self.timeout.min(time_for_a_request(ctx.remaining()))),
-            (problem, _) => return Err(Error::new(name, ErrorKind::Invalid(problem.unwrap_or_default()))),
-        };
-        let outgoing =
-            Outgoing { method: self.method, url, headers, body: self.body, timeout, max_redirects: self.max_redirects };
-        match ctx.http(outgoing).and_then(|response| limited(response, self.max_body, self.cut)) {
+    pub fn send(self, ctx: &Context) -> Result<Response, Error> {
+        let (name, limit) = (self.name(), self.limit);
+        let response = self.into_outgoing(TIMEOUT, ctx).and_then(|outgoing| ctx.host().http(outgoing));
+        match response.and_then(|response| limit.apply(response)) {
             Ok(response) => Ok(response.of(name)),
             Err(kind) => Err(Error::new(name, kind)),
+        }
+    }
+
+    /// Sends the request and waits for the head of the response, of any status. Read the body with [`Read`].
+    ///
+    /// ```
+    /// # use jobq_guest::{Context, Result, http, testing::Fake};
+    /// use std::io::BufRead;
+    ///
+    /// fn count_errors(url: String, ctx: &Context) -> Result<usize> {
+    ///     let mut errors = 0;
+    ///     for line in http::get(url).stream(ctx)?.error_for_status()?.lines() {
+    ///         errors += usize::from(line?.starts_with("error"));
+    ///     }
+    ///     Ok(errors)
+    /// }
+    ///
+    /// let fake = Fake::new().http(http::Response::new(200).with_body("info: up\nerror: down\n"));
+    /// assert_eq!(fake.run(count_errors, r#""https://example.com/log""#), Ok("1".into()));
+    /// ```
+    ///
+    /// # Errors
+    /// If there is no response. The [module](super) describes how `?` converts the error.
+    pub fn stream(self, ctx: &Context) -> Result<StreamingResponse, Error> {
+        block_on(self.open(None, Duration::MAX, ctx))
+    }
+
+    /// Sends the request with a body that is streamed from a reader, and waits for the complete response, of any status.
+    ///
+    /// `length` is the size of the body in bytes. With `None`, it is sent in chunked encoding, which some servers
+    /// refuse, including S3. A body may have 256 MiB. It can't be sent twice, so a redirect itself is the response.
+    ///
+    /// ```
+    /// # use jobq_guest::{Context, Result, http, testing::Fake};
+    /// fn copy((from, to): (String, String), ctx: &Context) -> Result<()> {
+    ///     let download = http::get(from).stream(ctx)?.error_for_status()?;
+    ///     let length = download.content_length();
+    ///     http::put(to).upload(download, length, ctx)?.error_for_status()?;
+    ///     Ok(())
+    /// }
+    ///
+    /// let fake = Fake::new().http(http::Response::new(200).with_body("frames")).http(http::Response::new(201));
+    /// fake.run(copy, r#"["https://a.example/video", "https://b.example/video"]"#).unwrap();
+    /// assert_eq!(fake.requests()[1].text(), "frames");
+    /// ```
+    ///
+    /// # Errors
+    /// If there is no complete response, or the request already has a body. If the reader fails or doesn't yield
+    /// exactly `length` bytes; the request is then aborted, so the server never receives a complete body.
+    pub fn upload(mut self, body: impl Read, length: Option<u64>, ctx: &Context) -> Result<Response, Error> {
+        if self.body.is_some() {
+            self.problem("it has two bodies; use only one of `body`, `json` and `upload`".into());
+        }
+        let upload = Upload::new(body, length);
+        block_on(async { self.max_redirects(0).open(Some(upload), Duration::MAX, ctx).await?.buffer().await })
+    }
+
+    /// Sends the request through `wasi:http`, which can stream and doesn't block.
+    async fn open(
+        self,
+        upload: Option<Upload<'_>>,
+        default_timeout: Duration,
+        ctx: &Context,
+    ) -> Result<StreamingResponse, Error> {
+        let (name, limit) = (self.name(), self.limit);
+        let exchange = async { exchange(self.into_outgoing(default_timeout, ctx)?, upload, ctx).await };
+        match exchange.await {
+            Ok((head, body)) => Ok(StreamingResponse::new(head.of(name), body, limit)),
+            Err(kind) => Err(Error::new(name, kind)),
+        }
+    }
+
+    /// Method and origin, for errors.
+    fn name(&self) -> String {
+        match &self.url {
+            Some(url) => format!("{} {}", self.method, url.origin()),
+            None => self.method.clone(),
+        }
+    }
+
+    fn into_outgoing(mut self, default_timeout: Duration, ctx: &Context) -> Result<Outgoing, ErrorKind> {
+        self.default_header("User-Agent", concat!("jobq-guest/", env!("CARGO_PKG_VERSION")));
+        let Request { method, url, headers, body, timeout, max_redirects, problem, .. } = self;
+        let timeout = timeout.unwrap_or(default_timeout).min(time_for_a_request(ctx.remaining()));
+        match (problem, url) {
+            (None, Some(url)) => Ok(Outgoing { method, url, headers, body, timeout, max_redirects }),
+            (problem, _) => Err(ErrorKind::Invalid(problem.unwrap_or_default())),
         }
     }
 
@@ -206,18 +331,6 @@ impl Request {
 /// Leaves the handler some time to handle a timeout.
 fn time_for_a_request(remaining: Duration) -> Duration {
     remaining - (remaining / RESERVED_PART).min(MAX_RESERVE)
-}
-
-/// Cuts the body at `max`, where that isn't an error.
-fn limited(response: Response, max: usize, cut: bool) -> Result<Response, ErrorKind> {
-    if response.bytes().len() <= max {
-        return Ok(response);
-    }
-    if !cut && response.status() < 400 {
-        return Err(ErrorKind::TooLong(max));
-    }
-    let start = response.bytes()[..max].to_vec();
-    Ok(response.with_body(start))
 }
 
 /// RFC 9110 §5.6.2.
@@ -296,7 +409,7 @@ mod tests {
         };
         assert_eq!(answer(200, get(URL).max_body(5)), Ok("12345".into()));
         let error = answer(200, get(URL).max_body(4)).unwrap_err();
-        assert_eq!(error.to_string(), "GET https://example.com: the body is longer than 4 bytes");
+        assert!(error.to_string().starts_with("GET https://example.com: the body is longer than 4 bytes; raise"));
         assert_eq!(answer(500, get(URL).max_body(4)), Ok("1234".into()), "the body of an error response is cut");
         assert_eq!(answer(200, get(URL).first_bytes(2)), Ok("12".into()));
     }

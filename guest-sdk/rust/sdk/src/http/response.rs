@@ -10,6 +10,9 @@ use crate::json::FromJson;
 /// The number of characters of a body that an error contains.
 const EXCERPT: usize = 200;
 
+/// The bytes that are needed for the excerpt: a character has at most four.
+pub(super) const EXCERPT_BYTES: usize = 4 * EXCERPT;
+
 /// The response to a request, of any status, with its complete body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Response {
@@ -114,26 +117,26 @@ impl Response {
     /// On any other status. `?` makes 408, 425, 429 and 5xx a retry, after `Retry-After` if the response has it, and all others
     /// fatal. The message contains the start of the body.
     pub fn error_for_status(self) -> Result<Response, Error> {
-        if self.is_success() {
-            return Ok(self);
-        }
+        if self.is_success() { Ok(self) } else { Err(self.status_error()) }
+    }
+
+    pub(super) fn status_error(&self) -> Error {
         let retry_after = self.retry_after();
         let to = match self.header("location").filter(|_| (300..400).contains(&self.status)) {
             Some(target) => format!(", a redirect to {}", target.split(['?', '#']).next().unwrap_or_default()),
             None => String::new(),
         };
         let detail = format!("{to}{}", self.excerpt());
-        Err(self.error(ErrorKind::Status { status: self.status, retry_after, detail }))
+        self.error(ErrorKind::Status { status: self.status, retry_after, detail })
     }
 
-    fn error(&self, kind: ErrorKind) -> Error {
+    pub(super) fn error(&self, kind: ErrorKind) -> Error {
         Error::new(self.request.clone(), kind)
     }
 
     /// The start of the body in one line, to append to a message.
     fn excerpt(&self) -> String {
-        // A character has at most four bytes.
-        let start = &self.body[..self.body.len().min(4 * EXCERPT)];
+        let start = &self.body[..self.body.len().min(EXCERPT_BYTES)];
         let text = String::from_utf8_lossy(start);
         let words = text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
         let line = words.collect::<Vec<_>>().join(" ");

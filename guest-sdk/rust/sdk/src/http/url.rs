@@ -47,13 +47,31 @@ impl Url {
     pub fn path_and_query(&self) -> &str {
         &self.path_and_query
     }
+
+    /// Resolves a reference, such as the `Location` of a redirect, against this URL (RFC 3986 §5.2).
+    pub(super) fn resolve(&self, reference: &str) -> Result<Url, UrlError> {
+        let reference = percent_encode(reference.split_once('#').map_or(reference, |(rest, _)| rest));
+        let has_scheme = reference.split_once(':').is_some_and(|(scheme, _)| !scheme.contains(['/', '?']));
+        let (origin, (path, _)) = (&self.origin, split_query(&self.path_and_query));
+        let base = match reference.as_bytes() {
+            _ if has_scheme => String::new(),
+            [] => self.to_string(),
+            [b'/', b'/', ..] => if self.is_https { "https:" } else { "http:" }.into(),
+            [b'/', ..] => origin.clone(),
+            [b'?', ..] => format!("{origin}{path}"),
+            _ => format!("{origin}{}", path.trim_end_matches(|c| c != '/')),
+        };
+        let url: Url = (base + &reference).parse()?;
+        let (path, query) = split_query(&url.path_and_query);
+        Ok(Url { path_and_query: remove_dot_segments(path) + query, ..url })
+    }
 }
 
 impl FromStr for Url {
     type Err = UrlError;
 
     fn from_str(text: &str) -> Result<Url, UrlError> {
-        if let Some(odd) = text.chars().find(|c| !c.is_ascii_graphic() || "\"<>\\^`{|}".contains(*c)) {
+        if let Some(odd) = text.chars().find(|&c| !is_allowed(c)) {
             return Err(UrlError::Character(odd));
         }
         let (scheme, rest) = text.split_once("://").ok_or(UrlError::Scheme)?;
@@ -69,6 +87,37 @@ impl FromStr for Url {
         let slash = if rest.starts_with('/') { "" } else { "/" };
         Ok(Url { origin, is_https, path_and_query: format!("{slash}{rest}") })
     }
+}
+
+fn is_allowed(c: char) -> bool {
+    c.is_ascii_graphic() && !"\"<>\\^`{|}".contains(c)
+}
+
+/// Encodes the bytes that aren't allowed in a URL.
+fn percent_encode(text: &str) -> String {
+    text.bytes()
+        .map(|byte| if is_allowed(byte.into()) { char::from(byte).into() } else { format!("%{byte:02X}") })
+        .collect()
+}
+
+/// The path, and the query with its question mark.
+fn split_query(path_and_query: &str) -> (&str, &str) {
+    path_and_query.split_at(path_and_query.find('?').unwrap_or(path_and_query.len()))
+}
+
+fn remove_dot_segments(path: &str) -> String {
+    let mut segments = Vec::new();
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => _ = segments.pop(),
+            name => segments.push(name),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        segments.push("");
+    }
+    format!("/{}", segments.join("/"))
 }
 
 fn check_authority(authority: &str) -> Result<(), UrlError> {
@@ -141,6 +190,26 @@ impl std::error::Error for UrlError {}
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_reference_is_resolved() {
+        let base: Url = "https://a.example/b/c/d?q=/x".parse().unwrap();
+        for (reference, expected) in [
+            ("http://b.example/x?y#z", "http://b.example/x?y"),
+            ("//b.example", "https://b.example/"),
+            ("/x/./y?to=http://z/../", "https://a.example/x/y?to=http://z/../"),
+            ("x", "https://a.example/b/c/x"),
+            ("../x", "https://a.example/b/x"),
+            ("..", "https://a.example/b/"),
+            ("../../../x", "https://a.example/x"),
+            ("?y", "https://a.example/b/c/d?y"),
+            ("#z", "https://a.example/b/c/d?q=/x"),
+            ("/a b/ü%21", "https://a.example/a%20b/%C3%BC%21"),
+        ] {
+            assert_eq!(base.resolve(reference).unwrap().to_string(), expected, "{reference}");
+        }
+        assert_eq!(base.resolve("file:///etc/passwd"), Err(UrlError::Scheme));
+    }
 
     #[test]
     fn valid_urls_are_parsed() {

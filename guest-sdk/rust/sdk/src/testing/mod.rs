@@ -1,6 +1,8 @@
 //! A fake attempt for native tests of handlers.
 
+mod follow_ups;
 mod recorded;
+mod recorder;
 mod steps;
 
 use std::borrow::Cow;
@@ -10,20 +12,22 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
 use std::sync::Once;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use log::{LevelFilter, Log, Metadata, Record};
 
+use self::follow_ups::FakeFollowUps;
 use self::recorded::Recording;
+use self::recorder::EarlyEnd;
+pub(crate) use self::recorder::{Body, Recorder, wait_for_io};
 use self::steps::{Crash, FakeSteps};
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::handler::attempt;
-use crate::host::{Job, milliseconds};
-use crate::http::{ErrorKind, Outgoing, Response};
+use crate::host::Job;
+use crate::http::{ErrorKind, Response};
 use crate::json::{FromJson, ToJson};
-use crate::step::{Started, StepError};
 
 /// A fake attempt. It returns configured values and records the calls of the handler.
 ///
@@ -61,11 +65,8 @@ pub struct Fake {
     state: Rc<RefCell<State>>,
 }
 
-/// The fake host behind the contexts of a [`Fake`].
-pub(crate) struct Recorder(Rc<RefCell<State>>);
-
 /// The configured values and the recorded calls.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct State {
     remaining: Duration,
     timeout: Duration,
@@ -85,8 +86,11 @@ struct State {
     http_results: VecDeque<std::result::Result<Response, ErrorKind>>,
     requests: Vec<HttpRequest>,
     progress: Vec<(u8, String)>,
-    follow_ups: Vec<FollowUp>,
+    follow_ups: FakeFollowUps,
     logs: Vec<String>,
+    /// Whether [`Fake::run`] is there to receive an early end.
+    is_in_run: bool,
+    early_end: Option<Box<EarlyEnd>>,
 }
 
 impl Fake {
@@ -121,8 +125,10 @@ impl Fake {
             http_results: VecDeque::new(),
             requests: Vec::new(),
             progress: Vec::new(),
-            follow_ups: Vec::new(),
+            follow_ups: FakeFollowUps::default(),
             logs: Vec::new(),
+            is_in_run: false,
+            early_end: None,
         };
         let state = Rc::new(RefCell::new(state));
         record_logs(&state);
@@ -325,7 +331,7 @@ impl Fake {
     /// Runs a handler as the host does, with a payload and a result in JSON.
     ///
     /// # Errors
-    /// Any answer of the handler other than a result.
+    /// Any answer of the handler other than a result, or a snooze if a [sleep](Context::sleep) ended the attempt.
     pub fn run<P: FromJson, A: ToJson>(
         &self,
         handler: impl Fn(P, &Context) -> Result<A>,
@@ -333,20 +339,26 @@ impl Fake {
     ) -> Result<String> {
         let mut ctx = self.context();
         ctx.set_payload(payload);
-        let answer = match catch_unwind(AssertUnwindSafe(|| attempt(handler, &ctx))) {
-            Ok(answer) => answer,
-            Err(panic) => match panic.downcast::<Crash>() {
-                Ok(crash) => return Err(Error::Retry(crash.to_string())),
-                Err(panic) => resume_unwind(panic),
-            },
+        self.state.borrow_mut().is_in_run = true;
+        let returned = catch_unwind(AssertUnwindSafe(|| attempt(handler, &ctx)));
+        let mut state = self.state.borrow_mut();
+        let outcome = match state.early_end.take() {
+            Some(end) => {
+                *state = end.state;
+                Ok(Err(end.answer))
+            }
+            None => returned,
         };
+        state.is_in_run = false;
+        state.follow_ups.end_attempt(matches!(outcome, Ok(Ok(_))));
+        let answer = outcome.unwrap_or_else(|panic| resume_unwind(panic));
         if let Err(Error::Snooze(time)) = answer {
-            self.state.borrow_mut().now += time;
+            state.now += time;
         }
         answer
     }
 
-    /// Creates a context, to call the handler or parts of it directly.
+    /// Creates a context, to call the handler or parts of it directly. A sleep or a crash that ends its attempt panics.
     pub fn context(&self) -> Context {
         self.state.borrow_mut().steps.start_attempt();
         Context::new(self.job.clone(), Recorder(Rc::clone(&self.state)))
@@ -362,9 +374,10 @@ impl Fake {
         self.state.borrow().requests.clone()
     }
 
-    /// The follow-up jobs. A real host discards them unless their step or attempt completes; the fake keeps them.
+    /// The follow-up jobs, in the order they were committed. Those of a failed step or an attempt that didn't complete
+    /// are dropped, as by a real host.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
-        self.state.borrow().follow_ups.clone()
+        self.state.borrow().follow_ups.list()
     }
 
     /// The steps that were finished, in this order, each with its value in JSON.
@@ -414,112 +427,6 @@ impl HttpRequest {
     pub fn text(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self.body)
     }
-}
-
-impl Recorder {
-    pub(crate) fn remaining(&self) -> Duration {
-        self.0.borrow().remaining
-    }
-
-    pub(crate) fn is_cancelled(&self) -> bool {
-        match &mut self.0.borrow_mut().checks_left {
-            None => false,
-            Some(0) => true,
-            Some(checks) => {
-                *checks -= 1;
-                false
-            }
-        }
-    }
-
-    /// The host path of a granted directory; empty if it isn't granted.
-    pub(crate) fn directory(&self, guest: &str) -> PathBuf {
-        self.0.borrow().dirs.get(guest.trim_end_matches('/')).cloned().unwrap_or_default()
-    }
-
-    pub(crate) fn now(&self) -> SystemTime {
-        self.0.borrow().now
-    }
-
-    pub(crate) fn enqueued_at_ms(&self) -> u64 {
-        let state = self.0.borrow();
-        unix(state.enqueued_at.unwrap_or(state.now))
-    }
-
-    pub(crate) fn scheduled_at_ms(&self) -> u64 {
-        let state = self.0.borrow();
-        unix(state.scheduled_at.unwrap_or(state.now))
-    }
-
-    pub(crate) fn started_at_ms(&self) -> u64 {
-        unix(self.0.borrow().now)
-    }
-
-    pub(crate) fn timeout_ms(&self) -> u64 {
-        milliseconds(self.0.borrow().timeout)
-    }
-
-    pub(crate) fn memory_limit(&self) -> u64 {
-        self.0.borrow().memory_limit
-    }
-
-    pub(crate) fn fuel_limit(&self) -> Option<u64> {
-        self.0.borrow().fuel_limit
-    }
-
-    pub(crate) fn begin_step(&self, name: &str) -> std::result::Result<Started, StepError> {
-        self.0.borrow_mut().steps.begin(name)
-    }
-
-    pub(crate) fn finish_step(&self, name: &str, value: &[u8]) -> std::result::Result<(), StepError> {
-        let crash = self.0.borrow_mut().steps.finish(name, value)?;
-        match crash {
-            // Not a panic: that would print a message.
-            Some(crash) => resume_unwind(Box::new(crash)),
-            None => Ok(()),
-        }
-    }
-
-    pub(crate) fn forget_step(&self, name: &str) -> std::result::Result<(), StepError> {
-        self.0.borrow_mut().steps.forget(name)
-    }
-
-    /// Returns the next result.
-    pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
-        let Outgoing { method, url, headers, body, timeout, max_redirects } = request;
-        let url = url.to_string();
-        let request = HttpRequest { method, url, headers, body: body.unwrap_or_default(), timeout, max_redirects };
-        let mut state = self.0.borrow_mut();
-        let result = match &mut state.recording {
-            Some(recording) => recording.answer(&request),
-            None => state.http_results.pop_front().unwrap_or_else(|| {
-                panic!(
-                    "the handler sent {} {}, but the fake has no response left; add one with Fake::new().http(…)",
-                    request.method, request.url
-                )
-            }),
-        };
-        let url = request.url.clone();
-        state.requests.push(request);
-        result.map(|response| if response.url().is_empty() { response.with_url(url) } else { response })
-    }
-
-    pub(crate) fn progress(&self, percent: u8, message: &str) {
-        self.0.borrow_mut().progress.push((percent, message.into()));
-    }
-
-    pub(crate) fn enqueue(&self, _step: Option<&str>, job: FollowUp) -> std::result::Result<String, EnqueueError> {
-        let mut state = self.0.borrow_mut();
-        if let Some(reason) = &state.refusal {
-            return Err(reason.clone());
-        }
-        state.follow_ups.push(job);
-        Ok(format!("01934f6e-7a00-7000-9000-{:012}", state.follow_ups.len()))
-    }
-}
-
-fn unix(instant: SystemTime) -> u64 {
-    milliseconds(instant.duration_since(UNIX_EPOCH).unwrap_or_default())
 }
 
 thread_local! {

@@ -10,13 +10,13 @@ use super::HttpRequest;
 use crate::http::{ErrorKind, Response};
 
 /// The entries of a file.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Recording {
     path: PathBuf,
     entries: Vec<Entry>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     method: String,
     url: String,
@@ -26,13 +26,13 @@ struct Entry {
     used: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Body {
     Text(String),
     Json(Value),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Answer {
     Response(Response),
     Error(ErrorKind),

@@ -11,7 +11,7 @@ const MAX_VALUE: usize = 256 << 10;
 const MAX_STEPS: u32 = 1_000;
 
 /// The steps of one job.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct FakeSteps {
     steps: Vec<Step>,
     /// What this attempt has begun.
@@ -21,7 +21,7 @@ pub(super) struct FakeSteps {
     pub(super) lease_lost: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Step {
     name: String,
     value: Option<String>,
@@ -30,7 +30,7 @@ struct Step {
 }
 
 /// Where an attempt ends as if its daemon had been killed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Crash {
     /// After the step was recorded.
     After(String),
@@ -83,6 +83,15 @@ impl FakeSteps {
         let step = step.ok_or_else(|| StepError::Invalid(format!("this attempt has not begun a step `{name}`")))?;
         step.value = Some(String::from_utf8_lossy(value).into_owned());
         Ok(self.crash.take_if(|crash| matches!(crash, Crash::After(step) if step == name)))
+    }
+
+    /// Returns the wake-up time of a sleep, which is `proposed` unless an earlier attempt has stored one.
+    pub(super) fn sleep(&mut self, name: &str, proposed: u64) -> Result<(u64, Option<Crash>), StepError> {
+        let Some(stored) = self.begin(name)?.value else {
+            return Ok((proposed, self.finish(name, proposed.to_string().as_bytes())?));
+        };
+        let not_a_sleep = "an earlier attempt used this name for a step that isn't a sleep";
+        Ok((serde_json::from_slice(&stored).map_err(|_| StepError::Invalid(not_a_sleep.into()))?, None))
     }
 
     pub(super) fn forget(&mut self, name: &str) -> Result<(), StepError> {

@@ -1,5 +1,7 @@
 //! The host in WebAssembly builds: imports, export, logger and panic hook.
 
+mod wasi_http;
+
 use std::hint::black_box;
 use std::io::Write;
 use std::panic::PanicHookInfo;
@@ -15,9 +17,11 @@ use crate::follow_up::{EnqueueError, FollowUp};
 use crate::handler::attempt;
 use crate::host::{self, milliseconds};
 use crate::http::{ErrorKind, Outgoing, Response};
+use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step::{Started, StepError};
 
+pub(crate) use self::wasi_http::{Body, wait_for_io};
 pub use bindings::export_handler;
 pub use bindings::exports::jobq::handler::handler::{Guest, Job};
 pub use bindings::jobq::handler::types::JobError;
@@ -53,9 +57,13 @@ pub fn handle<P: FromJson, A: ToJson>(
     let ctx = Context::new(host::Job { id, job_type, payload, attempt: number, max_attempts }, Imports);
     // Not inlined, so that it appears in the stack frames of a trap.
     let answer = attempt(black_box(function), &ctx).map_err(JobError::from);
-    // An instance doesn't exit, which is when std would write out a last line without a newline.
-    _ = std::io::stdout().flush();
+    flush_stdout();
     answer
+}
+
+/// Writes out a last line without a newline. std would do that on exit, but an instance doesn't exit.
+fn flush_stdout() {
+    _ = std::io::stdout().flush();
 }
 
 impl From<Error> for JobError {
@@ -90,10 +98,6 @@ impl Imports {
     /// The path of a granted directory, which is its guest path.
     pub(crate) fn directory(&self, guest: &str) -> PathBuf {
         guest.into()
-    }
-
-    pub(crate) fn now(&self) -> SystemTime {
-        SystemTime::now()
     }
 
     pub(crate) fn enqueued_at_ms(&self) -> u64 {
@@ -133,6 +137,11 @@ impl Imports {
         Ok(steps::forget(name)?)
     }
 
+    pub(crate) fn sleep(&self, name: &str, time: Duration) {
+        flush_stdout();
+        steps::sleep(name, milliseconds(time));
+    }
+
     pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
         let Outgoing { method, url, headers, body, timeout, max_redirects } = request;
         let request = http::Request {
@@ -157,12 +166,12 @@ impl Imports {
     }
 
     pub(crate) fn enqueue(&self, step: Option<&str>, job: FollowUp) -> std::result::Result<String, EnqueueError> {
-        let FollowUp { job_type, payload, priority, delay, max_attempts, key, options } = job;
-        let delay_ms = delay.map(milliseconds);
+        let FollowUp { job_type, payload, options } = job;
+        let JobOptions { delay, at, priority, max_attempts, key, named } = options;
+        let until = |time: SystemTime| time.duration_since(SystemTime::now()).unwrap_or_default();
+        let delay_ms = delay.or(at.map(until)).map(milliseconds);
         let job = queue::NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key: key };
-        let options: Vec<String> =
-            options.iter().map(|(name, value)| format!("{}:{value}", serde_json::Value::from(name.as_str()))).collect();
-        queue::enqueue_in(step, &job, &format!("{{{}}}", options.join(","))).map_err(|error| match error {
+        queue::enqueue_in(step, &job, &serde_json::Value::from_iter(named).to_string()).map_err(|error| match error {
             queue::EnqueueError::Invalid(why) => EnqueueError::Invalid(why),
             queue::EnqueueError::Denied(why) => EnqueueError::Denied(why),
         })
