@@ -1,5 +1,6 @@
 #!/bin/sh
-# Makes __name__.wasm. TARGET=wasm32-wasip1 makes a core module, which jobq accepts too.
+# Makes __name__.wasm; `jobq plugin build` runs this.
+# TARGET=wasm32-wasip1 makes a core module, which jobq accepts too.
 set -eu
 cd "$(dirname "$0")"
 target=${TARGET:-wasm32-wasip2}
@@ -13,5 +14,10 @@ command -v cargo >/dev/null || {
     echo "error: Rust's target $target is missing: rustup target add $target" >&2
     exit 1
 }
-cargo build --release --target "$target"
-cp "${CARGO_TARGET_DIR:-target}/$target/release/__ident__-program.wasm" __name__.wasm
+target_dir=${CARGO_TARGET_DIR:-target}
+cargo build --quiet --release --target "$target" --target-dir "$target_dir"
+
+# A rename is atomic, so nothing ever loads half a file.
+mkdir -p .jobq
+cp "$target_dir/$target/release/__ident__-program.wasm" .jobq/__name__.wasm
+mv .jobq/__name__.wasm __name__.wasm
