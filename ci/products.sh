@@ -29,7 +29,7 @@ describe() {
       sources=(wit ci/bindings ci/bindings.sh)
       outputs=(
         guest-sdk/c/sdk/gen
-        guest-sdk/go/sdk/bindings/{jobq_*,wit_exports.go,finish/component-type.section}
+        guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports.go,build/component-type.section}
         guest-sdk/rust/sdk/wit
         guest-sdk/zig/sdk/jobq/component_type.o
       )

@@ -1,7 +1,7 @@
 //! bindings WIT_DIR GUEST_SDK_DIR
 //!
 //! Generates the SDKs' code for the world `job-handler`: bindings in C, bindings in Go, and for Go and Zig the
-//! `component-type` section by which jobq knows what a core module is made for.
+//! `component-type` section by which jobq knows what a core module is made for. Go's world also has `wasi:http`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,9 @@ use wit_component::StringEncoding;
 use wit_parser::{Resolve, WorldId};
 
 const WORLD: &str = "job-handler";
+
+/// The directory of the world for Go.
+const GO_WIT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/go-world");
 
 /// The module that wit-bindgen thinks Go code is in, and where its library comes from: both lie in the project itself.
 const GO_PATHS: [(&str, &str); 2] = [
@@ -36,6 +39,8 @@ fn main() -> Result<()> {
         }
     }
 
+    let (package, _) = resolve.push_path(GO_WIT)?;
+    let world = resolve.select_world(&[package], Some(WORLD))?;
     let go = sdks.join("go/sdk/bindings");
     // Not through `gofmt`: whether it is installed must not change what is written.
     let options = wit_bindgen_go::Opts { format: wit_bindgen_go::Format::False, ..Default::default() };
@@ -49,7 +54,7 @@ fn main() -> Result<()> {
             write(&go.join(name), content)?;
         }
     }
-    write(&go.join("finish/component-type.section"), &section(&resolve, world)?)
+    write(&go.join("build/component-type.section"), &section(&resolve, world)?)
 }
 
 fn generate(mut generator: Box<dyn WorldGenerator>, resolve: &Resolve, world: WorldId) -> Result<Files> {

@@ -2,6 +2,7 @@ package jobq
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -15,19 +16,25 @@ type Job struct {
 	MaxAttempts uint32
 }
 
-// Context is the running attempt.
+// Context is the running attempt. It can be used from several goroutines.
 //
-// It is also a context.Context: its deadline is the time limit of the attempt, and it is done once the job is cancelled. The
-// host is asked at each call of Done or Err, so a goroutine that waits for Done doesn't notice a cancellation.
+// It is also a context.Context: its deadline is the time limit of the attempt, and it is done once the job is cancelled.
 type Context struct {
 	Host
-	job       Job
-	cancelled chan struct{}
+	job    Job
+	owners owners
+
+	cancellation context.Context
+	cancel       context.CancelFunc
+	watch        sync.Once
 }
 
-// NewContext returns the attempt of a job that runs on this host.
+// NewContext returns the attempt of a job that runs on this host. Call it on the goroutine that runs the handler.
 func NewContext(job Job, host Host) *Context {
-	return &Context{Host: host, job: job, cancelled: make(chan struct{})}
+	ctx := &Context{Host: host, job: job}
+	ctx.cancellation, ctx.cancel = context.WithCancel(context.Background())
+	ctx.owners.enter("")
+	return ctx
 }
 
 var _ context.Context = (*Context)(nil)
@@ -40,41 +47,25 @@ func (ctx *Context) Deadline() (time.Time, bool) {
 	return ctx.Now().Add(ctx.Remaining()), true
 }
 
-// Done returns a channel that is closed if the job was cancelled.
+// Done returns a channel that is closed when the job is cancelled.
 func (ctx *Context) Done() <-chan struct{} {
-	select {
-	case <-ctx.cancelled:
-	default:
-		if ctx.IsCancelled() {
-			close(ctx.cancelled)
-		}
-	}
-	return ctx.cancelled
+	ctx.watch.Do(func() { ctx.OnCancel(ctx.cancel) })
+	// A loop that never blocks gives the watcher no chance to run.
+	ctx.checkCancelled()
+	return ctx.cancellation.Done()
 }
 
 // Err returns context.Canceled if the job was cancelled.
 func (ctx *Context) Err() error {
-	select {
-	case <-ctx.Done():
-		return context.Canceled
-	default:
-		return nil
-	}
+	ctx.checkCancelled()
+	return ctx.cancellation.Err()
 }
 
-// Value returns nil.
-func (ctx *Context) Value(any) any { return nil }
+// Value returns nil for every key that a handler can make.
+func (ctx *Context) Value(key any) any { return ctx.cancellation.Value(key) }
 
-// FollowUp is a job to enqueue. Fields that are zero take the defaults of its type.
-type FollowUp struct {
-	JobType string
-	// Payload is written as JSON.
-	Payload     any
-	Priority    *int32
-	Delay       time.Duration
-	MaxAttempts uint32
-	// UniqueKey can be the key of at most one unfinished job of its type.
-	UniqueKey string
-	// Options are further options, with the names and values of a line of `jobq enqueue --bulk`, such as "timeout": "10m".
-	Options map[string]any
+func (ctx *Context) checkCancelled() {
+	if ctx.IsCancelled() {
+		ctx.cancel()
+	}
 }

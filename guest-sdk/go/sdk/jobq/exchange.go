@@ -53,6 +53,8 @@ func ReadExchanges(path string) []Exchange {
 
 // RoundTrip answers with the first exchange that fits.
 func (fake *Fake) RoundTrip(request Request) (Response, *HTTPError) {
+	fake.mutex.Lock()
+	defer fake.mutex.Unlock()
 	fake.Requests = append(fake.Requests, request)
 	i := slices.IndexFunc(fake.Exchanges, func(exchange Exchange) bool { return exchange.fits(request) })
 	if i < 0 {

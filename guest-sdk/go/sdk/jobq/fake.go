@@ -3,6 +3,9 @@ package jobq
 import (
 	"errors"
 	"fmt"
+	"runtime"
+	"runtime/debug"
+	"sync"
 	"time"
 )
 
@@ -18,128 +21,99 @@ type Fake struct {
 	Clock     time.Time
 	Left      time.Duration
 	Cancelled bool
-	// Exchanges answer the requests; ReadExchanges reads them from a file.
+	// Exchanges answer the requests of Context.Send, and of net/http after jobqtest.Intercept. ReadExchanges reads them
+	// from a file.
 	Exchanges []Exchange
 	// CrashAfter ends the attempt when this step is stored; CrashIn ends it just before.
 	CrashAfter, CrashIn string
 
 	// What the handler did.
-	Shown     []string
+	Shown    []string
+	Requests []Request
+	// FollowUps are the committed jobs: those of finished steps and completed attempts.
 	FollowUps []FollowUp
-	Requests  []Request
 	// Steps are the values of the finished steps, as JSON.
 	Steps map[string]string
 
-	begun       map[string]bool
+	mutex       sync.Mutex
+	enqueued    int
 	interrupted map[string]uint32
 }
 
 // ErrCrash is the error of an attempt that ended because of CrashAfter or CrashIn.
 var ErrCrash = errors.New("the attempt crashed, as the test asked for")
 
+// unwindTimeout is how long Attempt waits for a handler that was ended from another of its goroutines. The handler may be
+// waiting for that goroutine forever.
+const unwindTimeout = time.Second
+
 // Attempt runs the next attempt of the job.
-func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (result R, err error) {
-	defer func() {
-		fake.begun = nil
-		var answer Answer
-		if errors.As(err, &answer) && answer.Kind == KindSnooze {
-			fake.Clock = fake.Now().Add(answer.After)
-		}
-		switch panicked := recover(); panicked {
-		case nil:
-		case ErrCrash:
-			fake.CrashAfter, fake.CrashIn, err = "", "", ErrCrash
-		default:
-			panic(panicked)
-		}
+//
+// A sleep or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the real host,
+// deferred calls still run, so that they release the locks that the next attempt needs.
+func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (R, error) {
+	type outcome struct {
+		result   R
+		err      error
+		returned bool
+		panicked string
+	}
+	host := &fakeHost{Fake: fake, stopped: make(chan struct{})}
+	done := make(chan outcome, 1)
+	go func() {
+		var handled outcome
+		defer func() {
+			if value := recover(); value != nil {
+				handled.panicked = fmt.Sprintf("%v\n\n%s", value, debug.Stack())
+			}
+			done <- handled
+		}()
+		handled.result, handled.err = handle(NewContext(fake.nextAttempt(), host), payload)
+		handled.returned = true
 	}()
-	return handle(fake.Context(), payload)
+
+	var handled outcome
+	select {
+	case handled = <-done:
+	case <-host.stopped:
+		select {
+		case <-done:
+		case <-time.After(unwindTimeout):
+		}
+	}
+	if reason := host.finish(handled.returned, handled.err); reason != nil {
+		var none R
+		return none, reason
+	}
+	if handled.panicked != "" {
+		panic(handled.panicked)
+	}
+	if !handled.returned {
+		// The handler has called t.Fatal or the like.
+		runtime.Goexit()
+	}
+	return handled.result, handled.err
 }
 
-// Context returns the next attempt, for handlers that don't fit Attempt.
+// Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are committed
+// at once, and a sleep or a crash panics.
 func (fake *Fake) Context() *Context {
+	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake})
+}
+
+func (fake *Fake) nextAttempt() Job {
 	if fake.JobInfo.ID == "" {
 		fake.JobInfo.ID = "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10"
 	}
 	fake.JobInfo.Attempt++
 	fake.JobInfo.MaxAttempts = max(fake.JobInfo.MaxAttempts, fake.JobInfo.Attempt)
-	return NewContext(fake.JobInfo, fake)
+	return fake.JobInfo
 }
 
+// Now returns Clock, or the real time if it is zero.
 func (fake *Fake) Now() time.Time {
 	if fake.Clock.IsZero() {
 		return time.Now()
 	}
 	return fake.Clock
-}
-
-func (fake *Fake) Remaining() time.Duration {
-	if fake.Left == 0 {
-		return fake.Timeout()
-	}
-	return fake.Left
-}
-
-func (fake *Fake) IsCancelled() bool         { return fake.Cancelled }
-func (fake *Fake) EnqueuedAt() time.Time     { return fake.Now() }
-func (fake *Fake) ScheduledAt() time.Time    { return fake.Now() }
-func (fake *Fake) StartedAt() time.Time      { return fake.Now() }
-func (fake *Fake) Timeout() time.Duration    { return 30 * time.Second }
-func (fake *Fake) MemoryLimit() uint64       { return 128 << 20 }
-func (fake *Fake) FuelLimit() (uint64, bool) { return 0, false }
-
-func (fake *Fake) Progress(percent uint8, message string) {
-	fake.Shown = append(fake.Shown, fmt.Sprintf("%d %% %s", percent, message))
-}
-
-func (fake *Fake) Enqueue(job FollowUp) (string, error) {
-	fake.FollowUps = append(fake.FollowUps, job)
-	return fmt.Sprintf("follow-up %d", len(fake.FollowUps)), nil
-}
-
-func (fake *Fake) BeginStep(name string) (Started, *StepError) {
-	if name == "" || len(name) > 128 {
-		return Started{}, &StepError{Kind: StepInvalid, Why: "its name must have 1 to 128 bytes"}
-	}
-	if fake.begun[name] {
-		return Started{}, &StepError{Kind: StepDuplicate}
-	}
-	fake.begun = with(fake.begun, name, true)
-	if value, ok := fake.Steps[name]; ok {
-		return Started{Value: []byte(value)}, nil
-	}
-	interrupted := fake.interrupted[name]
-	fake.interrupted = with(fake.interrupted, name, interrupted+1)
-	return Started{Interrupted: interrupted}, nil
-}
-
-func (fake *Fake) FinishStep(name string, value []byte) *StepError {
-	if name == fake.CrashIn {
-		panic(ErrCrash)
-	}
-	if !fake.begun[name] {
-		return &StepError{Kind: StepInvalid, Why: "it was not begun"}
-	}
-	fake.Steps = with(fake.Steps, name, string(value))
-	delete(fake.interrupted, name)
-	if name == fake.CrashAfter {
-		panic(ErrCrash)
-	}
-	return nil
-}
-
-func (fake *Fake) ForgetStep(name string) *StepError {
-	delete(fake.begun, name)
-	delete(fake.Steps, name)
-	delete(fake.interrupted, name)
-	return nil
-}
-
-// with sets an entry of a map that may be nil.
-func with[V any](entries map[string]V, name string, value V) map[string]V {
-	if entries == nil {
-		entries = map[string]V{}
-	}
-	entries[name] = value
-	return entries
 }

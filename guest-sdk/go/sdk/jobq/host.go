@@ -10,6 +10,8 @@ type Host interface {
 	Remaining() time.Duration
 	// IsCancelled says whether this job was cancelled.
 	IsCancelled() bool
+	// OnCancel arranges for cancel to be called once this job is cancelled. Handlers call Context.Done.
+	OnCancel(cancel func())
 	// Progress reports a percentage from 0 to 100 and a short message.
 	Progress(percent uint8, message string)
 
@@ -26,10 +28,9 @@ type Host interface {
 	// FuelLimit is the fuel limit of this attempt, or false if fuel isn't limited.
 	FuelLimit() (uint64, bool)
 
-	// Enqueue enqueues a job when a step that is open now finishes, or else when this attempt completes. It returns the id.
-	Enqueue(FollowUp) (string, error)
-
-	// RoundTrip sends a request. Handlers call Context.Send or use jobqhttp.
+	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call Context.Enqueue.
+	EnqueueIn(step string, job FollowUp) (string, error)
+	// RoundTrip sends a request. Handlers call Context.Send or use net/http.
 	RoundTrip(Request) (Response, *HTTPError)
 	// BeginStep begins a step. Handlers call Step.
 	BeginStep(name string) (Started, *StepError)
@@ -37,6 +38,8 @@ type Host interface {
 	FinishStep(name string, value []byte) *StepError
 	// ForgetStep deletes a step. Handlers call Context.Forget.
 	ForgetStep(name string) *StepError
+	// SleepStep returns once the sleep is over, and ends the attempt before that. Handlers call Context.Sleep.
+	SleepStep(name string, duration time.Duration)
 }
 
 // Started is a step that has begun.

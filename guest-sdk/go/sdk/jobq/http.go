@@ -47,7 +47,9 @@ type Response struct {
 	request string
 }
 
-// Send sends a request and waits for the response. Any status is a response; see Response.Check.
+// Send sends a request and waits for the whole response. Any status is a response; see Response.Check.
+//
+// No other goroutine runs meanwhile. For concurrent requests or streamed bodies, use net/http.
 //
 // The handler may return the error as it is: a failed connection or a timeout is a retry, a request that is malformed or not
 // granted is fatal.
@@ -96,7 +98,9 @@ func (response Response) JSON(into any) error {
 	return nil
 }
 
-// CheckStatus is Response.Check for any client; request names the request in the error.
+// CheckStatus is Response.Check for any client; request names the request in the error. With net/http:
+//
+//	err := jobq.CheckStatus("the billing API", response.StatusCode, response.Header.Get, body)
 func CheckStatus(request string, status int, header func(name string) string, body []byte) error {
 	if status >= 200 && status < 300 {
 		return nil
@@ -162,7 +166,12 @@ type HTTPError struct {
 	Kind    HTTPErrorKind
 	Message string
 	Request string
+	// Err is the error that net/http would return natively, if there is an equivalent.
+	Err error
 }
+
+// Unwrap returns Err.
+func (err *HTTPError) Unwrap() error { return err.Err }
 
 func (err *HTTPError) Error() string {
 	if err.Request == "" {

@@ -11,6 +11,8 @@ import (
 //
 // The result is recorded exactly once, but the effects happen at least once: if an attempt dies after an effect and before the
 // result is stored, the next attempt repeats it. Send the other side Context.StepKey, so that it can recognise the repetition.
+//
+// Jobs that run enqueues, also from goroutines that it starts, exist only if the step finishes.
 func Step[T any](ctx *Context, name string, run func() (T, error)) (T, error) {
 	return step(ctx, name, true, run)
 }
@@ -40,17 +42,13 @@ func (ctx *Context) Forget(name string) error {
 	return nil
 }
 
-// Sleep returns nil once this time is over, and a snooze before that, for the handler to return: the attempt ends, isn't
-// counted, and the next one starts from the top. It is a step that stores when the time is over.
-func (ctx *Context) Sleep(name string, delay time.Duration) error {
-	until, err := Step(ctx, name, func() (int64, error) { return ctx.Now().Add(delay).UnixMilli(), nil })
-	if err != nil {
-		return err
-	}
-	if left := time.UnixMilli(until).Sub(ctx.Now()); left > 0 {
-		return Snooze(left)
-	}
-	return nil
+// Sleep waits durably, without occupying a worker. It is a step that stores when the time is over.
+//
+// Until then, Sleep doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top. Deferred
+// calls don't run, recover has no effect, and other goroutines are stopped. Once the time is over, Sleep returns ctx.Err().
+func (ctx *Context) Sleep(name string, duration time.Duration) error {
+	ctx.SleepStep(name, duration)
+	return ctx.Err()
 }
 
 func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error)) (T, error) {
@@ -65,7 +63,7 @@ func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error
 			return none, Fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "+
 				"repeated; if it had none, `jobq retry ID --from %s` runs it again", name, name)
 		}
-		fresh, err := run()
+		fresh, err := runInStep(ctx, name, run)
 		if err != nil {
 			return none, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -119,6 +120,31 @@ func TestSleepSnoozesUntilTheTimeIsOver(t *testing.T) {
 	}
 	if done, err := Attempt(fake, remind, struct{}{}); err != nil || !done {
 		t.Errorf("when the time is over: got %v", err)
+	}
+}
+
+func TestASleepCannotBeSwallowed(t *testing.T) {
+	swallow := func(ctx *Context) {
+		defer func() { _ = recover() }()
+		_ = ctx.Sleep("grace", time.Hour)
+	}
+	inGoroutine := func(ctx *Context) {
+		var group sync.WaitGroup
+		group.Go(func() { swallow(ctx) })
+		group.Wait()
+	}
+	for _, sleep := range []func(*Context){swallow, inGoroutine} {
+		fake := &Fake{}
+		err := run(fake, func(ctx *Context) error {
+			defer ctx.Progress(100, "deferred")
+			sleep(ctx)
+			_, err := Step(ctx, "after", func() (any, error) { return nil, enqueue(ctx, "after") })
+			return err
+		})
+		if err == nil || AnswerOf(err).Kind != KindSnooze || len(fake.Steps) != 1 || fake.Shown != nil {
+			t.Errorf("got %v, %v, %v", err, fake.Steps, fake.Shown)
+		}
+		expectCommitted(t, fake)
 	}
 }
 

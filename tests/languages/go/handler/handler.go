@@ -1,5 +1,6 @@
 // Package handler does what no handler should, and what the template's does not:
-// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps", "type", "url"}.
+// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
+// "type", "url"}.
 package handler
 
 import (
@@ -32,7 +33,7 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 			hoard = append(hoard, make([]byte, 1<<20))
 		}
 	case "follow":
-		id, err := ctx.Enqueue(jobq.FollowUp{JobType: payload.Type, Payload: map[string]int{"n": 21}})
+		id, err := follow(ctx, payload.Type)
 		return Result{"id": id}, err
 	case "print":
 		fmt.Print("no newline")
@@ -41,8 +42,25 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 		return fetch(ctx, payload.URL)
 	case "steps":
 		return steps(ctx, payload.Type)
+	case "swallow_sleep":
+		func() {
+			defer func() { _ = recover() }()
+			_ = ctx.Sleep("grace", 30*24*time.Hour)
+		}()
+		return Result{"slept": true}, nil
+	case "failed_step":
+		_, _ = jobq.Step(ctx, "doomed", func() (string, error) {
+			id, _ := follow(ctx, payload.Type)
+			return id, jobq.Retry("doomed")
+		})
+		return Result{"ignored": true}, nil
 	}
 	return Result{}, jobq.Fatal("no such deed")
+}
+
+func follow(ctx *jobq.Context, jobType string) (string, error) {
+	options := &jobq.JobOptions{Timeout: 20 * time.Second, Tags: map[string]string{"from": "go"}}
+	return ctx.Enqueue(jobType, map[string]int{"n": 21}, options)
 }
 
 func fetch(ctx *jobq.Context, url string) (Result, error) {
@@ -61,8 +79,8 @@ func fetch(ctx *jobq.Context, url string) (Result, error) {
 }
 
 func steps(ctx *jobq.Context, jobType string) (Result, error) {
-	mail := jobq.FollowUp{JobType: jobType, Payload: map[string]int{"n": 1234}}
-	if _, err := jobq.Step(ctx, "mail", func() (string, error) { return ctx.Enqueue(mail) }); err != nil {
+	mail := func() (string, error) { return ctx.Enqueue(jobType, map[string]int{"n": 1234}, nil) }
+	if _, err := jobq.Step(ctx, "mail", mail); err != nil {
 		return nil, err
 	}
 	at, err := jobq.Step(ctx, "at", func() (uint32, error) { return ctx.Job().Attempt, nil })

@@ -1,17 +1,15 @@
 package export_jobq_handler_handler
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
 	"math"
 	"time"
 
+	"plugin.local/__ident__/bindings/hostcall"
 	host "plugin.local/__ident__/bindings/jobq_handler_context"
-	"plugin.local/__ident__/bindings/jobq_handler_queue"
-	. "plugin.local/__ident__/bindings/wit/types"
-	"plugin.local/__ident__/jobq"
 )
+
+// cancellationInterval is how often the host is asked whether the job was cancelled, once the handler watches its context.
+const cancellationInterval = 100 * time.Millisecond
 
 // attempt is the host of the running attempt. The linker leaves out what the handler doesn't call.
 type attempt struct{}
@@ -19,7 +17,7 @@ type attempt struct{}
 func (attempt) Now() time.Time                   { return time.Now() }
 func (attempt) Remaining() time.Duration         { return duration(host.RemainingMs()) }
 func (attempt) IsCancelled() bool                { return host.IsCancelled() }
-func (attempt) Progress(percent uint8, m string) { host.Progress(percent, m) }
+func (attempt) Progress(percent uint8, m string) { host.Progress(percent, hostcall.Text(m)) }
 func (attempt) EnqueuedAt() time.Time            { return instant(host.EnqueuedAtMs()) }
 func (attempt) ScheduledAt() time.Time           { return instant(host.ScheduledAtMs()) }
 func (attempt) StartedAt() time.Time             { return instant(host.StartedAtMs()) }
@@ -31,48 +29,13 @@ func (attempt) FuelLimit() (uint64, bool) {
 	return limit.SomeOr(math.MaxUint64), limit.IsSome()
 }
 
-func (attempt) Enqueue(job jobq.FollowUp) (string, error) {
-	payload, err := json.Marshal(job.Payload)
-	if err != nil {
-		return "", fmt.Errorf("failed to write the payload as JSON: %w", err)
+// OnCancel polls, because the host can't notify a guest.
+func (a attempt) OnCancel(cancel func()) {
+	if host.IsCancelled() {
+		cancel()
+	} else {
+		time.AfterFunc(cancellationInterval, func() { a.OnCancel(cancel) })
 	}
-	options := []byte("{}")
-	if job.Options != nil {
-		if options, err = json.Marshal(job.Options); err != nil {
-			return "", fmt.Errorf("failed to write the options as JSON: %w", err)
-		}
-	}
-	request := jobq_handler_queue.NewJob{
-		JobType:     job.JobType,
-		Payload:     string(payload),
-		Priority:    None[int32](),
-		DelayMs:     some(milliseconds(job.Delay)),
-		MaxAttempts: some(job.MaxAttempts),
-		UniqueKey:   some(job.UniqueKey),
-	}
-	if job.Priority != nil {
-		request.Priority = Some(*job.Priority)
-	}
-	answer := receive(func() Result[string, jobq_handler_queue.EnqueueError] {
-		return jobq_handler_queue.EnqueueWith(request, string(options))
-	})
-	if answer.IsOk() {
-		return answer.Ok(), nil
-	}
-	refused := answer.Err()
-	if refused.Tag() == jobq_handler_queue.EnqueueError_Denied {
-		return "", errors.New(refused.Denied())
-	}
-	return "", errors.New(refused.Invalid())
-}
-
-// some returns None for the zero value.
-func some[T comparable](value T) Option[T] {
-	var zero T
-	if value == zero {
-		return None[T]()
-	}
-	return Some(value)
 }
 
 func duration(milliseconds uint64) time.Duration {

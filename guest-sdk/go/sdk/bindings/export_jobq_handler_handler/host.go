@@ -3,33 +3,37 @@ package export_jobq_handler_handler
 
 import (
 	"encoding/json"
+	"runtime"
 	"runtime/debug"
+	"strconv"
 	"time"
+	_ "time/tzdata" // The sandbox has no time zone files.
 
+	"plugin.local/__ident__/bindings/hostcall"
+	_ "plugin.local/__ident__/bindings/hostlog"
+	"plugin.local/__ident__/bindings/jobq_handler_log"
 	"plugin.local/__ident__/bindings/jobq_handler_types"
-	"plugin.local/__ident__/bindings/wit/runtime"
+	"plugin.local/__ident__/bindings/poller"
 	. "plugin.local/__ident__/bindings/wit/types"
 	"plugin.local/__ident__/handler"
 	"plugin.local/__ident__/jobq"
 )
 
-// Go's garbage collector asks the host for the time when a collection ends. A guest can't call the host while the host is
-// passing it a value ("cannot leave component instance"). So garbage is collected only while the handler runs, and not
-// during a call that returns memory (see receive).
-func init() {
-	debug.SetGCPercent(-1)
-}
+// The collector is off while the host passes the job and takes the result; hostcall.Receive explains why. gcPercent is the
+// setting in between, which GOGC or the handler's init functions may have changed.
+var gcPercent = debug.SetGCPercent(-1)
 
 // Handle runs one attempt.
 func Handle(job jobq_handler_types.Job) Result[string, jobq_handler_types.JobError] {
-	debug.SetGCPercent(100)
+	debug.SetGCPercent(gcPercent)
 	defer debug.SetGCPercent(-1)
 
 	result, err := run(job)
 	if err == nil {
-		return Ok[string, jobq_handler_types.JobError](result)
+		return Ok[string, jobq_handler_types.JobError](hostcall.Text(result))
 	}
 	answer := jobq.AnswerOf(err)
+	answer.Message = hostcall.Text(answer.Message)
 	switch answer.Kind {
 	case jobq.KindRetryAfter:
 		delayed := jobq_handler_types.DelayedRetry{Message: answer.Message, AfterMs: milliseconds(answer.After)}
@@ -49,6 +53,7 @@ func run(job jobq_handler_types.Job) (string, error) {
 		return "", jobq.Fatal("bad payload: %v", err)
 	}
 	info := jobq.Job{ID: job.Id, JobType: job.JobType, Attempt: job.Attempt, MaxAttempts: job.MaxAttempts}
+	goroutines := runtime.NumGoroutine()
 	result, err := handler.Handle(jobq.NewContext(info, attempt{}), payload)
 	if err != nil {
 		return "", err
@@ -57,17 +62,18 @@ func run(job jobq_handler_types.Job) (string, error) {
 	if err != nil {
 		return "", jobq.Fatal("failed to write the result as JSON: %v", err)
 	}
+	finishGoroutines(goroutines)
 	return string(text), nil
 }
 
-// receive makes a call for which the host allocates memory. The host's allocations are pinned until the next one; what is
-// returned keeps them alive.
-func receive[T any](call func() T) T {
-	debug.SetGCPercent(-1)
-	value := call()
-	runtime.Unpin()
-	debug.SetGCPercent(100)
-	return value
+// finishGoroutines lets the goroutines that the handler left behind finish their work, as they would in a server. Those
+// that wait for a timer or a channel may never end, so they are only reported.
+func finishGoroutines(before int) {
+	poller.Drain()
+	if left := runtime.NumGoroutine() - before; left > 0 {
+		jobq_handler_log.Write(jobq_handler_log.Level_Warn, "the handler returned while "+strconv.Itoa(left)+
+			" of its goroutines waited for a timer or a channel; they end with the attempt, so wait for any that have work left")
+	}
 }
 
 func milliseconds(delay time.Duration) uint64 {

@@ -3,7 +3,9 @@ package export_jobq_handler_handler
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"plugin.local/__ident__/bindings/hostcall"
 	"plugin.local/__ident__/bindings/jobq_handler_http"
 	. "plugin.local/__ident__/bindings/wit/types"
 	"plugin.local/__ident__/jobq"
@@ -27,7 +29,7 @@ func (attempt) RoundTrip(request jobq.Request) (jobq.Response, *jobq.HTTPError) 
 	if request.MaxRedirects != nil {
 		sent.MaxRedirects = Some(*request.MaxRedirects)
 	}
-	answer := receive(func() Result[jobq_handler_http.Response, jobq_handler_http.HttpError] {
+	answer := hostcall.Receive(func() Result[jobq_handler_http.Response, jobq_handler_http.HttpError] {
 		return jobq_handler_http.Send(sent)
 	})
 	if answer.IsErr() {
@@ -49,12 +51,7 @@ func headers(header jobq.Header) []Tuple2[string, string] {
 			list = append(list, Tuple2[string, string]{F0: name, F1: value})
 		}
 	}
-	slices.SortStableFunc(list, func(one, other Tuple2[string, string]) int {
-		if one.F0 < other.F0 {
-			return -1
-		}
-		return 1
-	})
+	slices.SortStableFunc(list, func(one, other Tuple2[string, string]) int { return strings.Compare(one.F0, other.F0) })
 	return list
 }
 

@@ -1,13 +1,16 @@
 package export_jobq_handler_handler
 
 import (
+	"time"
+
+	"plugin.local/__ident__/bindings/hostcall"
 	"plugin.local/__ident__/bindings/jobq_handler_steps"
 	. "plugin.local/__ident__/bindings/wit/types"
 	"plugin.local/__ident__/jobq"
 )
 
 func (attempt) BeginStep(name string) (jobq.Started, *jobq.StepError) {
-	answer := receive(func() Result[jobq_handler_steps.Started, jobq_handler_steps.StepError] {
+	answer := hostcall.Receive(func() Result[jobq_handler_steps.Started, jobq_handler_steps.StepError] {
 		return jobq_handler_steps.Begin(name)
 	})
 	if answer.IsErr() {
@@ -18,15 +21,19 @@ func (attempt) BeginStep(name string) (jobq.Started, *jobq.StepError) {
 }
 
 func (attempt) FinishStep(name string, value []byte) *jobq.StepError {
-	return stored(receive(func() Result[Unit, jobq_handler_steps.StepError] {
+	return stored(hostcall.Receive(func() Result[Unit, jobq_handler_steps.StepError] {
 		return jobq_handler_steps.Finish(name, value)
 	}))
 }
 
 func (attempt) ForgetStep(name string) *jobq.StepError {
-	return stored(receive(func() Result[Unit, jobq_handler_steps.StepError] {
+	return stored(hostcall.Receive(func() Result[Unit, jobq_handler_steps.StepError] {
 		return jobq_handler_steps.Forget(name)
 	}))
+}
+
+func (attempt) SleepStep(name string, duration time.Duration) {
+	jobq_handler_steps.Sleep(name, milliseconds(duration))
 }
 
 func stored(answer Result[Unit, jobq_handler_steps.StepError]) *jobq.StepError {

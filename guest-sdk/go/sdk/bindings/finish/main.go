@@ -1,36 +1,22 @@
-// Command finish adds the section `component-type` to a core module. jobq needs it to turn the module into a component.
+// Command finish keeps the build.sh of older projects working. That script compiles the handler without the overlay and
+// then calls this command, which discards the result and builds it properly.
 //
 //	finish CORE.wasm OUT.wasm
 package main
 
 import (
-	_ "embed"
-	"encoding/binary"
 	"fmt"
 	"os"
+	"os/exec"
 )
 
-//go:embed component-type.section
-var section []byte
-
 func main() {
-	if len(os.Args) != 3 {
-		fail("usage: finish CORE.wasm OUT.wasm")
+	output := os.Args[len(os.Args)-1]
+	fmt.Fprintf(os.Stderr, "warning: build.sh is out of date, so its flags for `go build` are ignored; "+
+		"replace its last two commands with `go run ./bindings/build %s [FLAGS]`\n", output)
+	build := exec.Command("go", "run", "./bindings/build", output)
+	build.Stderr = os.Stderr
+	if build.Run() != nil {
+		os.Exit(1)
 	}
-	module, err := os.ReadFile(os.Args[1])
-	if err != nil {
-		fail(err)
-	}
-	// A custom section may be the last one. It consists of its number, 0, its length and its content.
-	module = append(module, 0)
-	module = binary.AppendUvarint(module, uint64(len(section)))
-	module = append(module, section...)
-	if err := os.WriteFile(os.Args[2], module, 0o644); err != nil {
-		fail(err)
-	}
-}
-
-func fail(why any) {
-	fmt.Fprintln(os.Stderr, "error:", why)
-	os.Exit(1)
 }

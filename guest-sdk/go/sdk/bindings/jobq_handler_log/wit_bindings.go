@@ -2,6 +2,10 @@
 //
 // This code was generated from the following packages:
 //     jobq:handler@0.1.1
+//     wasi:io@0.2.12
+//     wasi:clocks@0.2.12
+//     wasi:http@0.2.12
+//     jobq:go
 
 package jobq_handler_log
 

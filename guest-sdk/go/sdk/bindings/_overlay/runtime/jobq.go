@@ -1,0 +1,45 @@
+package runtime
+
+import _ "unsafe" // for go:linkname
+
+// The bindings allocate with sbrk until the runtime has started.
+//
+//go:linkname sbrk
+
+// The SDK reaches the next two through variables, because it must also link without the overlay; see bindings/finish.
+
+// uninterrupted calls a function during which no other goroutine runs and no garbage is collected.
+//
+//go:linkname uninterrupted
+var uninterrupted = func(f func()) {
+	mp := acquirem()
+	f()
+	releasem(mp)
+	// The allocations of f couldn't start a collection.
+	if trigger := (gcTrigger{kind: gcTriggerHeap}); trigger.test() {
+		gcStart(trigger)
+	}
+}
+
+// schedulerState returns the nanoseconds until another goroutine can run. hasIdleWork says that the scheduler has work
+// that it does only while no goroutine is runnable: finishing a collection, or polling the files that goroutines wait for.
+//
+//go:linkname schedulerState
+var schedulerState = func() (idle int64, hasIdleWork bool) {
+	hasIdleWork = gcphase != _GCoff || netpollAnyWaiters()
+	if hasIdleWork || !runqempty(getg().m.p.ptr()) || !sched.runq.empty() {
+		return 0, hasIdleWork
+	}
+	return max(0, timeSleepUntil()-nanotime()), false
+}
+
+// notetsleepg sleeps where the original spins. os/signal waits here forever, which would use a whole core.
+func notetsleepg(n *note, ns int64) bool {
+	if ns >= 0 {
+		return originalNotetsleepg(n, ns)
+	}
+	for n.key == 0 {
+		timeSleep(100e6)
+	}
+	return true
+}

@@ -1,0 +1,18 @@
+package time
+
+import "syscall"
+
+// initLocal takes the local time zone from the variable TZ, as on Unix. The original always uses UTC.
+func initLocal() {
+	name, _ := syscall.Getenv("TZ")
+	if name != "" && name[0] == ':' {
+		name = name[1:]
+	}
+	localLoc.name = "UTC"
+	if name == "" {
+		return
+	}
+	if zone, err := loadLocation(name, platformZoneSources); err == nil {
+		localLoc = *zone
+	}
+}

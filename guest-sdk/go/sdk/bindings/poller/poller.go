@@ -1,0 +1,138 @@
+// Package poller lets goroutines wait for the host without blocking each other.
+//
+// A guest has one thread, so a blocking call to the host stops every goroutine and timer. Instead, goroutines register what
+// they wait for, and a single goroutine polls all of it. It blocks only while nothing else can run, until the next timer.
+package poller
+
+import (
+	"runtime"
+	"slices"
+	"time"
+	_ "unsafe" // for go:linkname
+
+	"plugin.local/__ident__/bindings/hostcall"
+	clock "plugin.local/__ident__/bindings/wasi_clocks_monotonic_clock"
+	wasi "plugin.local/__ident__/bindings/wasi_io_poll"
+)
+
+//go:linkname schedulerState runtime.schedulerState
+var schedulerState func() (idle int64, hasIdleWork bool)
+
+// These are accessed only in uninterrupted calls. A goroutine that waited for a mutex would look idle to the poller.
+var (
+	waiters []*waiter
+	// stopped is closed when the polling goroutine exits. It is nil while there is none.
+	stopped chan struct{}
+)
+
+type waiter struct {
+	event *Event
+	woken chan struct{}
+}
+
+// An Event is a condition of the host that goroutines can wait for, such as a stream being readable.
+type Event struct {
+	// pollable is nil after Close.
+	pollable *wasi.Pollable
+}
+
+// NewEvent takes ownership of pollable. Close the event before dropping the resource that pollable belongs to.
+func NewEvent(pollable *wasi.Pollable) *Event {
+	return &Event{pollable}
+}
+
+// Wait returns true once the event is ready or closed, or false if cancel is closed first.
+func (event *Event) Wait(cancel <-chan struct{}) bool {
+	self := &waiter{event, make(chan struct{})}
+	hostcall.Uninterrupted(self.register)
+	select {
+	case <-self.woken:
+		return true
+	case <-cancel:
+		hostcall.Uninterrupted(func() { wake(func(other *waiter) bool { return other == self }) })
+		return false
+	}
+}
+
+// Close wakes the event's waiters and drops its pollable.
+func (event *Event) Close() {
+	hostcall.Uninterrupted(func() {
+		wake(func(waiter *waiter) bool { return waiter.event == event })
+		event.pollable.Drop()
+		event.pollable = nil
+	})
+}
+
+// Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each other
+// remain.
+func Drain() {
+	for idle := int64(0); idle == 0; {
+		yield()
+		var polling chan struct{}
+		hostcall.Uninterrupted(func() {
+			polling = stopped
+			idle, _ = schedulerState()
+		})
+		if polling != nil {
+			<-polling
+			idle = 0
+		}
+	}
+}
+
+func (self *waiter) register() {
+	if self.event.pollable == nil {
+		close(self.woken)
+		return
+	}
+	waiters = append(waiters, self)
+	if stopped == nil {
+		stopped = make(chan struct{})
+		go func() {
+			for yield(); hostcall.Receive(poll); yield() {
+			}
+		}()
+	}
+}
+
+// wake wakes and removes the waiters that match.
+func wake(matches func(*waiter) bool) {
+	waiters = slices.DeleteFunc(waiters, func(waiter *waiter) bool {
+		matched := matches(waiter)
+		if matched {
+			close(waiter.woken)
+		}
+		return matched
+	})
+}
+
+// yield lets other goroutines run.
+func yield() {
+	if _, hasIdleWork := schedulerState(); hasIdleWork {
+		// Gosched would leave this goroutine runnable, and the scheduler would never get to that work.
+		time.Sleep(time.Millisecond)
+	} else {
+		runtime.Gosched()
+	}
+}
+
+// poll wakes the waiters whose events are ready. It returns false if there were no waiters.
+func poll() bool {
+	if len(waiters) == 0 {
+		close(stopped)
+		stopped = nil
+		return false
+	}
+	idle, _ := schedulerState()
+	timeout := clock.SubscribeDuration(uint64(idle))
+	defer timeout.Drop()
+	pollables := make([]*wasi.Pollable, 0, len(waiters)+1)
+	for _, waiter := range waiters {
+		pollables = append(pollables, waiter.event.pollable)
+	}
+	pollables = append(pollables, timeout)
+	for _, index := range wasi.Poll(pollables) {
+		wake(func(waiter *waiter) bool { return waiter.event.pollable == pollables[index] })
+	}
+	return true
+}
