@@ -1,0 +1,3 @@
+package handler
+
+import _ "plugin.local/jobqhttp/jobq/jobqhttp"

@@ -1,0 +1,29 @@
+// Package handler uses the parts of the standard library that depend on the system.
+package handler
+
+import "plugin.local/stdlib/jobq"
+
+type Payload struct {
+	Check string
+	Dir   string
+}
+
+type check func(*jobq.Context, Payload) any
+
+func Handle(ctx *jobq.Context, payload Payload) (any, error) {
+	for _, checks := range []map[string]check{system, files, goroutines} {
+		if check, found := checks[payload.Check]; found {
+			result := check(ctx, payload)
+			err, _ := result.(error)
+			return result, err
+		}
+	}
+	return nil, jobq.Fatal("no such check")
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
