@@ -11,8 +11,11 @@ WASM_FLAGS = -Os -Wall -Wextra -Wno-deprecated -Wno-unknown-warning-option \
 SOURCES = double.c json.c
 HEADERS = double.h json.h
 
-__name__.wasm: main.c $(SOURCES) $(HEADERS) | tools
-	$(WASM_CC) $(WASM_FLAGS) main.c $(SOURCES) -o $@
+__name__.wasm: main.c $(SOURCES) $(HEADERS)
+	@$(MAKE) --no-print-directory tools
+	@mkdir -p build
+	@$(WASM_CC) $(WASM_FLAGS) main.c $(SOURCES) -o build/$@
+	@mv build/$@ $@
 
 test: build/double_test
 	./build/double_test

@@ -12,11 +12,14 @@ WASM_FLAGS = -mexec-model=reactor -Os -Wall -Wextra -Wno-deprecated -Wno-unknown
 JOBQ ?= jobq
 
 SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
-HEADERS = jobq/jobq.h jobq/text.h
+HEADERS = jobq/host.h jobq/jobq.h jobq/text.h
 BINDINGS = jobq/host.c gen/job_handler.c gen/job_handler_component_type.o
 
-__name__.wasm: handler.c $(SDK) $(HEADERS) $(BINDINGS) gen/job_handler.h | tools
-	$(WASM_CC) $(WASM_FLAGS) handler.c $(SDK) $(BINDINGS) -o $@
+__name__.wasm: handler.c $(SDK) $(HEADERS) $(BINDINGS) gen/job_handler.h
+	@$(MAKE) --no-print-directory tools
+	@mkdir -p build
+	@$(WASM_CC) $(WASM_FLAGS) handler.c $(SDK) $(BINDINGS) -o build/$@
+	@mv build/$@ $@
 
 test: build/handler_test build/jobq_test __name__.wasm
 	./build/jobq_test

@@ -5,8 +5,10 @@
 
 ZIG ?= python3 -m ziglang
 
-__name__.wasm: main.zig double.zig | tools
-	$(ZIG) build-exe main.zig -target wasm32-wasi -OReleaseSafe -fstrip --stack 1048576 -femit-bin=$@
+__name__.wasm: $(wildcard *.zig) | tools
+	@mkdir -p build
+	@$(ZIG) build-exe main.zig -target wasm32-wasi -OReleaseSafe -fstrip --stack 1048576 -femit-bin=build/$@
+	@mv build/$@ $@
 
 test: tools
 	$(ZIG) test double.zig
@@ -16,6 +18,6 @@ tools:
 	  echo "error: '$(ZIG)' is missing: pip install ziglang==0.17.0, or install Zig 0.17 from ziglang.org and run make ZIG=zig" >&2; exit 1; }
 
 clean:
-	rm -f __name__.wasm
+	rm -rf build __name__.wasm
 
 .PHONY: test tools clean

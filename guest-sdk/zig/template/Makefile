@@ -7,9 +7,11 @@
 ZIG ?= python3 -m ziglang
 JOBQ ?= jobq
 
-__name__.wasm: main.zig handler.zig $(wildcard jobq/*) | tools
-	$(ZIG) build-exe main.zig jobq/component_type.o -target wasm32-wasi -fno-entry -OReleaseSafe $(STRIP) \
-	  -rdynamic --stack 1048576 -femit-bin=$@
+__name__.wasm: $(wildcard *.zig jobq/*) | tools
+	@mkdir -p build
+	@$(ZIG) build-exe main.zig jobq/component_type.o -target wasm32-wasi -fno-entry -OReleaseSafe $(STRIP) \
+	  -rdynamic --stack 1048576 -femit-bin=build/$@
+	@mv build/$@ $@
 
 test: __name__.wasm
 	$(ZIG) test handler.zig
@@ -21,6 +23,6 @@ tools:
 	  echo "error: '$(ZIG)' is missing: pip install ziglang==0.17.0, or install Zig 0.17 from ziglang.org and run make ZIG=zig" >&2; exit 1; }
 
 clean:
-	rm -f __name__.wasm
+	rm -rf build __name__.wasm
 
 .PHONY: test tools clean

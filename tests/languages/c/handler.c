@@ -1,5 +1,6 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps", "type", "url"}.
+// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
+// "type", "url"}.
 
 #include "jobq/jobq.h"
 
@@ -10,8 +11,8 @@
 
 static struct jobq_answer follow(const char *job_type) {
     char *error;
-    struct jobq_new_job job = {.job_type = job_type, .payload = "{\"n\": 21}"};
-    char *id = jobq_enqueue(&job, &error);
+    struct jobq_job_options options = {.timeout_ms = 20000, .tags = (struct jobq_tag[]){{"from", "\"c\""}, {NULL, NULL}}};
+    char *id = jobq_enqueue(job_type, "{\"n\": 21}", &options, &error);
     return id ? jobq_done("{\"id\": \"%s\"}", id) : jobq_fatal("%s", error);
 }
 
@@ -35,17 +36,26 @@ static struct jobq_answer steps(const struct jobq_job *job, const char *job_type
         return failure;
     if (!at.value) {
         char *error;
-        if (!jobq_enqueue(&(struct jobq_new_job){.job_type = job_type, .payload = "{\"n\":1234}"}, &error))
+        if (!jobq_enqueue(job_type, "{\"n\":1234}", NULL, &error))
             return jobq_fatal("%s", error);
         at.value = jobq_print("%u", job->attempt);
         if (!jobq_step_finish("at", at.value, &failure))
             return failure;
     }
-    if (!jobq_sleep("nap", 100, &failure))
-        return failure;
+    jobq_sleep("nap", 100);
     if (job->attempt == 1)
         return jobq_retry_after(0, "once more");
     return jobq_done("{\"at\": %s, \"key\": \"%s\"}", at.value, jobq_step_key(job, "at"));
+}
+
+static struct jobq_answer failed_step(const char *job_type) {
+    struct jobq_answer failure;
+    struct jobq_step doomed;
+    if (!jobq_step_begin("doomed", &doomed, &failure))
+        return failure;
+    struct jobq_answer followed = follow(job_type);
+    jobq_step_fail("doomed");
+    return followed.kind == JOBQ_DONE ? jobq_done("{\"ignored\": true}") : followed;
 }
 
 struct jobq_answer handle(const struct jobq_job *job) {
@@ -75,5 +85,11 @@ struct jobq_answer handle(const struct jobq_job *job) {
         return fetch(url);
     if (strcmp(what, "steps") == 0)
         return steps(job, type);
+    if (strcmp(what, "swallow_sleep") == 0) {
+        jobq_sleep("grace", 30ULL * 24 * 60 * 60 * 1000);
+        return jobq_done("{\"slept\": true}");
+    }
+    if (strcmp(what, "failed_step") == 0)
+        return failed_step(type);
     return jobq_fatal("no such deed");
 }

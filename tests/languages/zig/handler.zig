@@ -1,11 +1,12 @@
 //! Does what no handler should, and what the template's does not:
-//! {"do": "panic" | "loop" | "hog" | "follow" | "fetch" | "steps", "type", "url"}.
+//! {"do": "panic" | "loop" | "hog" | "follow" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
+//! "type", "url"}.
 
 const std = @import("std");
 const jobq = @import("jobq/jobq.zig");
 
 pub const Payload = struct {
-    do: enum { panic, loop, hog, follow, fetch, steps },
+    do: enum { panic, loop, hog, follow, fetch, steps, swallow_sleep, failed_step },
     type: []const u8 = "",
     url: []const u8 = "",
 };
@@ -14,6 +15,8 @@ pub const Result = union(enum) {
     enqueued: struct { id: []const u8 },
     fetched: struct { status: u16, body: Sender, type: []const u8 },
     stepped: struct { at: u32, key: []const u8 },
+    slept: struct { slept: bool = true },
+    ignored: struct { ignored: bool = true },
 
     pub fn jsonStringify(result: Result, writer: anytype) !void {
         switch (result) {
@@ -33,13 +36,7 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
             @memset(more, 1);
             std.mem.doNotOptimizeAway(more.ptr);
         },
-        .follow => {
-            const job: jobq.FollowUp = .{ .job_type = payload.type, .payload = jobq.json(.{ .n = 21 }) };
-            return switch (ctx.enqueue(job)) {
-                .id => |id| .done(.{ .enqueued = .{ .id = id } }),
-                .invalid, .denied => |why| .fatal("{s}", .{why}),
-            };
-        },
+        .follow => return .done(.{ .enqueued = .{ .id = try follow(ctx, payload.type) } }),
         .fetch => {
             const response = try ctx.http.fetch(.{
                 .method = .POST,
@@ -60,10 +57,27 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
             if (ctx.attempt == 1) return .retryAfter(0, "once more", .{});
             return .done(.{ .stepped = .{ .at = at, .key = ctx.stepKey("at") } });
         },
+        .swallow_sleep => {
+            ctx.sleep("grace", 30 * std.time.ms_per_day) catch {};
+            return .done(.{ .slept = .{} });
+        },
+        .failed_step => {
+            _ = ctx.step(u8, "doomed", doomed, .{ ctx, payload.type }) catch {};
+            return .done(.{ .ignored = .{} });
+        },
     }
 }
 
+fn follow(ctx: jobq.Context, job_type: []const u8) ![]const u8 {
+    return ctx.enqueue(job_type, .{ .n = 21 }, .{ .timeout_ms = 20_000, .tags = &.{.{ "from", "zig" }} });
+}
+
+fn doomed(ctx: jobq.Context, job_type: []const u8) !u8 {
+    _ = try follow(ctx, job_type);
+    return error.Doomed;
+}
+
 fn attemptOf(ctx: jobq.Context, job_type: []const u8) !u32 {
-    _ = ctx.enqueue(.{ .job_type = job_type, .payload = jobq.json(.{ .n = 1234 }), .priority = 0, .max_attempts = 2 });
+    _ = try ctx.enqueue(job_type, .{ .n = 1234 }, .{ .priority = 0, .max_attempts = 2 });
     return ctx.attempt;
 }

@@ -1,5 +1,6 @@
 #include "fake.h"
 
+#include "host.h"
 #include "text.h"
 
 #include <setjmp.h>
@@ -16,10 +17,27 @@ static struct step {
     char *value;
     unsigned interrupted;
     bool begun;
+    unsigned uncommitted_jobs;
 } steps[MAX_STEPS];
 
 static unsigned attempts;
-static jmp_buf crashed;
+// Enqueued outside steps in this attempt.
+static unsigned uncommitted_jobs;
+// The answer of the attempt. stop sets it and jumps back to fake_attempt.
+static struct jobq_answer answer;
+static jmp_buf stopped;
+
+static _Noreturn void stop(struct jobq_answer reason) {
+    answer = reason;
+    longjmp(stopped, 1);
+}
+
+static void crash_at(const char *wanted, const char *step) {
+    if (!wanted || strcmp(wanted, step) != 0)
+        return;
+    fake.crash_after = fake.crash_in = NULL;
+    stop(jobq_retry("the attempt crashed, as the test asked for"));
+}
 
 void fake_reset(void) {
     fake = (struct fake){0};
@@ -31,12 +49,12 @@ struct jobq_answer fake_attempt(const char *payload) {
     for (struct step *step = steps; step < steps + MAX_STEPS; step++)
         step->begun = false;
     attempts++;
-    if (setjmp(crashed)) {
-        fake.crash_after = fake.crash_in = NULL;
-        return jobq_retry("the attempt crashed, as the test asked for");
-    }
+    uncommitted_jobs = 0;
     struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "__name__", payload, attempts, 3};
-    struct jobq_answer answer = handle(&job);
+    if (!setjmp(stopped))
+        answer = step_run_handler(&job);
+    if (answer.kind == JOBQ_DONE)
+        fake.follow_ups += uncommitted_jobs;
     if (answer.kind == JOBQ_SNOOZE)
         fake.now_ms += answer.after_ms;
     return answer;
@@ -62,11 +80,6 @@ bool jobq_is_cancelled(void) { return fake.cancelled; }
 
 void jobq_progress(uint8_t percent, const char *message) {
     (void)percent, (void)message;
-}
-
-char *jobq_enqueue(const struct jobq_new_job *job, char **error) {
-    *error = NULL;
-    return jobq_print("follow-up `%s`", job->job_type);
 }
 
 static bool fits(const struct fake_exchange *exchange, const struct jobq_request *request) {
@@ -119,13 +132,14 @@ static struct step *find(const char *name) {
     return step;
 }
 
-bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
+bool host_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
     struct step *known = find(name);
     if (known->begun) {
         *failure = jobq_fatal("step `%s` was begun twice in this attempt; give each its own name", name);
         return false;
     }
     known->begun = true;
+    known->uncommitted_jobs = 0;
     *step = (struct jobq_step){.interrupted = known->value ? 0 : known->interrupted++};
     if (known->value) {
         step->length = strlen(known->value);
@@ -134,24 +148,48 @@ bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answe
     return true;
 }
 
-bool jobq_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
+bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
     struct step *step = find(name);
-    if (fake.crash_in && strcmp(fake.crash_in, name) == 0)
-        longjmp(crashed, 1);
+    crash_at(fake.crash_in, name);
     if (!step->begun) {
         *failure = jobq_fatal("step `%s` was refused: it was not begun", name);
         return false;
     }
     step->value = text_copy(value, strlen(value));
     step->interrupted = 0;
-    if (fake.crash_after && strcmp(fake.crash_after, name) == 0)
-        longjmp(crashed, 1);
+    fake.follow_ups += step->uncommitted_jobs;
+    crash_at(fake.crash_after, name);
     return true;
 }
 
-bool jobq_step_forget(const char *name, struct jobq_answer *failure) {
+bool host_step_forget(const char *name, struct jobq_answer *failure) {
     (void)failure;
     struct step *step = find(name);
     *step = (struct step){.name = step->name};
     return true;
+}
+
+void jobq_sleep(const char *name, uint64_t milliseconds) {
+    struct jobq_answer failure;
+    struct jobq_step step;
+    if (!host_step_begin(name, &step, &failure))
+        stop(failure);
+    if (!step.value) {
+        step.value = jobq_print("%llu", (unsigned long long)(fake.now_ms + milliseconds));
+        host_step_finish(name, step.value, &failure);
+    }
+    uint64_t until = strtoull(step.value, NULL, 10);
+    free(step.value);
+    if (until > fake.now_ms)
+        stop(jobq_snooze(until - fake.now_ms));
+}
+
+char *host_enqueue(const char *step, const char *job_type, const char *payload, const struct jobq_job_options *options,
+                   char **error) {
+    (void)payload, (void)options, (void)error;
+    if (step)
+        find(step)->uncommitted_jobs++;
+    else
+        uncommitted_jobs++;
+    return jobq_print("follow-up `%s`", job_type);
 }

@@ -20,11 +20,13 @@ struct fake {
     uint64_t now_ms;
     bool cancelled;
     unsigned requests;        // the number that was sent
+    unsigned follow_ups;      // the number of jobs committed by finished steps and completed attempts
     char logged[1024];        // the last log line
 };
 extern struct fake fake;
 
-// Runs the next attempt of the job. After a crash, the answer is a retry that says so. A snooze moves the clock on.
+// Runs the next attempt of the job. A sleep or a crash ends it at once; after a crash, the answer is a retry that says so.
+// A snooze moves the clock on.
 struct jobq_answer fake_attempt(const char *payload);
 // Starts with a new job.
 void fake_reset(void);

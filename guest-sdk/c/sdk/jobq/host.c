@@ -1,8 +1,7 @@
 // Connects handler.c to the bindings in gen/. The only file that needs WebAssembly.
 
 #include "../gen/job_handler.h"
-#include "jobq.h"
-
+#include "host.h"
 #include "text.h"
 
 #include <stdio.h>
@@ -31,7 +30,7 @@ bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *fro
     bool nul = strlen(job.payload) != from_host->payload.len;
     exports_jobq_handler_handler_job_free(from_host);
 
-    struct jobq_answer answer = nul ? jobq_fatal("bad payload: it contains a NUL character") : handle(&job);
+    struct jobq_answer answer = nul ? jobq_fatal("bad payload: it contains a NUL character") : step_run_handler(&job);
     free((char *)job.id);
     free((char *)job.job_type);
     free((char *)job.payload);
@@ -87,20 +86,92 @@ void jobq_progress(uint8_t percent, const char *message) {
     jobq_handler_context_progress(percent, &text);
 }
 
-char *jobq_enqueue(const struct jobq_new_job *job, char **error) {
+// Each append_… adds to the JSON text in *json, which it replaces.
+
+static void append(char **json, const char *text) {
+    char *longer = jobq_print("%s%s", *json, text);
+    free(*json);
+    *json = longer;
+}
+
+// Starts a member or an element.
+static void append_comma(char **json) {
+    if (!strchr("{[", (*json)[strlen(*json) - 1]))
+        append(json, ",");
+}
+
+static void append_string(char **json, const char *text) {
+    char *quoted = text_quote(text);
+    append(json, quoted);
+    free(quoted);
+}
+
+static void append_name(char **json, const char *name) {
+    append_comma(json);
+    append_string(json, name);
+    append(json, ":");
+}
+
+static void append_text(char **json, const char *name, const char *text) {
+    if (!text)
+        return;
+    append_name(json, name);
+    append_string(json, text);
+}
+
+static void append_duration(char **json, const char *name, uint64_t milliseconds) {
+    char *text = milliseconds ? jobq_print("%llums", (unsigned long long)milliseconds) : NULL;
+    append_text(json, name, text);
+    free(text);
+}
+
+static void append_ids(char **json, const char *name, const char *const *ids) {
+    append_name(json, name);
+    append(json, "[");
+    for (; ids && *ids; ids++) {
+        append_comma(json);
+        append_string(json, *ids);
+    }
+    append(json, "]");
+}
+
+// The options that `new-job` has no field for, as a JSON object. The caller frees it.
+static char *other_options(const struct jobq_job_options *options) {
+    char *json = jobq_print("{\"replace\":%s,\"tags\":{", options->replace ? "true" : "false");
+    for (const struct jobq_tag *tag = options->tags; tag && tag->name; tag++)
+        append_text(&json, tag->name, tag->value ? tag->value : "");
+    append(&json, "}");
+    append_duration(&json, "timeout", options->timeout_ms);
+    append_duration(&json, "max_wait", options->max_wait_ms);
+    append_duration(&json, "unique_for", options->unique_for_ms);
+    append_duration(&json, "start_within", options->start_within_ms);
+    append_text(&json, "group", options->group);
+    append_text(&json, "traceparent", options->traceparent);
+    append_ids(&json, "after", options->after);
+    append_ids(&json, "after_settled", options->after_settled);
+    append(&json, "}");
+    return json;
+}
+
+char *host_enqueue(const char *step, const char *job_type, const char *payload, const struct jobq_job_options *options,
+                   char **error) {
+    uint64_t now = jobq_now_ms();
+    uint64_t delay_ms = options->at_ms > now ? options->at_ms - now : options->in_ms;
     jobq_handler_queue_new_job_t new_job = {
-        .job_type = borrow(job->job_type),
-        .payload = borrow(job->payload),
-        .priority = {job->priority != NULL, job->priority ? *job->priority : 0},
-        .delay_ms = {job->delay_ms != 0, job->delay_ms},
-        .max_attempts = {job->max_attempts != 0, job->max_attempts},
-        .unique_key = {job->unique_key != NULL, borrow(job->unique_key ? job->unique_key : "")},
+        .job_type = borrow(job_type),
+        .payload = borrow(payload),
+        .priority = {options->priority != NULL, options->priority ? *options->priority : 0},
+        .delay_ms = {delay_ms != 0, delay_ms},
+        .max_attempts = {options->max_attempts != 0, options->max_attempts},
+        .unique_key = {options->key != NULL, borrow(options->key ? options->key : "")},
     };
-    job_handler_string_t options = borrow(job->options ? job->options : "{}");
+    job_handler_string_t owner = borrow(step ? step : "");
+    job_handler_string_t json = borrow(other_options(options));
     job_handler_string_t id;
     jobq_handler_queue_enqueue_error_t refusal;
-    *error = NULL;
-    if (jobq_handler_queue_enqueue_with(&new_job, &options, &id, &refusal)) {
+    bool enqueued = jobq_handler_queue_enqueue_in(step ? &owner : NULL, &new_job, &json, &id, &refusal);
+    free(json.ptr);
+    if (enqueued) {
         char *text = to_text(id);
         job_handler_string_free(&id);
         return text;
@@ -216,7 +287,7 @@ static bool step_failure(const char *name, const jobq_handler_steps_step_error_t
     return false;
 }
 
-bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
+bool host_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
     job_handler_string_t of_step = borrow(name);
     jobq_handler_steps_started_t started;
     jobq_handler_steps_step_error_t error;
@@ -229,15 +300,22 @@ bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answe
     return true;
 }
 
-bool jobq_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
+bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
     job_handler_string_t of_step = borrow(name);
     job_handler_list_u8_t bytes = {(uint8_t *)value, strlen(value)};
     jobq_handler_steps_step_error_t error;
     return jobq_handler_steps_finish(&of_step, &bytes, &error) || step_failure(name, &error, failure);
 }
 
-bool jobq_step_forget(const char *name, struct jobq_answer *failure) {
+bool host_step_forget(const char *name, struct jobq_answer *failure) {
     job_handler_string_t of_step = borrow(name);
     jobq_handler_steps_step_error_t error;
     return jobq_handler_steps_forget(&of_step, &error) || step_failure(name, &error, failure);
+}
+
+void jobq_sleep(const char *name, uint64_t milliseconds) {
+    // The call may end the attempt.
+    fflush(NULL);
+    job_handler_string_t of_step = borrow(name);
+    jobq_handler_steps_sleep(&of_step, milliseconds);
 }

@@ -52,22 +52,37 @@ bool jobq_is_cancelled(void);
 // Reports the progress: a percentage from 0 to 100 and a short message.
 void jobq_progress(uint8_t percent, const char *message);
 
-// A follow-up job. Fields that are zero take the defaults of its type.
-struct jobq_new_job {
-    const char *job_type;
-    const char *payload;  // JSON text
-    const int32_t *priority;
-    uint64_t delay_ms;
-    uint32_t max_attempts;
-    const char *unique_key;  // at most one unfinished job of the type may have this key
-    // Further options, a JSON object with the names and values of a line of `jobq enqueue --bulk`: {"timeout": "10m"}.
-    const char *options;
+struct jobq_tag {
+    const char *name;
+    const char *value;
 };
 
-// Enqueues a job when a step that is open now finishes, or else when this attempt completes.
-// Returns the id and sets *error to NULL,
-// or returns NULL and sets *error to the reason. The caller frees either string.
-char *jobq_enqueue(const struct jobq_new_job *job, char **error);
+// The options of a new job. A field that is zero takes the default of the job's type.
+struct jobq_job_options {
+    uint64_t in_ms;                    // delays the start, counted from when the job is committed
+    uint64_t at_ms;                    // the earliest start, since the Unix epoch; excludes in_ms
+    const int32_t *priority;           // -32768 to 32767; higher runs first
+    uint32_t max_attempts;             // the number of attempts after which the job is dead
+    uint64_t timeout_ms;               // the time limit of each attempt
+    const char *key;                   // while an unfinished job of the same type holds this key, nothing is added
+    bool replace;                      // take the place of the job that waits with the same key
+    uint64_t max_wait_ms;              // with replace: start at most this long after the job was first enqueued
+    uint64_t unique_for_ms;            // hold the key this long, even if the job completes earlier
+    const char *group;                 // the group for round-robin scheduling and limits
+    const struct jobq_tag *tags;       // ends with an entry whose name is NULL
+    uint64_t start_within_ms;          // cancel the job if it hasn't started this long after it is due
+    const char *const *after;          // ids of jobs that must complete first; ends with NULL
+    const char *const *after_settled;  // ids of jobs that must end first, in any way; ends with NULL
+    const char *traceparent;           // continue this trace (W3C Trace Context)
+};
+
+// Adds a follow-up job. `payload` is JSON text; it and `options` may be NULL.
+//
+// The job is committed when the innermost open step finishes or, outside steps, when this attempt completes. If that
+// never happens, the job is dropped.
+//
+// Returns the id and sets *error to NULL, or returns NULL and sets *error to the reason. The caller frees either string.
+char *jobq_enqueue(const char *job_type, const char *payload, const struct jobq_job_options *options, char **error);
 
 // When the job was enqueued, when this attempt was due, and when it started, in milliseconds since the Unix epoch.
 uint64_t jobq_enqueued_at_ms(void);
@@ -122,21 +137,23 @@ struct jobq_step {
     unsigned interrupted;
 };
 
-// Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, run the step and call
-// jobq_step_finish. If the host refuses, returns false, and *failure is what the handler may return.
+// Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, the step is open: run it and
+// call jobq_step_finish or jobq_step_fail. If the host refuses, returns false, and *failure is what the handler may return.
 //
 // The value is recorded exactly once, but the effects happen at least once: if an attempt dies before jobq_step_finish, the next
 // one repeats them. Send the other side jobq_step_key, so that it can recognise the repetition.
 bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure);
-// Stores the value of a step, a text. It is durable when this returns.
+// Stores the value of a step, a text, and commits its jobs. Both are durable when this returns.
 bool jobq_step_finish(const char *name, const char *value, struct jobq_answer *failure);
+// Ends a step without a value and drops its jobs; the next attempt runs it again. Call it if the handler carries on.
+void jobq_step_fail(const char *name);
 // Deletes a step, so that it runs again, in this attempt or a later one.
 bool jobq_step_forget(const char *name, struct jobq_answer *failure);
 // An idempotency key for a step: the id of the job, a colon, and the name. The caller frees it.
 char *jobq_step_key(const struct jobq_job *job, const char *name);
-// Returns true once this time is over. Before that, *failure is a snooze for the handler to return: the attempt ends, isn't
-// counted, and the next one starts from the top. It is a step that stores when the time is over.
-bool jobq_sleep(const char *name, uint64_t milliseconds, struct jobq_answer *failure);
+// Waits durably, without occupying a worker. It is a step that stores when the time is over. Until then, the call doesn't
+// return: the host ends the attempt as snoozed, and the next attempt starts from the top.
+void jobq_sleep(const char *name, uint64_t milliseconds);
 
 // Formats a string. The caller frees it.
 char *jobq_print(const char *format, ...) JOBQ_PRINTF(1, 2);

@@ -41,15 +41,32 @@ static struct jobq_answer charge(const struct jobq_job *job, bool once) {
         if (!stored)
             return failure;
     }
-    if (!jobq_sleep("remind", 86400000, &failure))
-        return failure;
+    jobq_sleep("remind", 86400000);
     return jobq_done("%s", step.value ? step.value : "new");
+}
+
+// Enqueues one job in a step and one after it. `ending` says how the step ends.
+static struct jobq_answer enqueue_twice(const char *ending) {
+    struct jobq_answer failure;
+    struct jobq_step step;
+    char *error;
+    if (!jobq_step_begin("mail", &step, &failure))
+        return failure;
+    free(jobq_enqueue("mail", "{}", NULL, &error));
+    if (strcmp(ending, "finish") == 0 && !jobq_step_finish("mail", "sent", &failure))
+        return failure;
+    if (strcmp(ending, "fail") == 0)
+        jobq_step_fail("mail");
+    if (strcmp(ending, "sleep") == 0)
+        jobq_sleep("grace", 1000);
+    free(jobq_enqueue("report", NULL, NULL, &error));
+    return jobq_done("{}");
 }
 
 static bool once;
 
 struct jobq_answer handle(const struct jobq_job *job) {
-    return charge(job, once);
+    return job->payload[0] == '{' ? charge(job, once) : enqueue_twice(job->payload);
 }
 
 static struct jobq_answer answered(unsigned status, const struct jobq_header *headers, const char *body) {
@@ -121,10 +138,24 @@ static void a_sleep_snoozes_until_the_time_is_over(void) {
     check(answer.kind == JOBQ_DONE, "when the time is over", &answer);
 }
 
+static void a_job_is_committed_with_its_owner(void) {
+    const struct {
+        const char *ending;
+        enum jobq_answer_kind kind;
+        unsigned follow_ups;
+    } cases[] = {{"finish", JOBQ_DONE, 2}, {"fail", JOBQ_DONE, 1}, {"sleep", JOBQ_SNOOZE, 0}, {"none", JOBQ_FATAL, 0}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        fake_reset();
+        struct jobq_answer answer = fake_attempt(cases[i].ending);
+        check(answer.kind == cases[i].kind && fake.follow_ups == cases[i].follow_ups, cases[i].ending, &answer);
+    }
+}
+
 int main(void) {
     a_status_decides_between_retry_and_fatal();
     a_finished_step_is_not_repeated();
     a_crash_repeats_an_interrupted_step_unless_the_handler_refuses();
     a_sleep_snoozes_until_the_time_is_over();
+    a_job_is_committed_with_its_owner();
     return failures != 0;
 }

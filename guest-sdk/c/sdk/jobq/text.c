@@ -1,5 +1,6 @@
 #include "text.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,22 @@ char *text_copy(const void *bytes, size_t length) {
         memcpy(text, bytes, length);
     text[length] = '\0';
     return text;
+}
+
+char *text_quote(const char *text) {
+    char *quoted = malloc(strlen(text) * strlen("\\u0000") + sizeof "\"\"");
+    if (!quoted)
+        abort();
+    char *end = quoted;
+    *end++ = '"';
+    for (; *text; text++) {
+        if ((unsigned char)*text < 0x20 || *text == '"' || *text == '\\')
+            end += sprintf(end, "\\u%04x", *text);
+        else
+            *end++ = *text;
+    }
+    strcpy(end, "\"");
+    return quoted;
 }
 
 char *text_request(const struct jobq_request *request) {

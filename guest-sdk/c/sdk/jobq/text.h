@@ -6,6 +6,8 @@
 
 // A copy, followed by NUL.
 char *text_copy(const void *bytes, size_t length);
+// A JSON string, with its quotes.
+char *text_quote(const char *text);
 // Method and origin of a request, for messages: path and query may contain secrets.
 char *text_request(const struct jobq_request *request);
 // The number of headers before the entry whose name is NULL.

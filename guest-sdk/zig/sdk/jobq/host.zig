@@ -245,3 +245,7 @@ pub fn forget(name: []const u8) ?types.StepFailure {
     import(fn ([*]const u8, usize, *Stored) callconv(.c) void, steps, "forget")(name.ptr, name.len, &stored);
     return stored.failure();
 }
+
+pub fn sleep(name: []const u8, milliseconds: u64) void {
+    import(fn ([*]const u8, usize, u64) callconv(.c) void, steps, "sleep")(name.ptr, name.len, milliseconds);
+}

@@ -3,6 +3,7 @@
 const std = @import("std");
 const types = @import("types.zig");
 const http = @import("http.zig");
+const queue = @import("queue.zig");
 const steps = @import("steps.zig");
 const host = if (types.guest) @import("host.zig") else fake;
 const failure = @import("failure.zig");
@@ -16,8 +17,7 @@ pub const print = types.print;
 pub const json = types.json;
 pub const Text = types.Text;
 pub const Level = types.Level;
-pub const FollowUp = types.FollowUp;
-pub const Enqueued = types.Enqueued;
+pub const JobOptions = types.JobOptions;
 pub const Header = types.Header;
 pub const Request = types.Request;
 pub const Response = http.Response;
@@ -79,9 +79,12 @@ pub const Context = struct {
         host.progress(percent, message);
     }
 
-    /// Enqueues a job when the current step finishes or, outside steps, when this attempt completes. Returns the id.
-    pub fn enqueue(_: Context, job: FollowUp) Enqueued {
-        return host.enqueue(steps.current, job);
+    /// Adds a follow-up job and returns its id. `payload` is any value, which is written as JSON.
+    ///
+    /// The job is committed when the running step finishes or, outside steps, when this attempt completes. If that never
+    /// happens, the job is dropped. Fails if jobq.toml doesn't allow the job or an option is invalid.
+    pub fn enqueue(_: Context, job_type: []const u8, payload: anytype, options: JobOptions) ![]const u8 {
+        return queue.enqueue(job_type, json(payload), options);
     }
 
     /// Runs a part of the job once: returns what the step of this name stored in an earlier attempt, or calls the function and
@@ -109,10 +112,12 @@ pub const Context = struct {
         return steps.forget(name);
     }
 
-    /// Returns once this time is over. Before that, the error is a snooze for the handler to return: the attempt ends, isn't
-    /// counted, and the next one starts from the top. It is a step that stores when the time is over.
-    pub fn sleep(_: Context, name: []const u8, milliseconds: u64) !void {
-        return steps.sleep(name, milliseconds);
+    /// Waits durably, without occupying a worker. It is a step that stores when the time is over. Until then, the call
+    /// doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
+    ///
+    /// The fake can't stop a test's thread, so it returns an error instead. Catching that doesn't change the outcome.
+    pub fn sleep(_: Context, name: []const u8, milliseconds: u64) error{AttemptEnded}!void {
+        return host.sleep(name, milliseconds);
     }
 };
 
@@ -158,6 +163,11 @@ pub fn Answer(comptime Result: type) type {
 
 /// Runs a handler as the host does, with a payload and a result in JSON.
 pub fn run(comptime handle: anytype, ctx: Context, payload: []const u8) Text {
+    const answer = call(handle, ctx, payload);
+    return if (types.guest) answer else fake.endAttempt(answer);
+}
+
+fn call(comptime handle: anytype, ctx: Context, payload: []const u8) Text {
     const Payload = @typeInfo(@TypeOf(handle)).@"fn".param_types[1].?;
     const parsed = switch (payloads.parse(Payload, payload)) {
         .value => |value| value,

@@ -42,17 +42,6 @@ pub fn forget(name: []const u8) Error!void {
     if (host.forget(name)) |failure| return refused(name, failure);
 }
 
-/// A step that stores when the time is over.
-pub fn sleep(name: []const u8, milliseconds: u64) (Error || error{Snoozed})!void {
-    const now = host.nowMs();
-    const until = try step(u64, name, true, end, .{ now, milliseconds });
-    if (until > now) return fail(error.Snoozed, .{ .snooze = until - now });
-}
-
-fn end(now: u64, milliseconds: u64) u64 {
-    return now +| milliseconds;
-}
-
 fn begin(name: []const u8) Error!types.Started {
     return switch (host.begin(name)) {
         .started => |started| started,
@@ -74,7 +63,6 @@ fn refused(name: []const u8, failure: types.StepFailure) Error {
         .lease_lost => fail(error.LeaseLost, .{
             .retry = types.print("this attempt no longer owns its job; step `{s}` was not stored", .{name}),
         }),
-        .crashed => fail(error.LeaseLost, .{ .retry = "the attempt crashed, as the test asked for" }),
         .invalid => |why| fail(error.StepRefused, .{
             .fatal = types.print("step `{s}` was refused: {s}", .{ name, why }),
         }),

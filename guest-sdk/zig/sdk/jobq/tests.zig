@@ -123,6 +123,38 @@ test "a sleep snoozes until the time is over" {
     try std.testing.expect(attempt("{}") == .done);
 }
 
+test "a sleep can't be swallowed" {
+    fake.reset();
+    const swallow = struct {
+        fn run(ctx: jobq.Context, _: Payload) !jobq.Answer(bool) {
+            ctx.sleep("grace", 1_000) catch {};
+            _ = ctx.step([]const u8, "mail", mail, .{ ctx, false }) catch {};
+            return .done(true);
+        }
+    }.run;
+    const answer = jobq.run(swallow, .{ .attempt = 1, .max_attempts = 3 }, "{}");
+    try std.testing.expectEqualDeep(jobq.Text{ .snooze = 1_000 }, answer);
+    try std.testing.expectEqual(0, fake.follow_ups);
+}
+
+fn mail(ctx: jobq.Context, fails: bool) ![]const u8 {
+    const id = try ctx.enqueue("mail", .{ .to = "ada" }, .{ .timeout_ms = 1_000, .tags = &.{.{ "customer", "42" }} });
+    return if (fails) error.Bounced else id;
+}
+
+test "the jobs of a failed step are dropped" {
+    fake.reset();
+    const ignore = struct {
+        fn run(ctx: jobq.Context, _: Payload) !jobq.Answer([]const u8) {
+            _ = try ctx.step([]const u8, "sent", mail, .{ ctx, false });
+            _ = ctx.step([]const u8, "doomed", mail, .{ ctx, true }) catch {};
+            return .done(try mail(ctx, false));
+        }
+    }.run;
+    try std.testing.expect(jobq.run(ignore, .{ .attempt = 1, .max_attempts = 3 }, "{}") == .done);
+    try std.testing.expectEqual(2, fake.follow_ups);
+}
+
 test "a name twice in an attempt is refused" {
     fake.reset();
     const twice = struct {

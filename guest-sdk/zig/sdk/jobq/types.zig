@@ -31,18 +31,51 @@ pub const Text = union(enum) {
     pub const Delayed = struct { message: []const u8, after_ms: u64 };
 };
 
-/// A follow-up job. Fields that are null take the defaults of its type.
+/// The options of a new job. A field that is null or empty takes the default of the job's type.
+pub const JobOptions = struct {
+    /// Delays the start, counted from when the job is committed.
+    in_ms: ?u64 = null,
+    /// The earliest start, since the Unix epoch. It excludes `in_ms`.
+    at_ms: ?u64 = null,
+    /// Higher runs first.
+    priority: ?i16 = null,
+    /// The number of attempts after which the job is dead.
+    max_attempts: ?u32 = null,
+    /// The time limit of each attempt.
+    timeout_ms: ?u64 = null,
+    /// A unique key: while an unfinished job of the same type holds it, nothing is added.
+    key: ?[]const u8 = null,
+    /// Takes the place of the job that waits with the same key.
+    replace: bool = false,
+    /// With `replace`: starts at most this long after the job was first enqueued.
+    max_wait_ms: ?u64 = null,
+    /// Holds the key this long, even if the job completes earlier.
+    unique_for_ms: ?u64 = null,
+    /// The group for round-robin scheduling and limits.
+    group: ?[]const u8 = null,
+    /// Names with values, by which the job can be found, such as `&.{.{ "customer", "42" }}`.
+    tags: []const struct { []const u8, []const u8 } = &.{},
+    /// Cancels the job if it hasn't started this long after it is due.
+    start_within_ms: ?u64 = null,
+    /// Ids of jobs that must complete first.
+    after: []const []const u8 = &.{},
+    /// Ids of jobs that must end first, in any way.
+    after_settled: []const []const u8 = &.{},
+    /// Continues this trace (W3C Trace Context) instead of that of the running job.
+    traceparent: ?[]const u8 = null,
+};
+
+/// A job as the host takes it.
 pub const FollowUp = struct {
     job_type: []const u8,
-    /// JSON text, such as `json` returns.
+    /// JSON text.
     payload: []const u8,
-    priority: ?i32 = null,
-    delay_ms: ?u64 = null,
-    max_attempts: ?u32 = null,
-    /// At most one unfinished job of its type may have this key.
-    unique_key: ?[]const u8 = null,
-    /// Further options, a JSON object with the names and values of a line of `jobq enqueue --bulk`: {"timeout": "10m"}.
-    options: []const u8 = "{}",
+    priority: ?i32,
+    delay_ms: ?u64,
+    max_attempts: ?u32,
+    unique_key: ?[]const u8,
+    /// The other options, as a JSON object.
+    options: []const u8,
 };
 
 pub const Enqueued = union(enum) {
@@ -130,6 +163,4 @@ pub const StepFailure = union(enum) {
     duplicate,
     lease_lost,
     invalid: []const u8,
-    /// A test ends the attempt here.
-    crashed,
 };
