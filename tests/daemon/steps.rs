@@ -179,3 +179,18 @@ fn a_manual_retry_can_start_over_or_at_a_step() {
         daemon.stop();
     }
 }
+
+#[test]
+fn a_sleep_snoozes_the_job_without_using_an_attempt() {
+    let project = project("max_attempts = 1");
+    let daemon = project.daemon();
+    let wait = |name: &str, ms: u64| json!({ "op": "wait", "name": name, "ms": ms });
+    let operations = json!([run("before"), wait("short", 1), run("between"), wait("long", u64::MAX), run("after")]);
+    let id = project.enqueue("steps", &operations.to_string(), &[]);
+    let job = eventually("the second sleep", || {
+        Some(project.show(&id)).filter(|job| states(job).len() == 4 && job["status"] != "running")
+    });
+    daemon.stop();
+    assert_eq!(job["status"], "pending");
+    assert_eq!(effects(&project), ["before 1 0", "between 1 0"]);
+}

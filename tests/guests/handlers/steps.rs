@@ -41,6 +41,11 @@ enum Operation {
     Sleep {
         ms: u64,
     },
+    /// Sleeps durably.
+    Wait {
+        name: String,
+        ms: u64,
+    },
     /// Fails the attempt if it has this number.
     Fail {
         attempt: u32,
@@ -116,6 +121,10 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
         Operation::Sleep { ms } => {
             sleep(Duration::from_millis(*ms));
             "slept".to_owned()
+        }
+        Operation::Wait { name, ms } => {
+            steps::sleep(name, *ms);
+            "awake".to_owned()
         }
         Operation::Fail { attempt } if *attempt == job.attempt => {
             return Err(JobError::Retry("as it was asked to".to_owned()));

@@ -109,6 +109,17 @@ pub(crate) enum GuestReturn {
     Exit(i32),
 }
 
+/// Raised by an import to end the attempt as if the handler had returned this error. A guest can't catch it.
+#[derive(Debug, thiserror::Error)]
+#[error("the host ended the attempt")]
+pub(crate) struct EarlyReturn(pub(crate) JobError);
+
+impl From<EarlyReturn> for GuestReturn {
+    fn from(EarlyReturn(error): EarlyReturn) -> Self {
+        Self::Handler(Err(error))
+    }
+}
+
 impl Interrupt {
     /// Returns the outcome of interrupting the host's file I/O before or after the guest ran. `doing` describes the I/O.
     pub(crate) fn while_waiting_for_files(self, doing: &str) -> GuestOutcome {

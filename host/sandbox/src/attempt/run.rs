@@ -9,7 +9,7 @@ use wasmtime_wasi::WasiView as _;
 
 use super::call::Call;
 use super::halt::Interrupt;
-use super::outcome::{AttemptReport, EndedAttempt, GuestOutcome, GuestReturn};
+use super::outcome::{AttemptReport, EarlyReturn, EndedAttempt, GuestOutcome, GuestReturn};
 use super::state::{Host, Times};
 use super::{checkpoint, dirs, trace, wasi};
 use crate::attempt_handle::AttemptHandle;
@@ -83,7 +83,7 @@ impl Sandbox {
         };
         let result = match store.data().halt {
             Some(halt) => Err(halt.overrule(result)),
-            None => result,
+            None => result.or_else(|error| error.downcast::<EarlyReturn>().map(GuestReturn::from)),
         };
         let duration = start.elapsed();
         let frames = match &result {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -97,6 +98,11 @@ pub trait Steps: Send + Sync {
     /// # Errors
     /// When the lease is lost.
     async fn forget(&self, name: &str) -> Result<(), StepError>;
+
+    /// Whether a sleep returns at once instead of snoozing the job. For debugging; the default is `false`.
+    fn skips_sleeps(&self) -> bool {
+        false
+    }
 }
 
 /// Steps that are kept in memory.
@@ -107,6 +113,13 @@ pub struct MemorySteps(Mutex<BTreeMap<String, MemoryStep>>);
 struct MemoryStep {
     value: Option<Vec<u8>>,
     begun: u32,
+}
+
+impl MemorySteps {
+    /// Adds a step that `begun` earlier attempts began. It has a `value` if one of them finished it.
+    pub fn insert(&self, name: String, begun: u32, value: Option<Vec<u8>>) {
+        self.0.lock().insert(name, MemoryStep { value, begun });
+    }
 }
 
 #[async_trait]
@@ -121,7 +134,7 @@ impl Steps for MemorySteps {
             return Ok(StartedStep { value: step.value.clone(), interrupted: 0 });
         }
         let interrupted = step.begun;
-        step.begun += 1;
+        step.begun = interrupted.saturating_add(1);
         Ok(StartedStep { value: None, interrupted })
     }
 
@@ -186,6 +199,27 @@ impl StepGate {
         StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
         self.steps.finish(name, value).await
+    }
+
+    /// Runs the step `name`, whose value is the wake-up time, and returns how much of the sleep is left at `now`.
+    pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64, now: SystemTime) -> Result<Duration, StepError> {
+        let now_ms = now.duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
+        let wake_up_ms: u64 = match self.begin(name.to_owned()).await?.value {
+            Some(value) => serde_json::from_slice(&value).map_err(|_| {
+                StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned())
+            })?,
+            None => {
+                let wake_up_ms = now_ms.saturating_add(duration_ms);
+                // The time isn't checked for secrets: its digits could match a numeric one by chance.
+                self.steps.finish(name, wake_up_ms.to_string().into_bytes()).await?;
+                wake_up_ms
+            }
+        };
+        Ok(Duration::from_millis(wake_up_ms.saturating_sub(now_ms)))
+    }
+
+    pub(crate) fn skips_sleeps(&self) -> bool {
+        self.steps.skips_sleeps()
     }
 
     pub(crate) async fn forget(&mut self, name: &str) -> Result<(), StepError> {

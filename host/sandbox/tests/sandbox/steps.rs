@@ -100,3 +100,44 @@ async fn no_step_stores_a_secret() {
     assert!(output[0].contains("the name of the step contains the secret KEY"), "{output:?}");
     assert!(output[2].contains("the value of the step contains the secret KEY"), "{output:?}");
 }
+
+fn wait(name: &str, ms: u64) -> Value {
+    json!({ "op": "wait", "name": name, "ms": ms })
+}
+
+#[test]
+async fn a_sleep_ends_the_attempt_and_keeps_its_first_wake_up_time() {
+    const DAY_MS: u64 = 86_400_000;
+    let mut run = Run::guest("steps", "");
+    for ms in [DAY_MS, 0, u64::MAX] {
+        run.call.payload = json!([wait("grace", ms), begin("after")]).to_string();
+        let outcome = run.alone().await.outcome;
+        let GuestOutcome::Snoozed(left) = outcome else { panic!("{outcome:?}") };
+        assert!((DAY_MS / 2..=DAY_MS).contains(&(left.as_millis() as u64)), "{left:?}");
+    }
+    run.call.payload = json!([begin("after")]).to_string();
+    assert_eq!(results_of(&run).await, ["new"], "nothing after the sleep has run");
+}
+
+#[test]
+async fn a_sleep_that_an_older_sdk_began_ends_at_its_stored_time() {
+    let mut run = Run::guest("steps", &json!([begin("grace"), finish("grace", "1700000000000")]).to_string());
+    results_of(&run).await;
+    run.call.payload = json!([wait("grace", u64::MAX), wait("none", 0)]).to_string();
+    assert_eq!(results_of(&run).await, ["awake", "awake"]);
+}
+
+#[test]
+async fn a_sleep_that_cannot_be_stored_is_fatal() {
+    let mut run = Run::guest("steps", &json!([begin("charge"), finish("charge", "\"ch_1\"")]).to_string());
+    results_of(&run).await;
+    for (operations, reason) in [
+        (json!([wait("charge", 1)]), "a step that isn't a sleep"),
+        (json!([wait("twice", 0), wait("twice", 1)]), "duplicate step"),
+        (json!([wait("", 1)]), "is empty"),
+    ] {
+        run.call.payload = operations.to_string();
+        let outcome = run.alone().await.outcome;
+        assert!(matches!(&outcome, GuestOutcome::Fatal(message) if message.contains(reason)), "{outcome:?}");
+    }
+}

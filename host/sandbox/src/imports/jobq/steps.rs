@@ -1,8 +1,12 @@
 //! The interface `steps`.
 
+use std::time::{Duration, SystemTime};
+
+use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::steps::{Host as StepsHost, Started, StepError as WitError};
-use crate::services::steps::{StartedStep, StepError};
+use crate::bindings::jobq::handler::types::JobError;
+use crate::services::steps::{StartedStep, StepError, StepLimits};
 
 impl StepsHost for Host {
     async fn begin(&mut self, name: String) -> wasmtime::Result<Result<Started, WitError>> {
@@ -16,6 +20,23 @@ impl StepsHost for Host {
 
     async fn forget(&mut self, name: String) -> wasmtime::Result<Result<(), WitError>> {
         Ok(self.steps.forget(&name).await.map_err(WitError::from))
+    }
+
+    async fn sleep(&mut self, name: String, duration_ms: u64) -> wasmtime::Result<()> {
+        let left = self.steps.sleep(&name, duration_ms, SystemTime::now()).await;
+        let (name, _) = self.output.secrets().redact_truncated(name, StepLimits::NAME);
+        let error = match left.map(super::millis) {
+            Ok(0) => return Ok(()),
+            Ok(left_ms) if self.steps.skips_sleeps() => {
+                let left = jobq_duration::format(Duration::from_millis(left_ms));
+                self.output.log("info", format!("skipped the remaining {left} of sleep `{name}`"));
+                return Ok(());
+            }
+            Ok(left_ms) => JobError::Snooze(left_ms),
+            Err(error @ StepError::LeaseLost) => JobError::Retry(format!("sleep `{name}` failed: {error}")),
+            Err(error) => JobError::Fatal(format!("sleep `{name}` failed: {error}")),
+        };
+        Err(EarlyReturn(error).into())
     }
 }
 
