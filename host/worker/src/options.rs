@@ -236,7 +236,7 @@ impl Default for JobTypeOptions {
 
 impl JobTypeOptions {
     /// The time limit of an attempt: that of the type, or the job's own one, up to [`max_timeout`](Self::max_timeout).
-    pub(crate) fn timeout(&self, own: Option<Duration>) -> Duration {
+    pub fn timeout(&self, own: Option<Duration>) -> Duration {
         own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
     }
 }

@@ -22,18 +22,22 @@ impl Row {
     }
 }
 
+impl Step {
+    fn stored(&self) -> StoredStep {
+        let StepRecord { name, begun, digest, .. } = self.record.clone();
+        StoredStep { name, position: self.position, begun, digest, value: self.value.clone() }
+    }
+}
+
 impl Table {
     /// The steps of a running job; `None` if the lease is stale.
     pub fn load_steps(&mut self, lease: &Lease) -> Option<Vec<StoredStep>> {
-        let row = self.held(lease)?;
-        let stored = |step: &Step| StoredStep {
-            name: step.record.name.clone(),
-            position: step.position,
-            begun: step.record.begun,
-            digest: step.record.digest,
-            value: step.value.clone(),
-        };
-        Some(row.steps.iter().map(stored).collect())
+        Some(self.held(lease)?.steps.iter().map(Step::stored).collect())
+    }
+
+    /// The steps of a job in any state, with their values.
+    pub fn step_values(&self, id: &Id) -> Vec<StoredStep> {
+        self.row(id).map_or(Vec::new(), |row| row.steps.iter().map(Step::stored).collect())
     }
 
     /// Begins a step that isn't finished.

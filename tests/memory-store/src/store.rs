@@ -277,6 +277,10 @@ impl Inspector for MemoryStore {
         self.with_state(|state, _| state.table.steps(id))
     }
 
+    async fn step_values(&self, id: &Id) -> Result<Vec<StoredStep>, StoreError> {
+        self.with_state(|state, _| state.table.step_values(id))
+    }
+
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
         self.with_state(|state, _| state.table.row(id).map_or_else(Vec::new, |row| row.history.changes.clone()))
     }

@@ -11,7 +11,7 @@ use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps};
 use crate::ops::query::{find, list, select};
 use crate::{
     AttemptRecord, ChangeCursor, Filter, Id, Inspector, Job, JobSummary, LogLine, ManualChange, Obstacle, Page,
-    Relatives, Resolved, Selected, StepRecord, StoreError,
+    Relatives, Resolved, Selected, StepRecord, StoreError, StoredStep,
 };
 
 #[async_trait]
@@ -62,6 +62,11 @@ impl<E: Engine> Inspector for E {
     async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError> {
         let id = id.clone();
         self.read(async move |tx| steps::of_job(tx, &id).await).await
+    }
+
+    async fn step_values(&self, id: &Id) -> Result<Vec<StoredStep>, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| steps::values(tx, &id).await).await
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {

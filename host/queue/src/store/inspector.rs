@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptRecord, ChangeCursor, Filter, Id, Job, JobSummary, LogLine, ManualChange, Obstacle, Page, Relatives,
-    Resolved, Selected, StepRecord, StoreError,
+    Resolved, Selected, StepRecord, StoreError, StoredStep,
 };
 
 /// Reads jobs and their history. Never writes.
@@ -41,6 +41,9 @@ pub trait Inspector: Send + Sync + 'static {
 
     /// Returns a job's steps in the order they first began.
     async fn steps(&self, id: &Id) -> Result<Vec<StepRecord>, StoreError>;
+
+    /// Returns a job's steps with their values, in the order they first began.
+    async fn step_values(&self, id: &Id) -> Result<Vec<StoredStep>, StoreError>;
 
     /// Returns a job's last 100 manual retries, cancellations and edits, oldest first.
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError>;

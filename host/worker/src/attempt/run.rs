@@ -3,7 +3,7 @@
 use std::panic::AssertUnwindSafe;
 use std::str::Utf8Error;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use jobq_queue::{Claimed, Lease, LogLine, LogSource, Receipt, Timestamp};
@@ -156,8 +156,8 @@ async fn run(
         payload,
         attempt: job.attempt,
         max_attempts: job.max_attempts.unwrap_or(type_options.policy.max_attempts),
-        enqueued_at: system_time(job.created_at),
-        scheduled_at: system_time(job.scheduled_at),
+        enqueued_at: job.created_at.into(),
+        scheduled_at: job.scheduled_at.into(),
         trace_parent: job.trace_parent.as_ref().map(ToString::to_string),
         command: Arc::clone(&type_options.command),
     };
@@ -181,10 +181,6 @@ async fn run(
 pub(crate) fn unreadable(error: &Utf8Error) -> GuestOutcome {
     let message = format!("the payload is not UTF-8 text, so no handler can read it: {error}");
     GuestOutcome::Failed { message, after: None }
-}
-
-fn system_time(timestamp: Timestamp) -> SystemTime {
-    UNIX_EPOCH + Duration::from_millis(timestamp.as_millis().try_into().unwrap_or(0))
 }
 
 /// The limits of the type. The job's own timeout replaces the type's, up to `max_timeout`.

@@ -51,6 +51,13 @@ impl Timestamp {
     }
 }
 
+impl From<Timestamp> for SystemTime {
+    /// Converts an instant before the Unix epoch to the epoch.
+    fn from(timestamp: Timestamp) -> Self {
+        UNIX_EPOCH + Duration::from_millis(timestamp.as_millis().try_into().unwrap_or(0))
+    }
+}
+
 impl fmt::Display for Timestamp {
     /// RFC 3339 in UTC with milliseconds, or the number if that format cannot express it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

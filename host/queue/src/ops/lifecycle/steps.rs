@@ -52,6 +52,9 @@ const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = 
 
 const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
 
+/// Without `has_steps`, any rows were left by a job that another program has overwritten.
+const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
+
 const OF_JOB: Sql = sql!(
     r#"
     SELECT position, name, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size
@@ -126,6 +129,18 @@ pub(crate) async fn load(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> R
     if !tx.exists(FENCE, &[job, token, worker]).await? {
         return Ok(None);
     }
+    stored(tx, *job).await.map(Some)
+}
+
+/// Returns the steps of a job in any state.
+pub(crate) async fn values(tx: &dyn Tx, id: &Id) -> Result<Vec<StoredStep>> {
+    match tx.first(WITH_STEPS, &[id, &true], |row| row.get("seq")).await? {
+        Some(job) => stored(tx, job).await,
+        None => Ok(Vec::new()),
+    }
+}
+
+async fn stored(tx: &dyn Tx, job: JobRef) -> Result<Vec<StoredStep>> {
     let read = |row: &dyn Row| {
         let (position, begun) = (row.get("position")?, row.get("begun")?);
         Ok((
@@ -133,7 +148,7 @@ pub(crate) async fn load(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> R
             StoredStep { name: name(row)?, position, begun, digest: row.get("digest")?, value: row.get("value")? },
         ))
     };
-    Ok(Some(in_order(tx.all(LOAD, &[job], read).await?)))
+    Ok(in_order(tx.all(LOAD, &[&job], read).await?))
 }
 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
