@@ -50,7 +50,7 @@ struct jobq_answer fake_attempt(const char *payload) {
         step->begun = false;
     attempts++;
     uncommitted_jobs = 0;
-    struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "__name__", payload, attempts, 3};
+    struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "test", payload, attempts, 3};
     if (!setjmp(stopped))
         answer = step_run_handler(&job);
     if (answer.kind == JOBQ_DONE)

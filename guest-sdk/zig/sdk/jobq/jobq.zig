@@ -26,7 +26,7 @@ pub const Response = http.Response;
 pub const Context = struct {
     /// The same in every attempt of a job; use it as an idempotency key.
     job_id: []const u8 = "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10",
-    job_type: []const u8 = "__name__",
+    job_type: []const u8 = "test",
     /// The first is 1.
     attempt: u32,
     max_attempts: u32,
