@@ -9,7 +9,7 @@ import os
 from dataclasses import dataclass
 from typing import Any
 
-from jobq import Context, FollowUp
+from jobq import Context
 
 log = logging.getLogger(__name__)
 
@@ -33,14 +33,12 @@ def handle(payload: Payload, ctx: Context) -> Any:
 
     # Enqueued in the transaction that completes this job: once, or not at all.
     ctx.enqueue(
-        FollowUp(
-            "send_email",
-            {
-                "to": order["email"],
-                "subject": f"Your order {number}",
-                "text": "How do you like it? We would be glad about a review.",
-            },
-        )
+        "send_email",
+        {
+            "to": order["email"],
+            "subject": f"Your order {number}",
+            "text": "How do you like it? We would be glad about a review.",
+        },
     )
     return {"charged": charge["id"]}
 

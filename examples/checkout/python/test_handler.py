@@ -22,7 +22,7 @@ class CheckoutTest(unittest.TestCase):
         os.environ["REMIND_SECONDS"] = "86400"
         ctx = FakeContext(http=[response(json=ORDER), response(json={"id": "ch_1"})])
         with self.assertRaises(Snooze):
-            handle(Payload(17), ctx)
+            ctx.run(handle, Payload(17))
         self.assertEqual(ctx.follow_ups, [])
 
     def test_a_crash_after_the_charge_charges_again_with_the_same_key(self):

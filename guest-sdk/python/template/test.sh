@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the native tests, then the cases of cases.ndjson on __name__.wasm, which build.sh makes.
+# Runs the native tests, then the cases of cases.ndjson on __name__.wasm. Run `jobq plugin build` first.
 set -eu
 cd "$(dirname "$0")"
-python3 -m unittest
+PYTHONPATH=.jobq/dependencies/tests python3 -m unittest
 exec "${JOBQ:-jobq}" plugin run ./__name__.wasm @cases.ndjson

@@ -1,16 +1,16 @@
 """Does what no handler should, and what the template's does not:
-{"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print", "type", "url"}.
+{"do": DEED, "type", "url"}, where DEED is one of the cases in `handle`.
 """
 
+import contextlib
 import logging
 import os
 import random
 import secrets
 import uuid
 from dataclasses import dataclass
-from datetime import datetime
 
-from jobq import Context, Fatal, FollowUp, RetryAfter
+from jobq import Context, Fatal, RetryAfter
 
 
 @dataclass
@@ -18,12 +18,6 @@ class Payload:
     do: str
     type: str = ""
     url: str = ""
-
-
-def import_late() -> None:
-    """The standard library imports modules for these calls, and has no files to import from in an attempt."""
-    datetime.strptime("31 Dec 2026", "%d %b %Y")
-    "ü.example".encode("idna"), "€".encode("cp1252")
 
 
 def handle(payload: Payload, ctx: Context) -> dict:
@@ -41,21 +35,33 @@ def handle(payload: Payload, ctx: Context) -> dict:
             while True:
                 hoard.append(bytearray(1 << 20))
         case "follow":
-            return {"id": ctx.enqueue(FollowUp(payload.type, {"n": 21}))}
+            return {"id": ctx.enqueue(payload.type, {"n": 21})}
         case "print":
             print("no newline", end="")
             return {}
         case "random":
-            import_late()
             return {"random": [random.random(), str(uuid.uuid4()), secrets.token_hex(8)]}
         case "fetch":
             response = ctx.http.post(payload.url, json={"from": os.environ["SENDER"]}).raise_for_status()
             return {"status": response.status_code, "body": response.json(), "type": response.headers["content-type"]}
         case "steps":
-            ctx.step("mail", lambda: ctx.enqueue(FollowUp(payload.type, {"n": 1234})))
+            ctx.step("mail", lambda: ctx.enqueue(payload.type, {"n": 1234}))
             at = ctx.step("at", lambda: ctx.attempt)
             ctx.sleep("nap", 0.1)
             if ctx.attempt == 1:
                 raise RetryAfter("once more", seconds=0)
             return {"at": at, "key": ctx.step_key("at")}
+        case "swallow_sleep":
+            with contextlib.suppress(BaseException):
+                ctx.sleep("grace", "30d")
+            return {"slept": True}
+        case "failed_step":
+
+            def doomed() -> None:
+                ctx.enqueue(payload.type, {"n": 21})
+                raise ValueError("doomed")
+
+            with contextlib.suppress(ValueError):
+                ctx.step("doomed", doomed)
+            return {"ignored": True}
     raise Fatal("no such deed")

@@ -1,15 +1,16 @@
 """What a handler can use. Nothing here needs WebAssembly, so handlers can be tested natively; see `jobq.testing`."""
 
 from .answers import Answer, Fatal, Retry, RetryAfter, Snooze
-from .context import Context, FollowUp, Refused
+from .context import Context
+from .follow_up import JobOptions, Refused
 from .http import HttpError, Request, Response, StatusError
 
 __all__ = [
     "Answer",
     "Context",
     "Fatal",
-    "FollowUp",
     "HttpError",
+    "JobOptions",
     "Refused",
     "Request",
     "Response",
@@ -18,3 +19,9 @@ __all__ = [
     "Snooze",
     "StatusError",
 ]
+
+
+def __getattr__(name: str) -> object:
+    if name == "FollowUp":
+        raise ImportError("jobq.FollowUp was removed; call ctx.enqueue(type, payload, **options) instead")
+    raise AttributeError(f"module 'jobq' has no attribute {name!r}")

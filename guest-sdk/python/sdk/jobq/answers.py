@@ -43,6 +43,9 @@ class Failure(Exception):
 
 def answer_to(error: BaseException) -> Answer:
     """What an exception means for the job. One that was raised `from` a Failure has the answer of that."""
+    # An `asyncio.TaskGroup` wraps the exception of a task.
+    while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
+        error = error.exceptions[0]
     if isinstance(error, Answer):
         return error
     if isinstance(error, Failure):
@@ -59,10 +62,7 @@ def answer_to(error: BaseException) -> Answer:
 
 
 def described(error: BaseException) -> str:
-    """The text of an exception: type and message, then the stack frames, innermost first, then the causes.
-
-    `traceback` isn't used to format the frames, because it looks for the source files, which aren't available.
-    """
+    """The text of an exception: type and message, then the stack frames, innermost first, then the causes."""
     parts: list[str] = []
     seen: set[int] = set()
     next_error: BaseException | None = error
@@ -74,7 +74,10 @@ def described(error: BaseException) -> str:
         ]
         headline = f"{type(next_error).__qualname__}: {next_error}".removesuffix(": ")
         parts.append("\n".join([headline, *getattr(next_error, "__notes__", []), *reversed(frames)]))
-        next_error = next_error.__cause__ or (None if next_error.__suppress_context__ else next_error.__context__)
+        if isinstance(next_error, BaseExceptionGroup):
+            next_error = next_error.exceptions[0]
+        else:
+            next_error = next_error.__cause__ or (None if next_error.__suppress_context__ else next_error.__context__)
     return unicode("\ncaused by: ".join(parts)[:MAX_TEXT])
 
 

@@ -1,76 +1,24 @@
 """The running attempt."""
 
-import dataclasses
+import inspect
 import json
-import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from datetime import datetime, timezone
 from functools import cached_property
-from typing import Any, TypedDict, TypeVar
+from typing import Any, TypeVar, Unpack
 
 from . import duration, steps
-from .answers import Fatal, Snooze
+from .answers import Fatal
 from .encoding import to_json
+from .follow_up import FollowUp, JobOptions
 from .http import Client, Request, Response
 
 T = TypeVar("T")
 
-
-class Refused(Exception):
-    """A follow-up job wasn't accepted; the message has the reason."""
-
-
-class Options(TypedDict, total=False):
-    """Further options of a follow-up job, as in a line of `jobq enqueue --bulk`. Durations are text, such as "10m"."""
-
-    # Time limit of one attempt.
-    timeout: str
-    # Groups take turns, and each has limits of its own.
-    group: str
-    # Names with values, by which the job can be found.
-    tags: dict[str, str]
-    # Cancel the job if its first attempt hasn't started this long after it is due.
-    start_within: str
-    # Take the place of a waiting job that has the key, or wait for the end of a running one.
-    replace: bool
-    # With `replace`: start at the latest this long after the job was first enqueued.
-    max_wait: str
-    # Hold the key for this long, even if the job completes before.
-    unique_for: str
-    # Ids of jobs that must have completed before it starts.
-    after: list[str]
-    # Ids of jobs that must have ended before it starts.
-    after_settled: list[str]
-
-
-@dataclasses.dataclass
-class FollowUp:
-    """A follow-up job. Fields that are None take the defaults of its type."""
-
-    job_type: str
-    payload: Any
-    priority: int | None = None
-    delay_seconds: float | None = None
-    max_attempts: int | None = None
-    # At most one unfinished job of its type may have this key.
-    unique_key: str | None = None
-    options: Options = dataclasses.field(default_factory=Options)
-
-    def check(self) -> None:
-        """Raises TypeError if a field has the wrong type, and ValueError if a number is out of range."""
-        for name, value, kind in (
-            ("job_type", self.job_type, str),
-            ("priority", self.priority, int),
-            ("delay_seconds", self.delay_seconds, (int, float)),
-            ("max_attempts", self.max_attempts, int),
-            ("unique_key", self.unique_key, str),
-            ("options", self.options, dict),
-        ):
-            if not isinstance(value, kind) and (value is not None or name in ("job_type", "options")):
-                raise TypeError(f"the {name} of a follow-up job can't be {value!r}")
-        if not -(2**31) <= (self.priority or 0) < 2**31 or not 0 <= (self.max_attempts or 0) < 2**32:
-            raise ValueError(f"a follow-up job can't have priority {self.priority} and max_attempts {self.max_attempts}")
+# The step whose work is running, which owns the jobs that are enqueued. A task inherits it from its creator.
+current_step: ContextVar[str | None] = ContextVar("current_step", default=None)
 
 
 class Context(ABC):
@@ -83,8 +31,8 @@ class Context(ABC):
         # The first is 1.
         self.attempt = attempt
         self.max_attempts = max_attempts
-        # The step whose work is running, which owns the jobs that are enqueued.
-        self._current_step: str | None = None
+        # The names of async steps that were created and haven't been awaited.
+        self._unawaited: list[str] = []
 
     @property
     @abstractmethod
@@ -128,12 +76,13 @@ class Context(ABC):
     def progress(self, percent: float, message: str = "") -> None:
         """Reports the progress: a percentage from 0 to 100 and a short message."""
 
-    @abstractmethod
-    def enqueue(self, job: FollowUp) -> str:
+    def enqueue(self, type: str, payload: Any = None, **options: Unpack[JobOptions]) -> str:
         """Enqueues a job when the current step finishes or, outside steps, when this attempt completes.
 
-        Returns the id. Raises Refused if the job isn't accepted.
+        The payload is serialized at once, and defaults to `{}`. Returns the id of the job. Raises TypeError or
+        ValueError if an argument is invalid, and Refused if the host doesn't accept the job.
         """
+        return self._enqueue(current_step.get(), FollowUp.of(type, payload, options))
 
     @cached_property
     def http(self) -> Client:
@@ -149,6 +98,9 @@ class Context(ABC):
 
         The value is stored as JSON and parsed from it in every attempt, the first one included. Names are unique within an
         attempt; in a loop, use `step_n`. Code outside of steps runs in every attempt.
+
+        If `work` is an `async def` function, or a `functools.partial` of one, await the step. Such steps can run
+        concurrently.
         """
         return self._step(name, work, once=False)
 
@@ -181,33 +133,62 @@ class Context(ABC):
         The time is text such as `"1d"` or `"1h 30m"`, seconds, or a timedelta. It counts from the first attempt that gets here,
         whose step stores the instant. The attempt ends and isn't counted, and the next one starts from the top: put what comes
         before in steps, including any follow-up jobs.
+
+        The host ends the attempt without returning, so `except` and `finally` clauses don't run.
         """
-        until: int = self.step(name, lambda: self._now_ms() + duration.milliseconds(duration.seconds(time)))
-        if (left := until - self._now_ms()) > 0:
-            raise Snooze(seconds=left / 1000)
+        self._sleep(name, duration.milliseconds(duration.seconds(time)))
 
-    def _step(self, name: str, work: Callable[[], T], once: bool) -> T:
-        started = self._begin(name)
-        stored = started.value
-        if stored is None:
-            if once and started.interrupted > 0:
-                raise steps.Interrupted(name)
-            outer, self._current_step = self._current_step, name
+    def _step(self, name: str, work: Callable[[], Any], once: bool) -> Any:
+        if inspect.iscoroutinefunction(work):
+            self._unawaited.append(name)
+            return self._async_step(name, work, once)
+        if (stored := self._stored_value(name, once)) is None:
+            token = current_step.set(name)
             try:
-                value = work()
+                stored = self._store(name, work())
             finally:
-                self._current_step = outer
-            try:
-                stored = to_json(value, f"the value of step `{name}`").encode()
-            except TypeError as error:
-                # Another attempt would repeat the effects for nothing.
-                raise Fatal(str(error)) from None
-            self._finish(name, stored)
-        parsed: T = json.loads(stored)
-        return parsed
+                current_step.reset(token)
+        return json.loads(stored)
 
-    def _now_ms(self) -> int:
-        return time.time_ns() // 1_000_000
+    async def _async_step(self, name: str, work: Callable[[], Awaitable[Any]], once: bool) -> Any:
+        self._unawaited.remove(name)
+        if (stored := self._stored_value(name, once)) is None:
+            token = current_step.set(name)
+            try:
+                stored = self._store(name, await work())
+            finally:
+                current_step.reset(token)
+        return json.loads(stored)
+
+    def _stored_value(self, name: str, once: bool) -> bytes | None:
+        """Begins a step."""
+        started = self._begin(name)
+        if started.value is None and once and started.interrupted > 0:
+            raise steps.Interrupted(name)
+        return started.value
+
+    def _store(self, name: str, value: Any) -> bytes:
+        if inspect.iscoroutine(value):
+            value.close()
+            # A later attempt doesn't call the function, so it couldn't tell that the caller awaits the step.
+            raise Fatal(f"step `{name}` returned a coroutine; pass an `async def` function, not a lambda, and await it")
+        try:
+            stored = to_json(value, f"the value of step `{name}`").encode()
+        except TypeError as error:
+            # Another attempt would repeat the effects for nothing.
+            raise Fatal(str(error)) from None
+        self._finish(name, stored)
+        return stored
+
+    def _check_steps_were_awaited(self) -> None:
+        if self._unawaited:
+            raise Fatal(f"step `{self._unawaited[0]}` didn't run, because it is async and wasn't awaited")
+
+    @abstractmethod
+    def _enqueue(self, step: str | None, job: FollowUp) -> str: ...
+
+    @abstractmethod
+    def _sleep(self, name: str, duration_ms: int) -> None: ...
 
     @abstractmethod
     def _send(self, request: Request) -> Response: ...

@@ -7,6 +7,7 @@ import dataclasses
 import datetime
 import decimal
 import enum
+import inspect
 import json
 import types
 import typing
@@ -43,8 +44,9 @@ class Wrong(Exception):
 
 def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
     """Reads JSON text into the type of the handler's first parameter; into what json.loads returns if it has no type."""
-    parameters = list(handle.__code__.co_varnames[: handle.__code__.co_argcount])
-    read = reader(typing.get_type_hints(handle, include_extras=True).get(parameters[0], Any))
+    # Decorators that use functools.wraps keep the signature, and the module that its annotations refer to.
+    first = next(iter(inspect.signature(handle).parameters), None)
+    read = reader(typing.get_type_hints(inspect.unwrap(handle), include_extras=True).get(first, Any))
 
     def read_text(text: str) -> Any:
         try:

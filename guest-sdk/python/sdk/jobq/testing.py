@@ -1,5 +1,7 @@
 """Fakes of the host, for tests that run natively."""
 
+import asyncio
+import inspect
 import json
 import os
 import pathlib
@@ -10,8 +12,10 @@ from datetime import datetime, timezone
 from typing import Any
 
 from . import http, steps
-from .context import Context, FollowUp
+from .answers import Snooze
+from .context import Context
 from .encoding import to_json
+from .follow_up import FollowUp, Refused
 from .http import Request, Response
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
@@ -27,6 +31,10 @@ Send = Callable[[Request], Response]
 
 class Crash(BaseException):
     """The attempt dies, as FakeSteps was asked to. `except Exception` doesn't catch it."""
+
+
+class Asleep(BaseException):
+    """`ctx.sleep` has ended the attempt. `FakeContext.run` turns this into `Snooze`, even if the handler catches it."""
 
 
 class FakeSteps:
@@ -57,7 +65,7 @@ class FakeContext(Context):
         self,
         *,
         job_id: str = "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10",
-        job_type: str = "__name__",
+        job_type: str = "test",
         attempt: int = 1,
         max_attempts: int = 3,
         remaining: float = 30.0,
@@ -78,13 +86,36 @@ class FakeContext(Context):
         self.steps = steps or FakeSteps()
         # What the handler did.
         self.requests: list[Request] = []
-        self.follow_ups: list[FollowUp] = []
         self.shown: list[tuple[float, str]] = []
 
         self._enqueued_at, self._scheduled_at = enqueued_at, scheduled_at
         self._timeout, self._memory_limit, self._fuel_limit = timeout, memory_limit, fuel_limit
         self._answer: Send = http if callable(http) else in_order(http)
         self._begun: set[str] = set()
+        # The jobs of each step that has begun and not finished. Those of None were enqueued outside steps.
+        self._uncommitted: dict[str | None, list[FollowUp]] = {None: []}
+        self._enqueued: list[FollowUp] = []
+        self._committed: list[FollowUp] = []
+        self._snooze: Snooze | None = None
+
+    def run(self, handle: Callable[[Any, Context], Any], payload: Any) -> Any:
+        """Calls a handler, which may be async, and returns its result. Raises Snooze if it has reached a sleep."""
+        try:
+            result = handle(payload, self)
+            result = asyncio.run(result) if inspect.iscoroutine(result) else result
+        except BaseException:
+            if self._snooze is None:
+                raise
+        if self._snooze is not None:
+            raise self._snooze
+        self._check_steps_were_awaited()
+        return result
+
+    @property
+    def follow_ups(self) -> list[FollowUp]:
+        """The jobs of finished steps and, unless a sleep has ended the attempt, those enqueued outside steps."""
+        kept = self._committed if self._snooze else self._committed + self._uncommitted[None]
+        return [job for job in self._enqueued if any(job is each for each in kept)]
 
     @property
     def enqueued_at(self) -> datetime:
@@ -117,25 +148,36 @@ class FakeContext(Context):
         return self.cancelled
 
     def progress(self, percent: float, message: str = "") -> None:
+        self._check_awake()
         self.shown.append((percent, message))
 
-    def enqueue(self, job: FollowUp) -> str:
-        job.check()
-        to_json(job.payload, "the payload of a follow-up job")
-        to_json(job.options, "the options of a follow-up job")
-        self.follow_ups.append(job)
-        return f"follow-up {len(self.follow_ups)}"
+    def _enqueue(self, step: str | None, job: FollowUp) -> str:
+        self._check_awake()
+        if step not in self._uncommitted:
+            raise Refused(f"step `{step}` isn't open")
+        self._uncommitted[step].append(job)
+        self._enqueued.append(job)
+        return f"follow-up {len(self._enqueued)}"
 
-    def _now_ms(self) -> int:
-        return int(self.now.timestamp() * 1000)
+    def _sleep(self, name: str, duration_ms: int) -> None:
+        now_ms = int(self.now.timestamp() * 1000)
+        if (left_ms := self.step(name, lambda: now_ms + duration_ms) - now_ms) > 0:
+            self._snooze = Snooze(seconds=left_ms / 1000)
+            self._check_awake()
+
+    def _check_awake(self) -> None:
+        if self._snooze is not None:
+            raise Asleep(f"{self._snooze}; call the handler with FakeContext.run to get this as Snooze")
 
     def _send(self, request: Request) -> Response:
+        self._check_awake()
         self.requests.append(request)
         response = self._answer(request)
         response.url = response.url or request.url
         return response
 
     def _begin(self, name: str) -> steps.Started:
+        self._check_awake()
         store = self.steps
         if not 0 < len(name.encode()) <= MAX_NAME:
             raise steps.invalid(name, f"a name has 1 to {MAX_NAME} bytes")
@@ -148,9 +190,11 @@ class FakeContext(Context):
             return steps.Started(json.dumps(store.values[name]).encode(), 0)
         interrupted = store._interrupted.get(name, 0)
         store._interrupted[name] = interrupted + 1
+        self._uncommitted[name] = []
         return steps.Started(None, interrupted)
 
     def _finish(self, name: str, value: bytes) -> None:
+        self._check_awake()
         store = self.steps
         if store.crash_in == name:
             store.crash_in = None
@@ -159,11 +203,13 @@ class FakeContext(Context):
             raise steps.too_large(name, MAX_VALUE)
         store.values[name] = json.loads(value)
         store._interrupted.pop(name)
+        self._committed += self._uncommitted.pop(name, [])
         if store.crash_after == name:
             store.crash_after = None
             raise Crash(f"after step `{name}` was stored")
 
     def _forget(self, name: str) -> None:
+        self._check_awake()
         self.steps.values.pop(name, None)
         self.steps._interrupted.pop(name, None)
         self._begun.discard(name)

@@ -1,9 +1,11 @@
+import asyncio
+import contextlib
 import datetime
+import functools
 import unittest
 
 from .. import steps
 from ..answers import Fatal, Snooze, described
-from ..context import FollowUp
 from ..duration import milliseconds, seconds
 from ..encoding import to_json
 from ..testing import Crash, FakeContext, FakeSteps
@@ -74,26 +76,75 @@ class StepTest(unittest.TestCase):
         hour = datetime.timedelta(hours=1)
         for later, left in ((0 * hour, 86_400), (9 * hour, 15 * 3600)):
             with self.assertRaises(Snooze) as caught:
-                FakeContext(steps=store, now=ctx.now + later).sleep("remind", "1d")
+                FakeContext(steps=store, now=ctx.now + later).run(lambda _, ctx: ctx.sleep("remind", "1d"), None)
             self.assertEqual(caught.exception.seconds, left)
         FakeContext(steps=store, now=ctx.now + 24 * hour).sleep("remind", "1d")
 
+    def test_a_sleep_cannot_be_swallowed(self):
+        def handle(_, ctx):
+            ctx.step("before", lambda: ctx.enqueue("kept"))
+            ctx.enqueue("uncommitted")
+            for action in (lambda: ctx.sleep("grace", "30d"), lambda: ctx.step("after", int), lambda: ctx.progress(1)):
+                with contextlib.suppress(BaseException):
+                    action()
+            return "done"
 
-class ContextTest(unittest.TestCase):
-    def test_a_follow_up_is_checked(self):
         ctx = FakeContext()
-        ctx.enqueue(FollowUp("mail", {"to": "a"}, delay_seconds=1.5))
-        for job, error in (
-            (FollowUp("mail", float("inf")), "isn't JSON"),
-            (FollowUp("mail", 1, priority="high"), "priority"),
-            (FollowUp("mail", 1, priority=2**31), "priority"),
-            (FollowUp(None, 1), "job_type"),
-            (FollowUp("mail", 1, options="10m"), "options"),
-            (FollowUp("mail", 1, options={"timeout": float("inf")}), "options"),
+        with self.assertRaises(Snooze):
+            ctx.run(handle, None)
+        self.assertEqual(list(ctx.steps.values), ["before", "grace"])
+        self.assertEqual(([job.type for job in ctx.follow_ups], ctx.shown), (["kept"], []))
+
+    def test_an_async_step_is_awaited_in_every_attempt(self):
+        async def handle(value, ctx):
+            return await ctx.step("wait", functools.partial(asyncio.sleep, 0, value))
+
+        store = FakeSteps()
+        self.assertEqual([FakeContext(steps=store).run(handle, value) for value in (1, 2)], [1, 1])
+
+    def test_a_lambda_cannot_be_an_async_step(self):
+        with self.assertRaisesRegex(Fatal, "pass an `async def` function"):
+            FakeContext().step("wait", lambda: asyncio.sleep(0))
+
+
+class EnqueueTest(unittest.TestCase):
+    def test_the_payload_is_serialized_at_the_call(self):
+        ctx, payload = FakeContext(), {"to": "a"}
+        ctx.enqueue("mail", payload, in_=1.5, timeout="10m", after="7", key=None)
+        payload["to"] = "b"
+        self.assertEqual(ctx.follow_ups[0].payload, {"to": "a"})
+        self.assertEqual(ctx.follow_ups[0].options, {"in": 1500, "timeout": "600000ms", "after": ["7"]})
+
+    def test_invalid_arguments_are_refused(self):
+        ctx = FakeContext()
+        for arguments, options, error in (
+            (("mail", float("inf")), {}, "isn't JSON"),
+            ((None,), {}, "the name of a job type"),
+            (("mail",), {"priority": "high"}, "priority"),
+            (("mail",), {"priority": 2**31}, "priority"),
+            (("mail",), {"timeout": "soon"}, "duration"),
+            (("mail",), {"delay": 1}, "no option `delay`"),
+            (("mail",), {"at": datetime.datetime.now()}, "`in_`"),
         ):
             with self.assertRaisesRegex((TypeError, ValueError), error):
-                ctx.enqueue(job)
-        self.assertEqual(len(ctx.follow_ups), 1)
+                ctx.enqueue(*arguments, **options)
+        self.assertEqual(ctx.follow_ups, [])
+
+    def test_a_job_belongs_to_the_step_of_its_task(self):
+        async def work(ctx, name):
+            await asyncio.sleep(0)
+            ctx.enqueue(name)
+            await asyncio.sleep(0)
+            if name == "fails":
+                raise ValueError
+
+        async def handle(_, ctx):
+            parts = (ctx.step(name, functools.partial(work, ctx, name)) for name in ("fails", "succeeds"))
+            await asyncio.gather(*parts, return_exceptions=True)
+
+        ctx = FakeContext()
+        ctx.run(handle, None)
+        self.assertEqual([job.type for job in ctx.follow_ups], ["succeeds"])
 
 
 class DurationTest(unittest.TestCase):
@@ -115,7 +166,8 @@ class EncodingTest(unittest.TestCase):
                 to_json(value, "the result")
 
     def test_datetimes_and_the_like_become_text(self):
-        self.assertEqual(to_json({"at": datetime.date(2026, 1, 2), "job": FollowUp("a", {1})}, "x")[:44], '{"at": "2026-01-02", "job": {"job_type": "a"')
+        value = {"at": datetime.date(2026, 1, 2), "step": steps.Started({1}, 0)}
+        self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"value": [1], "interrupted": 0}}')
 
 
 class DescribedTest(unittest.TestCase):

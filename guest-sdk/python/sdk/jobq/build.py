@@ -1,0 +1,23 @@
+"""Builds the project in the current directory: `python3 -m jobq.build NAME` writes NAME.wasm.
+
+`jobq plugin build` runs this, with the tools installed. See `jobq.builder` for how it works.
+"""
+
+import sys
+from pathlib import Path
+
+from .builder import BuildError
+from .builder.component import build
+
+
+def main() -> None:
+    if len(sys.argv) != 2:
+        sys.exit("usage: python3 -m jobq.build NAME")
+    try:
+        build(Path.cwd(), sys.argv[1])
+    except BuildError as error:
+        sys.exit(f"error: {error}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,77 @@
+"""Installs the dependencies of pyproject.toml below .jobq/, and reuses them until they change."""
+
+import importlib.metadata
+import json
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+from . import BuildError, archive, cache
+from .base import Base
+
+# Packages are resolved for Linux, because few have wheels for WASI. Their machine code is then left out.
+GUEST_TARGET = ["--python-version", "3.14", "--python-platform", "x86_64-manylinux_2_28"]
+
+GUEST_DIRECTORY = "/jobq/site-packages"
+
+
+class Dependencies:
+    def __init__(self, project: Path, base: Base) -> None:
+        self._project, self._base = project, base
+        self._settings = read_settings(project / "pyproject.toml")
+        directory = project / ".jobq/dependencies"
+        cache.ensure(directory, cache.digest(repr((self._settings, base.key, sys.version)).encode()), self._install)
+        self.archive = (directory / "archive").read_bytes()
+        # The names of the distributions, by the names of their extension modules.
+        self.native_modules: dict[str, str] = json.loads((directory / "native-modules.json").read_text())
+
+    def _install(self, directory: Path) -> None:
+        files, native_modules = {}, {}
+        if self._settings["dependencies"]:
+            print("installing dependencies", file=sys.stderr)
+            self._run_uv(directory / "guest", GUEST_TARGET)
+            self._run_uv(directory / "tests", [])
+            files = archive.read_tree(directory / "guest", GUEST_DIRECTORY)
+            files = {path: content for path, content in files.items() if is_needed(path)}
+            files |= archive.cached_bytecode(self._base.start().compile(files))
+            native_modules = find_native_modules(directory / "guest")
+        if packages := sorted(set(native_modules.values())):
+            print(f"note: the native code of these packages is left out: {', '.join(packages)}", file=sys.stderr)
+        (directory / "archive").write_bytes(archive.pack(files))
+        (directory / "native-modules.json").write_text(json.dumps(native_modules))
+
+    def _run_uv(self, target: Path, options: list[str]) -> None:
+        command = ["uv", "pip", "install", "--quiet", "--system-certs", "--python", sys.executable]
+        command += ["--requirements", "pyproject.toml", "--target", str(target), *options]
+        done = subprocess.run(command, cwd=self._project, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise BuildError(
+                f"cannot install the dependencies of pyproject.toml:\n{done.stderr}"
+                "A package that must be compiled can't run in WebAssembly; use an external worker for it."
+            )
+
+
+def read_settings(pyproject: Path) -> dict:
+    """The parts of the file that decide what is installed."""
+    try:
+        document = tomllib.loads(pyproject.read_text(encoding="utf-8")) if pyproject.exists() else {}
+    except tomllib.TOMLDecodeError as error:
+        raise BuildError(f"pyproject.toml is invalid: {error}") from None
+    return {"dependencies": document.get("project", {}).get("dependencies"), "uv": document.get("tool", {}).get("uv")}
+
+
+def is_needed(path: str) -> bool:
+    name = path.rpartition("/")[2]
+    is_machine_code = name.endswith((".so", ".a")) or ".so." in name
+    # Scripts and the record of a local source contain paths of the build machine.
+    return not (is_machine_code or name == "direct_url.json" or path.startswith(f"{GUEST_DIRECTORY}/bin/"))
+
+
+def find_native_modules(directory: Path) -> dict[str, str]:
+    return {
+        ".".join([*file.parent.parts, file.name.partition(".")[0]]): distribution.name
+        for distribution in importlib.metadata.distributions(path=[str(directory)])
+        for file in distribution.files or []
+        if file.suffix == ".so"
+    }

@@ -1,0 +1,97 @@
+"""Follow-up jobs and their options, which are those of an external worker."""
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypedDict
+
+from .duration import Duration, milliseconds, seconds
+from .encoding import to_json
+
+
+class Refused(Exception):
+    """A follow-up job wasn't accepted; the message has the reason."""
+
+
+class JobOptions(TypedDict, total=False):
+    """The options of a follow-up job. Without one, the settings of its type apply.
+
+    A duration is a number of seconds, a timedelta, or text such as `"1h 30m"`.
+    """
+
+    in_: Duration
+    """Start this long after the job is committed."""
+    priority: int
+    """Higher runs first."""
+    max_attempts: int
+    timeout: Duration
+    """Time limit of each attempt."""
+    key: str
+    """Unique key: while an unfinished job of this type holds it, nothing is added."""
+    replace: bool
+    """Take the place of the unfinished job that holds the key."""
+    max_wait: Duration
+    """With `replace`: start at the latest this long after the job was first enqueued."""
+    unique_for: Duration
+    """Hold the key this long, even if the job completes before."""
+    group: str
+    """Groups take turns, and each has limits of its own."""
+    tags: Mapping[str, str]
+    """Names with values, by which the job can be found."""
+    start_within: Duration
+    """Cancel the job if it hasn't started this long after it is due."""
+    after: Sequence[str]
+    """Start when the jobs with these ids have completed."""
+    after_settled: Sequence[str]
+    """Start when the jobs with these ids have ended, whether they completed or not."""
+    traceparent: str
+    """Continue this W3C trace instead of that of the running job."""
+
+
+# What the fields of the contract can hold. The host applies stricter limits.
+INTEGER_RANGES = {"priority": range(-(2**31), 2**31), "max_attempts": range(2**32)}
+
+
+@dataclass(frozen=True)
+class FollowUp:
+    """A job as it is passed to the host."""
+
+    type: str
+    payload_json: str
+    # By the host's names. `in` is in milliseconds, and other durations are text.
+    options: dict[str, Any]
+
+    @classmethod
+    def of(cls, type: str, payload: Any, options: Mapping[str, Any]) -> "FollowUp":
+        """Raises TypeError or ValueError if an argument is invalid."""
+        if not isinstance(type, str):
+            raise TypeError(f"expected enqueue(type, payload, **options) with the name of a job type, got {type!r}")
+        payload_json = to_json({} if payload is None else payload, "the payload of a follow-up job")
+        given = {name: value for name, value in options.items() if value is not None}
+        return cls(type, payload_json, {name.rstrip("_"): encode(name, value) for name, value in given.items()})
+
+    @property
+    def payload(self) -> Any:
+        return json.loads(self.payload_json)
+
+
+def encode(name: str, value: Any) -> Any:
+    match name:
+        case "at":
+            raise TypeError("a follow-up job has no option `at`; pass the delay as `in_`")
+        case _ if name not in JobOptions.__optional_keys__:
+            raise TypeError(f"a follow-up job has no option `{name}`")
+        case "in_":
+            return milliseconds(seconds(value))
+        case "timeout" | "max_wait" | "unique_for" | "start_within":
+            return f"{milliseconds(seconds(value))}ms"
+        case "priority" | "max_attempts" if not isinstance(value, int) or value not in INTEGER_RANGES[name]:
+            raise ValueError(f"the {name} of a follow-up job can't be {value!r}")
+        case "key" if not isinstance(value, str):
+            raise TypeError(f"the key of a follow-up job must be text, not {value!r}")
+        case "after" | "after_settled":
+            return [value] if isinstance(value, str) else list(value)
+        case "tags":
+            return dict(value)
+        case _:
+            return value

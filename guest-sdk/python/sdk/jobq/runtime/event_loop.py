@@ -1,0 +1,74 @@
+"""Runs an `async def` handler.
+
+`asyncio.run` alone would cancel the tasks that the handler leaves behind and only log their exceptions, so the job
+would complete without their work.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Coroutine
+from typing import Any
+
+# Seconds after which the log names the tasks that keep the attempt from ending.
+REPORT_AFTER = 1
+
+
+class Supervisor:
+    """Keeps track of the tasks and callbacks of a loop."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._running: set[asyncio.Task[Any]] = set()
+        self._failed: list[asyncio.Task[Any]] = []
+        self._callback_errors: list[BaseException] = []
+        loop.set_task_factory(self._create_task)
+        loop.set_exception_handler(self._on_exception)
+
+    async def join(self) -> None:
+        """Waits for all tasks. Raises the first exception that nobody has retrieved."""
+        while self._running:
+            _, pending = await asyncio.wait(self._running, timeout=REPORT_AFTER)
+            self._raise_unhandled()
+            if pending:
+                names = ", ".join(sorted({getattr(task.get_coro(), "__qualname__", "?") for task in pending}))
+                logging.getLogger("handler").info("the handler has returned; waiting for its tasks: %s", names)
+                await asyncio.wait(pending, return_when=asyncio.FIRST_EXCEPTION)
+        self._raise_unhandled()
+
+    def _raise_unhandled(self) -> None:
+        for task in self._failed:
+            if is_unretrieved(task):
+                task.result()
+        if self._callback_errors:
+            raise self._callback_errors[0]
+
+    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Coroutine, **options: Any) -> asyncio.Task[Any]:
+        task = asyncio.Task(coroutine, loop=loop, **options)
+        self._running.add(task)
+        task.add_done_callback(self._on_done)
+        return task
+
+    def _on_done(self, task: asyncio.Task[Any]) -> None:
+        self._running.remove(task)
+        if is_unretrieved(task):
+            self._failed.append(task)
+
+    def _on_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if "handle" in context and "exception" in context:
+            self._callback_errors.append(context["exception"])
+        else:
+            loop.default_exception_handler(context)
+
+
+def is_unretrieved(task: asyncio.Task[Any]) -> bool:
+    """Whether the task has an exception that nobody has asked for. This is the flag behind asyncio's own warning."""
+    return task._log_traceback
+
+
+def run(handling: Awaitable[Any]) -> Any:
+    async def main() -> Any:
+        supervisor = Supervisor(asyncio.get_running_loop())
+        result = await handling
+        await supervisor.join()
+        return result
+
+    return asyncio.run(main())

@@ -1,0 +1,1 @@
+"""The files that are embedded in the component, and the files that a handler leaves open."""

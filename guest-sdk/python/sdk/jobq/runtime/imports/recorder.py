@@ -1,0 +1,126 @@
+"""Tells the build which module is being imported, and what it does that could differ in an attempt.
+
+The events are `enter` and `leave` for each module, `use` for a resource, and `read` and `write` for a variable. The
+build sees clocks, random bytes and output by itself, because they are calls to the host.
+"""
+
+import contextlib
+import errno
+import importlib
+import json
+import os
+import random
+import sys
+import traceback
+from collections.abc import Iterator
+from importlib import _bootstrap
+
+from wit_world.imports import context
+
+from .. import attempt
+from ..files import archive, overlay
+from . import assumptions, native
+
+
+def emit(*event: object) -> None:
+    # The build implements this function of the contract as its channel for events.
+    context.progress(0, json.dumps(event))
+
+
+class RecordingEnvironment(dict):
+    """The storage behind `os.environ`."""
+
+    def __getitem__(self, key: bytes) -> bytes:
+        value = self.get(key)
+        assumptions.variables.setdefault(os.fsdecode(key), value and os.fsdecode(value))
+        emit("read", os.fsdecode(key))
+        return super().__getitem__(key)
+
+    def __setitem__(self, key: bytes, value: bytes) -> None:
+        emit("write", os.fsdecode(key))
+        super().__setitem__(key, value)
+
+    def __iter__(self) -> Iterator[bytes]:
+        assumptions.variable_count = len(self)
+        emit("use", "the environment")
+        return super().__iter__()
+
+
+def treat_as_missing(path) -> None:
+    """Libraries probe for configuration files. Whatever else reaches the host's files ends the guest."""
+    if not isinstance(path, int) and (name := os.path.abspath(os.fsdecode(path))) not in ("/", "/tmp"):
+        assumptions.missing_paths.add(name)
+        emit("use", "files")
+        raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), name)
+
+
+def origin_of(spec) -> str:
+    path = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
+    if path.startswith(archive.DEPENDENCIES):
+        return "dependency"
+    return "project" if path.startswith(archive.PROJECT) and not spec.name.startswith("jobq.") else "standard"
+
+
+@contextlib.contextmanager
+def recording() -> Iterator[None]:
+    load, random_state = _bootstrap._load_unlocked, random.getstate()
+
+    def check_random() -> None:
+        nonlocal random_state
+        if random_state != (random_state := random.getstate()):
+            emit("use", "random numbers")
+
+    def load_and_record(spec):
+        check_random()
+        emit("enter", spec.name, origin_of(spec))
+        try:
+            return load(spec)
+        finally:
+            check_random()
+            emit("leave")
+
+    os.environ._data = os.environb._data = RecordingEnvironment(os.environ._data)
+    _bootstrap._load_unlocked, overlay.before_host_read = load_and_record, treat_as_missing
+    try:
+        yield
+    finally:
+        _bootstrap._load_unlocked, overlay.before_host_read = load, None
+        os.environ._data = os.environb._data = dict(dict.items(os.environ._data))
+
+
+def import_handler() -> dict | None:
+    """Describes the error, if there is one."""
+    try:
+        with recording():
+            attempt.preloaded = attempt.Handler()
+    except BaseException as error:
+        return {"text": explain(error), "is_in_the_code": isinstance(error, ImportError | SyntaxError | NameError)}
+    return None
+
+
+def import_modules(names: list[str]) -> None:
+    """Imports what can be imported. The rest is left to the attempt, where it succeeds or raises."""
+    with recording():
+        for name in names:
+            with contextlib.suppress(Exception):
+                importlib.import_module(name)
+
+
+def explain(error: BaseException) -> str:
+    if needed := native.cause_of(error):
+        return str(needed)
+    frames = traceback.extract_tb(error.__traceback__)
+    own = [frame for frame in frames if not frame.filename.startswith(("<frozen", f"{archive.PROJECT}/jobq/"))]
+    text = "importing handler.py failed:\n"
+    text += "".join(traceback.format_list(own) + traceback.format_exception_only(error))
+    if isinstance(error, ModuleNotFoundError) and error.name:
+        if error.name.partition(".")[0] in sys.stdlib_module_names:
+            text += f"CPython has no module {error.name} in WebAssembly. {native.REMEDY}"
+        else:
+            text += "If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml."
+    return text.replace(f"{archive.PROJECT}/", "").rstrip()
+
+
+def find_native_import() -> str | None:
+    with recording():
+        return native.find_required()

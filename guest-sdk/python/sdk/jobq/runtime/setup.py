@@ -1,0 +1,71 @@
+"""Prepares the interpreter during the build. The order matters: each layer is replaced before its users are loaded."""
+
+import contextlib
+import gc
+import io
+import logging
+import sys
+from datetime import datetime
+
+import jobq_interpreter
+from wit_world.imports import log
+
+
+def before_the_project(native_modules: dict[str, str]) -> None:
+    from . import environment
+    from .net import readiness, sockets, tls
+
+    environment.reset()
+    sockets.install()
+    readiness.install()
+    sys.modules["_ssl"] = tls
+
+    from . import attempt, key_derivation, shutdown, threads
+    from .imports import assumptions, native
+
+    shrink_buffers()
+    key_derivation.install()
+    shutdown.install()
+    threads.install()
+    native.install(native_modules)
+    jobq_interpreter.run_attempt = attempt.run
+    # Loads what the first call of these would, which costs more than a small attempt.
+    datetime.strptime("2026", "%Y")
+    "é".encode("idna")
+    assumptions.runtime_modules.update(sys.modules)
+
+
+def shrink_buffers() -> None:
+    """Each connection gets these buffers. Natively their unused pages are free, but here they count as memory."""
+    from asyncio import sslproto
+
+    io.DEFAULT_BUFFER_SIZE = 8 << 10
+    sslproto.SSLProtocol.max_size = 32 << 10
+
+
+def after_the_project() -> None:
+    warm_up()
+    jobq_interpreter.namespace.clear()
+    # What was made so far is never collected, so that a collection doesn't touch all of its memory.
+    gc.collect()
+    gc.freeze()
+
+
+def warm_up() -> None:
+    """Runs what every attempt runs, so that the interpreter has specialized it and filled its caches."""
+    from . import attempt, logs, shutdown
+
+    logger = logging.Logger("warm-up")
+    logger.addHandler(logs.host_handler())
+    write, log.write = log.write, lambda level, message: None
+    for _ in range(20):
+        for payload in ("{}", "null", '{"n": 1, "name": "é", "items": [1.5, true, null, {"at": "x"}]}'):
+            with contextlib.suppress(Exception):
+                attempt.preloaded.read_payload(payload)
+        for value in (1, "text", 1.5, True, None, [], {}, ()):
+            logger.info("warm-up %s", value)
+            logger.info("warm-up %s of %s", value, value)
+            attempt.result_text({"n": value})
+        attempt.HostContext("id", "type", 1, 3)
+        shutdown.flush_output()
+    log.write = write

@@ -1,0 +1,32 @@
+"""What CPython does when a process exits. The host just discards the instance."""
+
+import atexit
+import logging
+import sys
+
+from .files import unclosed
+from .logs import HostLog
+from .net import connection
+
+
+def run() -> None:
+    atexit._run_exitfuncs()
+    flush_output()
+    unclosed.finalize()
+
+
+def flush_output() -> None:
+    """Passes on what is buffered in log handlers, standard streams, files and sockets."""
+    for reference in logging._handlerList:
+        if (handler := reference()) and not isinstance(handler, HostLog) and handler is not logging.lastResort:
+            handler.flush()
+    for stream in (sys.stdout, sys.stderr):
+        if stream and not getattr(stream, "closed", False):
+            stream.flush()
+    unclosed.flush()
+    connection.deliver()
+
+
+def install() -> None:
+    # `flush_output` does the part of it that matters, at a fraction of the cost.
+    atexit.unregister(logging.shutdown)
