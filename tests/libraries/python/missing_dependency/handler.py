@@ -1,0 +1,5 @@
+import requests
+
+
+def handle(payload, ctx):
+    return requests.__version__

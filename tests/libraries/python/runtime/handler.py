@@ -1,0 +1,173 @@
+"""The standard library, compared with CPython."""
+
+import asyncio
+import atexit
+import functools
+import os
+from pathlib import Path
+
+from jobq import Fatal
+
+HERE = Path(__file__).parent
+MENU = (HERE / "data/menu.txt").read_text(encoding="utf-8")
+
+
+def handle(payload, ctx):
+    return globals()[payload["check"]](Path(payload["dir"]), ctx)
+
+
+def error_of(action, *args):
+    try:
+        action(*args)
+    except Exception as error:
+        return type(error).__name__
+    return "no error"
+
+
+def project_files(directory, _):
+    import glob
+    import importlib.resources
+    import inspect
+    import pkgutil
+    import shutil
+    import zipfile
+
+    from helpers import late
+
+    shutil.copytree(HERE / "data", directory / "copy")
+    shutil.copy("data/menu.txt", directory)
+    with zipfile.ZipFile(directory / "a.zip", "w") as archive:
+        archive.write("data/menu.txt")
+    with open(os.devnull, "w") as null:
+        null.write("nothing")
+    descriptor = os.open("data/menu.txt", os.O_RDONLY)
+    return [
+        MENU,
+        late.VALUE,
+        inspect.getsource(late),
+        os.read(descriptor, 3).decode(),
+        (directory / "copy/menu.txt").read_text(),
+        importlib.resources.files("helpers").joinpath("rates.json").read_text(),
+        [module.name for module in pkgutil.iter_modules(["helpers"])],
+        [glob.glob("data/*"), list(os.walk("data")), [path.name for path in HERE.rglob("menu.*")]],
+        [os.path.getsize("data/../data/menu.txt"), Path("data").resolve() == HERE / "data", os.path.exists("none")],
+        [error_of(open, "none"), error_of(open, "data"), error_of(os.listdir, "handler.py")],
+    ]
+
+
+def writing_to_the_project(*_):
+    Path("report.txt").write_text("lost")
+
+
+def late_imports(*_):
+    import csv
+    import decimal
+    import email.message
+    import io
+    import mimetypes
+    import sqlite3
+    import statistics
+    import uuid
+    import xml.dom.minidom
+
+    message = email.message.EmailMessage()
+    message["Subject"] = "Grüße"
+    return [
+        message.as_string(),
+        list(csv.reader(io.StringIO('a,"b,c"'))),
+        str(statistics.mean([decimal.Decimal("0.1"), decimal.Decimal("0.2")])),
+        xml.dom.minidom.parseString("<a b='1'/>").documentElement.toxml(),
+        sqlite3.connect(":memory:").execute("select 1 + 1").fetchone(),
+        ["é".encode(codec).hex() for codec in ("cp037", "mac_roman", "utf-16-le")],
+        [mimetypes.guess_type("a.pdf")[0], str(uuid.uuid5(uuid.NAMESPACE_DNS, "a"))],
+    ]
+
+
+def time_zones(*_):
+    import zoneinfo
+    from datetime import datetime
+
+    zone = zoneinfo.ZoneInfo("Europe/Berlin")
+    noons = [datetime(2026, month, 1, 12, tzinfo=zone).isoformat() for month in (1, 7)]
+    return [noons, "Asia/Tokyo" in zoneinfo.available_timezones(), error_of(zoneinfo.ZoneInfo, "Mars/Olympus")]
+
+
+def temporary_files(*_):
+    import tempfile
+
+    with tempfile.TemporaryDirectory() as directory, tempfile.NamedTemporaryFile(dir=directory) as named:
+        named.write(b"named")
+        named.flush()
+        content = Path(named.name).read_text()
+    with tempfile.TemporaryFile("w+") as anonymous:
+        anonymous.write("anonymous")
+        anonymous.seek(0)
+        return [content, anonymous.read(), os.path.exists(directory), Path.home().is_dir()]
+
+
+def many_files(directory, _):
+    for number in range(5000):
+        open(directory / str(number), "w").write("x")
+    return sum(len(path.read_text()) for path in directory.iterdir())
+
+
+def key_derivation(*_):
+    import hashlib
+
+    return [hashlib.pbkdf2_hmac(name, b"pw", b"salt", 50, size).hex() for name, size in (("sha256", None), ("sha1", 50))]
+
+
+def thread_pool(*_):
+    from concurrent.futures import ThreadPoolExecutor
+
+    started = []
+    with ThreadPoolExecutor(1, initializer=started.append, initargs=["once"]) as pool:
+        failure = pool.submit(int, "x").exception()
+        return [list(pool.map(abs, [-1, -2])), type(failure).__name__, started, asyncio.run(asyncio.to_thread(abs, -3))]
+
+
+def thread(*_):
+    import threading
+
+    threading.Thread(target=print).start()
+
+
+def exit_handler(*_):
+    """The error of an exit handler is only printed, so this one leaves a trace that fails the attempt."""
+    atexit.register(os.abort)
+
+
+async def async_steps(_, ctx):
+    async def work(number):
+        await barrier.wait()
+        return number
+
+    barrier = asyncio.Barrier(3)
+    return await asyncio.gather(*(ctx.step_n("part", n, functools.partial(work, n)) for n in range(3)))
+
+
+async def forgotten_task(*_):
+    async def work():
+        await asyncio.sleep(0.01)
+        raise Fatal("the task ran to its end")
+
+    asyncio.create_task(work())
+
+
+async def forgotten_step(_, ctx):
+    ctx.step("mail", functools.partial(asyncio.sleep, 0))
+
+
+async def task_group(*_):
+    async def work():
+        raise Fatal("given up")
+
+    async with asyncio.TaskGroup() as group:
+        group.create_task(work())
+
+
+async def swallowed_sleep(_, ctx):
+    try:
+        ctx.sleep("grace", "30d")
+    except BaseException:
+        pass
