@@ -25,6 +25,8 @@ struct Payload {
     /// Zeros that are sent after the head.
     #[serde(default)]
     body_bytes: usize,
+    /// What to do instead of finishing that body.
+    instead_of_finish: Option<Neglect>,
     connect_ms: Option<u64>,
     first_byte_ms: Option<u64>,
     between_bytes_ms: Option<u64>,
@@ -35,6 +37,15 @@ struct Payload {
     /// Redirects that are followed.
     #[serde(default)]
     follow: usize,
+}
+
+#[derive(Clone, Copy, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Neglect {
+    /// Waits for the response, then traps.
+    Trap,
+    /// Keeps the body open until the attempt ends.
+    Leak,
 }
 
 fn get() -> String {
@@ -98,7 +109,14 @@ fn start(payload: &Payload, url: &str) -> Result<FutureIncomingResponse, ErrorCo
             left -= chunk;
         }
         drop(stream);
-        OutgoingBody::finish(outgoing, None)?;
+        match payload.instead_of_finish {
+            None => OutgoingBody::finish(outgoing, None)?,
+            Some(Neglect::Leak) => std::mem::forget(outgoing),
+            Some(Neglect::Trap) => {
+                response.subscribe().block();
+                panic!("as it was asked to");
+            }
+        }
     }
     Ok(response)
 }

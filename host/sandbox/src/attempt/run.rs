@@ -81,10 +81,16 @@ impl Sandbox {
             let run = pin!(plugin.enter(&mut store, call));
             until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
         };
-        let result = match store.data().halt {
+        let mut result = match store.data().halt {
             Some(halt) => Err(halt.overrule(result)),
             None => result.or_else(|error| error.downcast::<EarlyReturn>().map(GuestReturn::from)),
         };
+        if result.is_ok()
+            && let Some(uploads) = store.data().http.finish_uploads()
+            && let Err(interrupt) = until(deadline, output.handle(), Box::pin(uploads)).await
+        {
+            result = Err(interrupt.into());
+        }
         let duration = start.elapsed();
         let frames = match &result {
             Ok(_) => String::new(),

@@ -29,10 +29,11 @@ use crate::services::steps::StepGate;
 
 /// The host's side of one attempt.
 pub(crate) struct Host {
+    /// Declared before `wasi`, so that uploads are aborted before their handles are dropped.
+    pub(crate) http: HttpGate,
     /// The context and the handles of WASI 0.2, and the file descriptors of preview 1.
     wasi: WasiP1Ctx,
     http_ctx: WasiHttpCtx,
-    pub(crate) http: HttpGate,
     pub(crate) sockets: SocketGate,
     pub(crate) files: FileGate,
     dirs: Vec<DirGrant>,

@@ -64,5 +64,7 @@ async fn another_origin_cannot_redirect_to_an_authenticated_request() {
     for url in [format!("{other}/?{api}/"), format!("{api}/?{other}/?{api}/?{api}/")] {
         let result = result("http_send", json!({ "url": url }), [&api, &other]).await;
         assert!(result.contains("<>"), "{url}: {result}");
+        let followed_by_guest = self::result("http", json!({ "url": url, "follow": 3 }), [&api, &other]).await;
+        assert!(followed_by_guest.contains("HttpRequestDenied"), "{url}: {followed_by_guest}");
     }
 }

@@ -17,6 +17,7 @@ pub(crate) mod fields;
 mod policy;
 pub(crate) mod pool;
 mod proxy;
+mod redirect_guard;
 mod request_body;
 mod response_body;
 
@@ -132,6 +133,17 @@ impl HttpGate {
         self.policy.open.count()
     }
 
+    /// If servers have accepted requests that are still being sent, returns a future that waits for them. Call it after
+    /// the guest has returned.
+    pub(crate) fn finish_uploads(&self) -> Option<impl Future<Output = ()> + use<>> {
+        let policy = (!self.policy.uploads.is_empty()).then(|| Arc::clone(&self.policy))?;
+        Some(async move {
+            policy.guest_returned.cancel();
+            policy.uploads.close();
+            policy.uploads.wait().await;
+        })
+    }
+
     /// Logs the open requests of an attempt that has timed out: it may have waited for them.
     pub(crate) fn log_open_requests(&self) {
         self.policy.log_open(self.waiting.as_ref());
@@ -186,7 +198,13 @@ impl HttpGate {
             self.policy.log(&text);
             return Err(SendError::new(Failure::RequestFieldsTooLarge, text));
         }
-        self.start(request.map(RequestBody::streamed), options)
+        let (origin, policy) = (Origin::of(request.uri()).ok(), Arc::clone(&self.policy));
+        let sending = self.start(request.map(|body| RequestBody::streamed(body, &policy)), options)?;
+        Ok(Box::pin(async move {
+            let response = sending.await?;
+            origin.map_or(Ok(()), |origin| redirect_guard::check(&response, &origin, &policy))?;
+            Ok(response)
+        }))
     }
 
     fn start(&mut self, mut request: Request<RequestBody>, options: RequestOptions) -> Result<Sending, SendError> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::errors::{Failure, SendError};
 use crate::grants::Grants;
@@ -27,6 +28,10 @@ pub(super) struct HttpPolicy {
     pub(super) deadline: Instant,
     /// Cancelled when the attempt has ended, which may be long before its deadline.
     pub(super) attempt_ended: CancellationToken,
+    /// Cancelled when the guest has returned, so that it will write nothing more.
+    pub(super) guest_returned: CancellationToken,
+    /// Uploads that continue after an early 2xx response.
+    pub(super) uploads: TaskTracker,
     pub(super) job_type: Arc<str>,
     pub(super) open: Arc<OpenConnections>,
     warnings: Warnings,
@@ -47,6 +52,8 @@ impl HttpPolicy {
             max_response,
             deadline,
             attempt_ended: CancellationToken::new(),
+            guest_returned: CancellationToken::new(),
+            uploads: TaskTracker::new(),
             job_type,
             open: Arc::default(),
             warnings: Warnings::new(output),

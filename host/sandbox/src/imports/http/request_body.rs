@@ -7,10 +7,12 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
-use tokio_util::sync::CancellationToken;
+use tokio::task::coop::has_budget_remaining;
+use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use wasmtime_wasi_http::{Error, WasiBody};
 
 use super::fields;
+use super::policy::HttpPolicy;
 
 /// Bytes of the body of one streamed request.
 const MAX_STREAMED: u64 = 256 << 20;
@@ -46,10 +48,42 @@ impl Upload {
 enum Content {
     /// What is left of it.
     Whole(Bytes),
-    Streamed {
-        body: WasiBody,
-        left: u64,
-    },
+    Streamed(Streamed),
+}
+
+/// A body that the guest writes.
+struct Streamed {
+    body: WasiBody,
+    /// Bytes that it may still write.
+    left: u64,
+    guest_returned: Pin<Box<WaitForCancellationFutureOwned>>,
+    attempt_ended: CancellationToken,
+}
+
+impl Streamed {
+    /// Fails if the guest can no longer finish the body, so that the server doesn't take a part for the whole.
+    fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
+        // Checked first: a guest that returns after the poll below may have written more.
+        let has_returned = self.guest_returned.as_mut().poll(cx).is_ready();
+        let is_abandoned = match Pin::new(&mut self.body).poll_frame(cx) {
+            Poll::Ready(Some(frame)) => return Poll::Ready(Some(frame.and_then(|frame| self.admit(frame)))),
+            // wasmtime also reports a clean end if the guest's store is dropped.
+            Poll::Ready(None) => self.attempt_ended.is_cancelled(),
+            // A task without budget is told to wait even if there is data.
+            Poll::Pending if has_returned && has_budget_remaining() => true,
+            Poll::Pending => return Poll::Pending,
+        };
+        Poll::Ready(is_abandoned.then_some(Err(Error::HttpProtocolError)))
+    }
+
+    fn admit(&mut self, frame: Frame<Bytes>) -> Result<Frame<Bytes>, Error> {
+        if let Some(trailers) = frame.trailers_ref() {
+            fields::check(trailers).map_err(|_| Error::HttpRequestTrailerSectionSize(None))?;
+        }
+        let len = frame.data_ref().map_or(0, |data| data.len() as u64);
+        self.left = self.left.checked_sub(len).ok_or(Error::HttpRequestBodySize(Some(MAX_STREAMED)))?;
+        Ok(frame)
+    }
 }
 
 impl RequestBody {
@@ -57,8 +91,10 @@ impl RequestBody {
         Self::new(Content::Whole(bytes))
     }
 
-    pub(super) fn streamed(body: WasiBody) -> Self {
-        Self::new(Content::Streamed { body, left: MAX_STREAMED })
+    pub(super) fn streamed(body: WasiBody, policy: &HttpPolicy) -> Self {
+        let guest_returned = Box::pin(policy.guest_returned.clone().cancelled_owned());
+        let attempt_ended = policy.attempt_ended.clone();
+        Self::new(Content::Streamed(Streamed { body, left: MAX_STREAMED, guest_returned, attempt_ended }))
     }
 
     fn new(content: Content) -> Self {
@@ -71,7 +107,7 @@ impl RequestBody {
     pub(super) fn again(&self) -> Option<Self> {
         match &self.content {
             Content::Whole(bytes) => Some(Self::whole(bytes.clone())),
-            Content::Streamed { body, .. } => body.is_end_stream().then(|| Self::whole(Bytes::new())),
+            Content::Streamed(Streamed { body, .. }) => body.is_end_stream().then(|| Self::whole(Bytes::new())),
         }
     }
 
@@ -97,15 +133,7 @@ impl Body for RequestBody {
                 let chunk = bytes.split_to(bytes.len().min(CHUNK));
                 Some(Ok(Frame::data(chunk)))
             }
-            Content::Streamed { body, left } => ready!(Pin::new(body).poll_frame(cx)).map(|frame| {
-                let frame = frame?;
-                if let Some(trailers) = frame.trailers_ref() {
-                    fields::check(trailers).map_err(|_| Error::HttpRequestTrailerSectionSize(None))?;
-                }
-                let len = frame.data_ref().map_or(0, |data| data.len() as u64);
-                *left = left.checked_sub(len).ok_or(Error::HttpRequestBodySize(Some(MAX_STREAMED)))?;
-                Ok(frame)
-            }),
+            Content::Streamed(streamed) => ready!(streamed.poll_frame(cx)),
         };
         if frame.is_none() || self.is_end_stream() {
             self.upload.is_complete.store(true, Ordering::Release);
@@ -116,14 +144,14 @@ impl Body for RequestBody {
     fn is_end_stream(&self) -> bool {
         match &self.content {
             Content::Whole(bytes) => bytes.is_empty(),
-            Content::Streamed { body, .. } => body.is_end_stream(),
+            Content::Streamed(Streamed { body, .. }) => body.is_end_stream(),
         }
     }
 
     fn size_hint(&self) -> SizeHint {
         match &self.content {
             Content::Whole(bytes) => SizeHint::with_exact(bytes.len() as u64),
-            Content::Streamed { body, .. } => body.size_hint(),
+            Content::Streamed(Streamed { body, .. }) => body.size_hint(),
         }
     }
 }

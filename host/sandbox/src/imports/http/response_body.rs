@@ -88,7 +88,7 @@ impl ResponseBody {
         }
         // Closing the connection now would truncate a request that the guest believes was delivered.
         let attempt_ended = self.policy.attempt_ended.clone();
-        self.upload = Some(tokio::spawn(async move {
+        self.upload = Some(self.policy.uploads.spawn(async move {
             attempt_ended.run_until_cancelled(lease.upload.ended()).await;
             lease.check_in();
             drop(slot);

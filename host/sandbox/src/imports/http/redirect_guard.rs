@@ -1,0 +1,63 @@
+//! Keeps one server from spending the secret headers of another, through a redirect.
+//!
+//! With `wasi:http` the guest follows redirects, so the host can't tell the next request from one that the handler meant
+//! to send. It therefore withholds the redirect itself.
+
+use http::header::LOCATION;
+use http::{Response, Uri};
+use url::Url;
+
+use super::errors::{Failure, SendError};
+use super::policy::HttpPolicy;
+use crate::grants::origin::Origin;
+
+/// Refuses a response from `origin` that redirects to another origin with secret headers.
+pub(super) fn check<B>(response: &Response<B>, origin: &Origin, policy: &HttpPolicy) -> Result<(), SendError> {
+    if policy.headers.is_empty() || !response.status().is_redirection() {
+        return Ok(());
+    }
+    let has_secrets = |target: &Origin| policy.headers.iter().any(|header| header.origin.allows(target));
+    for location in response.headers().get_all(LOCATION) {
+        let reason = match target(origin, location.as_bytes()) {
+            Some(target) if target == *origin || !has_secrets(&target) => continue,
+            Some(target) => format!("it redirects to {target}, which would get the `headers` of its grant"),
+            None => "it redirects to an ambiguous URL, which could lead to an origin with `headers`".to_owned(),
+        };
+        return Err(policy.deny(Failure::Denied, origin, &reason));
+    }
+    Ok(())
+}
+
+/// Returns the origin that `location` leads to, or `None` if HTTP libraries could disagree about it.
+fn target(base: &Origin, location: &[u8]) -> Option<Origin> {
+    let before_query = location.split(|byte| b"?#".contains(byte)).next()?;
+    // Only some parsers treat a backslash as a slash, or remove tabs.
+    if before_query.iter().any(|byte| b"\\\t".contains(byte)) {
+        return None;
+    }
+    let url = Url::parse(&base.to_string()).ok()?.join(&String::from_utf8_lossy(location)).ok()?;
+    let has_user = !url.username().is_empty() || url.password().is_some();
+    Origin::of(&url.origin().ascii_serialization().parse::<Uri>().ok().filter(|_| !has_user)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_location_has_one_origin_or_none() {
+        let base = Origin::of(&Uri::from_static("https://hooks.test")).unwrap();
+        for (location, expected) in [
+            ("/next?path=C:\\", Some("https://hooks.test")),
+            ("//API.test/v1", Some("https://api.test")),
+            ("http://api.test:8080", Some("http://api.test:8080")),
+            ("https://%61pi.test", Some("https://api.test")),
+            ("https://hooks.test\\@api.test/", None),
+            ("https://hooks.test@api.test/", None),
+            ("/\t/api.test", None),
+            ("https://", None),
+        ] {
+            assert_eq!(target(&base, location.as_bytes()).map(|origin| origin.to_string()).as_deref(), expected);
+        }
+    }
+}
