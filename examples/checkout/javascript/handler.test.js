@@ -19,27 +19,27 @@ const charge = {
 }
 const completed = { tag: 'completed', val: { charged: 'ch_1' } }
 
-test('charges and writes to the customer', () => {
+test('charges and writes to the customer', async () => {
   const ctx = fake({ env, http: [order, charge] })
-  assert.deepEqual(attempt(handle, { order: 17 }, ctx), completed)
+  assert.deepEqual(await attempt(handle, { order: 17 }, ctx), completed)
   assert.equal(ctx.followUps[0].payload.to, 'ana@example.com')
 })
 
-test('waits before it writes', () => {
+test('waits before it writes', async () => {
   const ctx = fake({ env: { ...env, REMIND_SECONDS: '86400' }, http: [order, charge] })
-  assert.equal(attempt(handle, { order: 17 }, ctx).tag, 'snooze')
+  assert.equal((await attempt(handle, { order: 17 }, ctx)).tag, 'snooze')
   assert.deepEqual(ctx.followUps, [])
 })
 
-test('a crash after the charge charges again with the same key', () => {
+test('a crash after the charge charges again with the same key', async () => {
   const first = fake({ env, http: [order, charge], crashIn: 'charge' })
-  assert.equal(attempt(handle, { order: 17 }, first).tag, 'crashed')
+  assert.equal((await attempt(handle, { order: 17 }, first)).tag, 'crashed')
   const second = fake({ env, http: [charge], after: first })
-  assert.deepEqual(attempt(handle, { order: 17 }, second), completed)
+  assert.deepEqual(await attempt(handle, { order: 17 }, second), completed)
   assert.equal(second.requests[0].headers['idempotency-key'], first.requests[1].headers['idempotency-key'])
 })
 
-test('an unknown order makes the job dead', () => {
+test('an unknown order makes the job dead', async () => {
   const ctx = fake({ env, http: [{ url: order.url, response: { status: 404 } }] })
-  assert.equal(attempt(handle, { order: 17 }, ctx).tag, 'fatal')
+  assert.equal((await attempt(handle, { order: 17 }, ctx)).tag, 'fatal')
 })

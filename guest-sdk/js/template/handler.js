@@ -11,7 +11,7 @@ const MAX_N = 1_000_000
  * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of the service that does the doubling
  * @param {import('./jobq/index.js').Context} ctx
  */
-export function handle(payload, ctx) {
+export async function handle(payload, ctx) {
   const { n, service = 'up' } = payload
 
   // Another attempt wouldn't help: the job is dead at once.

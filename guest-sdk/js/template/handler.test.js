@@ -8,20 +8,20 @@ import { attempt, fake } from './jobq/testing.js'
 
 const answer = (payload) => attempt(handle, payload, fake())
 
-test('doubles', () => {
+test('doubles', async () => {
   const ctx = fake({ attempt: 2 })
-  assert.deepEqual(handle({ n: 2 }, ctx), { doubled: 4 })
+  assert.deepEqual(await handle({ n: 2 }, ctx), { doubled: 4 })
   assert.deepEqual(ctx.lines, ['info: doubling 2, attempt 2 of 3'])
 })
 
-test('an invalid payload is fatal', () => {
-  assert.deepEqual(answer({}), fatal('bad payload: `n` is not an integer'))
-  assert.deepEqual(answer({ n: '2' }), fatal('bad payload: `n` is not an integer'))
-  assert.deepEqual(answer({ n: -1 }), fatal('`n` is -1, which is not in 0 to 1000000'))
+test('an invalid payload is fatal', async () => {
+  assert.deepEqual(await answer({}), fatal('bad payload: `n` is not an integer'))
+  assert.deepEqual(await answer({ n: '2' }), fatal('bad payload: `n` is not an integer'))
+  assert.deepEqual(await answer({ n: -1 }), fatal('`n` is -1, which is not in 0 to 1000000'))
 })
 
-test('other states of the service', () => {
-  assert.deepEqual(answer({ n: 2, service: 'down' }), retry('the service is down'))
-  assert.deepEqual(answer({ n: 2, service: 'busy' }), retryAfter('the service is busy', '30s'))
-  assert.deepEqual(answer({ n: 2, service: 'closed' }), snooze('1m'))
+test('other states of the service', async () => {
+  assert.deepEqual(await answer({ n: 2, service: 'down' }), retry('the service is down'))
+  assert.deepEqual(await answer({ n: 2, service: 'busy' }), retryAfter('the service is busy', '30s'))
+  assert.deepEqual(await answer({ n: 2, service: 'closed' }), snooze('1m'))
 })

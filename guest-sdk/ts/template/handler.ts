@@ -16,7 +16,7 @@ export interface Result {
 }
 
 /** Runs one attempt. The return value becomes the result, as JSON. Throw any other answer. */
-export function handle(payload: Payload, ctx: Context): Result {
+export async function handle(payload: Payload, ctx: Context): Promise<Result> {
   const { n, service = 'up' } = payload
 
   // Another attempt wouldn't help: the job is dead at once. Nothing else checks the payload against its type.

@@ -1,7 +1,8 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps", "type", "url"}.
+// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
+// "type", "url"}.
 
-import { type Context, fatal, retryAfter } from './jobq'
+import { type Context, ensureOk, fatal, retryAfter } from './jobq'
 
 export interface Payload {
   do: string
@@ -9,17 +10,11 @@ export interface Payload {
   url: string
 }
 
-// What the engine doesn't have must not type-check.
-export const absent = [
-  // @ts-expect-error
-  () => fetch,
-  // @ts-expect-error
-  () => process,
-  // @ts-expect-error
-  () => Buffer,
-]
+// A step that isn't awaited must not type-check.
+// @ts-expect-error
+export const unawaited = (ctx: Context): number => ctx.step('n', () => 1)
 
-export function handle(payload: Payload, ctx: Context): unknown {
+export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
   switch (payload.do) {
     case 'panic':
       throw new Error('hostile to the end')
@@ -30,20 +25,36 @@ export function handle(payload: Payload, ctx: Context): unknown {
     case 'hog':
       for (const hoard = []; ; ) hoard.push(new Uint8Array(1 << 20).fill(1))
     case 'follow':
-      return { id: ctx.enqueue({ jobType: payload.type, payload: { n: 21 } }) }
+      return { id: ctx.enqueue(payload.type, { n: 21 }) }
     case 'random':
       return { random: [Math.random(), crypto.randomUUID(), crypto.getRandomValues(new Uint32Array(1))[0]] }
     case 'fetch': {
-      const response = ctx.http.post(payload.url, { json: { from: ctx.env.SENDER } }).orThrow()
-      return { status: response.status, body: response.json(), type: response.headers.get('content-type') }
+      const headers = { 'Content-Type': 'application/json' }
+      const body = JSON.stringify({ from: ctx.env.SENDER })
+      const response = await ensureOk(fetch(payload.url, { method: 'POST', headers, body }))
+      return { status: response.status, body: await response.json(), type: response.headers.get('content-type') }
     }
     case 'steps': {
-      ctx.step('mail', () => ctx.enqueue({ jobType: payload.type, payload: { n: 1234 } }))
-      const at = ctx.step('at', () => ctx.attempt)
-      ctx.sleep('nap', '100ms')
+      await ctx.step('mail', () => ctx.enqueue(payload.type, { n: 1234 }))
+      const at = await ctx.step('at', () => ctx.attempt)
+      await ctx.sleep('nap', '100ms')
       if (ctx.attempt === 1) throw retryAfter('once more', '0s')
       return { at, key: ctx.stepKey('at') }
     }
+    case 'swallow_sleep':
+      try {
+        await ctx.sleep('grace', '30d')
+      } catch {}
+      return { slept: true }
+    case 'failed_step':
+      try {
+        await ctx.step('doomed', async () => {
+          await null
+          ctx.enqueue(payload.type, { n: 21 })
+          throw new Error('the step fails')
+        })
+      } catch {}
+      return { ignored: true }
   }
   throw fatal('no such deed')
 }

@@ -1,85 +1,50 @@
-// Builds the component: `npm run build`.
+// Builds NAME.wasm from the handler in the parent directory. `jobq plugin build` runs this as `node jobq/build.js NAME`.
 
-import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { lines } from './mappings.js'
+import { BuildError } from './toolchain/build-error.js'
+import { install } from './toolchain/install.js'
+import { readSettings } from './toolchain/settings.js'
+import { typeCheck } from './toolchain/type-check.js'
 
-const PROJECT = fileURLToPath(new URL('..', import.meta.url))
-process.chdir(PROJECT)
+async function build(name) {
+  if (name === undefined) throw new BuildError('the name of the plugin is missing: run `jobq plugin build`')
+  process.chdir(fileURLToPath(new URL('..', import.meta.url)))
+  mkdirSync('.jobq', { recursive: true })
 
-const isTypeScript = existsSync('handler.ts')
+  const settings = readSettings()
+  install('jobq', { pinned: true })
+  if (settings.locales.length > 0) install('jobq/intl', { pinned: true })
+  if (settings.hasDependencies) install('.', { pinned: false })
 
-for (const tool of ['esbuild', 'componentize-qjs', 'whatwg-url-minimum', ...(isTypeScript ? ['typescript'] : [])]) {
-  if (!existsSync(`node_modules/${tool}`)) {
-    console.error(`error: ${tool} is missing: npm install`)
-    process.exit(1)
+  const isTypeScript = existsSync('handler.ts')
+  const [, component] = await Promise.all([
+    isTypeScript && typeCheck(),
+    compile(isTypeScript ? 'handler.ts' : 'handler.js', settings),
+  ])
+  writeFileSync(`.jobq/${name}.tmp`, component)
+  renameSync(`.jobq/${name}.tmp`, `${name}.wasm`)
+  console.log(`${name}.wasm: ${(component.length / 1e6).toFixed(1)} MB`)
+}
+
+async function compile(entry, settings) {
+  // These modules import the tools that have just been installed.
+  const { buildEngine } = await import('./toolchain/engine.js')
+  const { bundleHandler } = await import('./toolchain/handler-bundle.js')
+  const { snapshot } = await import('./toolchain/snapshot.js')
+
+  const [script, engine] = await Promise.all([bundleHandler(entry), buildEngine(settings)])
+  const { component, deferredBecause } = snapshot(engine, script)
+  if (deferredBecause !== undefined) {
+    console.log(`note: top-level code ${deferredBecause}, so it runs in every attempt instead of once at build time`)
   }
+  return component
 }
 
-if (isTypeScript) {
-  const { status } = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc'], { stdio: 'inherit' })
-  if (status !== 0) process.exit(1)
-}
-
-const { build } = await import('esbuild')
-const { componentize } = await import('componentize-qjs')
-
-// The implementation of URL has 50 kB. It is left out if nothing uses it.
-const unusedUrl = {
-  name: 'unused-url',
-  setup(esbuild) {
-    esbuild.onResolve({ filter: /^whatwg-url-minimum$/ }, async ({ path, pluginData, ...options }) => {
-      if (pluginData === unusedUrl) return
-      return { ...(await esbuild.resolve(path, { ...options, pluginData: unusedUrl })), sideEffects: false }
-    })
-  },
-}
-
-const bundle = await bundled()
-await mkdir('build', { recursive: true })
-await writeFile('build/bundle.js', bundle)
-const { component } = await componentize({
-  witPath: 'wit',
-  world: 'js-handler',
-  jsSource: bundle,
-  jsPath: 'build/bundle.js',
-  moduleRoot: '.',
-  // Otherwise it makes an asynchronous component, which jobq rejects.
-  sync: true,
-}).catch((error) => {
-  // Such as what the top of a module throws.
+try {
+  await build(process.argv[2])
+} catch (error) {
+  if (!(error instanceof BuildError)) throw error
   console.error(`error: ${error.message}`)
-  process.exit(1)
-})
-await writeFile('__name__.wasm', component)
-console.log(`__name__.wasm: ${(component.length / 1e6).toFixed(1)} MB`)
-
-/** The handler with everything it imports, and the table that its errors need. */
-async function bundled() {
-  const { outputFiles } = await build({
-    entryPoints: ['jobq/host.js'],
-    alias: { '#handler': isTypeScript ? './handler.ts' : './handler.js' },
-    bundle: true,
-    format: 'esm',
-    platform: 'neutral',
-    target: 'es2024',
-    mainFields: ['module', 'main'],
-    conditions: ['worker', 'module'],
-    external: ['jobq:*', 'wasi:*'],
-    inject: ['jobq/url.js'],
-    plugins: [unusedUrl],
-    define: { 'process.env.NODE_ENV': '"production"', global: 'globalThis' },
-    outfile: 'build/bundle.js',
-    sourcemap: 'external',
-    sourcesContent: false,
-    write: false,
-    logLevel: 'warning',
-  }).catch(() => process.exit(1))
-  const { text } = outputFiles.find(({ path }) => path.endsWith('.js'))
-  const map = JSON.parse(outputFiles.find(({ path }) => path.endsWith('.map')).text)
-  const names = map.sources.map((source) => source.replace(/^(\.\.\/)+/, ''))
-  const table = Buffer.from(new Int32Array(lines(map.mappings)).buffer).toString('base64')
-  return `${text}globalThis.__jobqSources=${JSON.stringify({ names, lines: table })};\n`
+  process.exitCode = 1
 }

@@ -1,4 +1,4 @@
-// What a handler can use. globals.d.ts has the global names.
+// What a handler can use.
 
 /** A duration: milliseconds, or text such as "90s" or "1h30m" of the units ms, s, m, h, d and w. */
 export type Duration = number | string
@@ -41,36 +41,37 @@ export interface Context {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Writes log lines; `jobq logs ID` shows them. */
   readonly log: Log
-  /** HTTP requests, to the origins that jobq.toml grants. */
-  readonly http: Http
 
   /** The time left before the host stops this attempt, in milliseconds. */
   remainingMs(): number
   /** Whether this job was cancelled. */
   isCancelled(): boolean
   /** Reports the progress: a percentage from 0 to 100 and a short message. */
-  progress(percent: number, message: string): void
+  progress(percent: number, message?: string): void
   /**
    * Enqueues a job when the current step finishes or, outside steps, when this attempt completes.
-   * Returns the id. Throws an error with `tag: 'denied' | 'invalid'` if the job isn't accepted.
+   * The payload defaults to `{}`. Returns the id. Throws an error with `tag: 'denied' | 'invalid'` if the job isn't accepted.
    */
-  enqueue(job: FollowUp): string
+  enqueue(type: string, payload?: unknown, options?: JobOptions): string
 
   /**
-   * Runs `act` once for all attempts: returns the value that an earlier attempt stored, or runs `act` and stores its value
-   * as JSON. An attempt that dies between the effects of `act` and the end of the step repeats it.
+   * Runs `work` once for all attempts: returns the value that an earlier attempt stored, or runs `work` and stores its value
+   * as JSON. An attempt that dies between the effects of `work` and the end of the step repeats it.
    */
-  step<T>(name: string, act: () => T): T
+  step<T>(name: string, work: Work<T>): Promise<T>
   /** A step that throws instead if an earlier attempt began it and didn't finish it. */
-  stepOnce<T>(name: string, act: () => T): T
+  stepOnce<T>(name: string, work: Work<T>): Promise<T>
   /** A step of a loop: its name is `name:index`. */
-  stepN<T>(name: string, index: number, act: () => T): T
+  stepN<T>(name: string, index: number, work: Work<T>): Promise<T>
   /** An idempotency key for the effects of a step: the same in every attempt of the job. */
   stepKey(name: string): string
   /** Deletes a step, so that it can run again. */
   forgetStep(name: string): void
-  /** Lets the job sleep: a step that stores when it wakes up, and a snooze until then. No slot is held meanwhile. */
-  sleep(name: string, duration: Duration): void
+  /**
+   * Waits durably, without holding a slot. The first call stores the wake-up time as a step. Until then, the call lets
+   * running steps and requests finish and then ends the attempt as snoozed, so `catch` and `finally` don't run.
+   */
+  sleep(name: string, duration: Duration): Promise<void>
 
   /** The content of a file below a directory that jobq.toml grants. */
   readFile(path: string): Uint8Array
@@ -81,112 +82,62 @@ export interface Context {
   readDir(path: string): string[]
 }
 
+/** The work of a step. `interrupted` counts the earlier attempts that began the step and didn't finish it. */
+export type Work<T> = (interrupted: number) => T | PromiseLike<T>
+
 export type Level = 'debug' | 'info' | 'warn' | 'error'
 export type Log = Record<Level, (...values: unknown[]) => void>
 
-/** Members that are left out take the defaults of the job type. */
-export interface FollowUp {
-  jobType: string
-  payload: unknown
+/** The options of a follow-up job, as in the Node client. Those left out take the defaults of the job type. */
+export interface JobOptions {
+  /** Start this long after the job is committed. */
+  in?: Duration
+  /** Start at this time. It is converted to `in` at the call, so the job starts later by the time until its commit. */
+  at?: Date
+  /** Higher runs first: -32768 to 32767. */
   priority?: number
-  delayMs?: Duration
   maxAttempts?: number
+  /** Time limit of each attempt. */
+  timeout?: Duration
   /** At most one unfinished job of its type may have this key. */
-  uniqueKey?: string
-  options?: FollowUpOptions
-}
-
-/** Further options of a follow-up job, as in a line of `jobq enqueue --bulk`. Durations are text, such as `'10m'`. */
-export interface FollowUpOptions {
-  /** Time limit of one attempt. */
-  timeout?: string
+  key?: string
+  /** Take the place of a waiting job that has the key, or wait for the end of a running one. */
+  replace?: boolean
+  /** With `replace`: start at the latest this long after the job was first enqueued. */
+  maxWait?: Duration
+  /** Hold the key for this long, even if the job completes before. */
+  uniqueFor?: Duration
   /** Groups take turns, and each has limits of its own. */
   group?: string
   /** Names with values, by which the job can be found. */
   tags?: Record<string, string>
   /** Cancel the job if its first attempt hasn't started this long after it is due. */
-  start_within?: string
-  /** Take the place of a waiting job that has the key, or wait for the end of a running one. */
-  replace?: boolean
-  /** With `replace`: start at the latest this long after the job was first enqueued. */
-  max_wait?: string
-  /** Hold the key for this long, even if the job completes before. */
-  unique_for?: string
+  startWithin?: Duration
   /** Ids of jobs that must have completed before it starts. */
   after?: string[]
   /** Ids of jobs that must have ended before it starts. */
-  after_settled?: string[]
-  /** Options of later versions. */
-  [name: string]: unknown
-}
-
-/** Requests like those of `fetch`, without promises. Any status is a response. What fails throws an HttpError. */
-export interface Http {
-  fetch(url: string | URL, init?: RequestOptions & { method?: string }): Response
-  get(url: string | URL, init?: RequestOptions): Response
-  head(url: string | URL, init?: RequestOptions): Response
-  post(url: string | URL, init?: RequestOptions): Response
-  put(url: string | URL, init?: RequestOptions): Response
-  patch(url: string | URL, init?: RequestOptions): Response
-  delete(url: string | URL, init?: RequestOptions): Response
-}
-
-export interface RequestOptions {
-  headers?: Headers | Record<string, string> | [string, string][]
-  body?: string | URLSearchParams | ArrayBuffer | ArrayBufferView
-  /** A body as JSON, with its content type. */
-  json?: unknown
-  /** By default up to 5 redirects are followed, each only if it is granted. */
-  redirect?: 'follow' | 'manual' | 'error'
-  /** Milliseconds for the whole exchange. By default what is left of the attempt. */
-  timeout?: number
-}
-
-export class Response {
-  readonly status: number
-  /** Whether the status is 200 to 299. */
-  readonly ok: boolean
-  readonly headers: Headers
-  /** Where it came from, after all redirects. */
-  readonly url: string
-  readonly redirected: boolean
-  /** What `Retry-After` asks for, in milliseconds. */
-  readonly retryAfter: number | undefined
-  /**
-   * Returns the response if its status is 200 to 299, and throws otherwise. Uncaught, 408, 425, 429 and 5xx are a retry, after
-   * `Retry-After` if the response has it, and any other status is fatal.
-   */
-  orThrow(): this
-  text(): string
-  // biome-ignore lint: as that of `fetch`
-  json(): any
-  bytes(): Uint8Array
-  arrayBuffer(): ArrayBuffer
-}
-
-export class Headers {
-  constructor(init?: Headers | Record<string, string> | [string, string][])
-  append(name: string, value: string): void
-  delete(name: string): void
-  get(name: string): string | null
-  getSetCookie(): string[]
-  has(name: string): boolean
-  set(name: string, value: string): void
-  forEach(act: (value: string, name: string, headers: Headers) => void): void
-  keys(): IterableIterator<string>
-  values(): IterableIterator<string>
-  entries(): IterableIterator<[string, string]>
-  [Symbol.iterator](): IterableIterator<[string, string]>
+  afterSettled?: string[]
+  /** The trace that the job continues (W3C Trace Context). */
+  traceparent?: string
 }
 
 /**
- * A request that failed, or a response that isn't the expected one. Uncaught, `timed-out`, `connect`, `tls`, `broken` and `json`
- * are a retry, `denied`, `invalid` and `too-large` are fatal, and `status` depends on the status.
+ * Resolves to the response if its status is 200 to 299, and rejects with an HttpError otherwise. Uncaught, 408, 425, 429
+ * and 5xx are a retry, after `Retry-After` if the response has it, and any other status is fatal.
+ */
+export function ensureOk(response: Response | Promise<Response>): Promise<Response>
+
+/**
+ * What `ensureOk` rejects with, and the `cause` of the TypeError that `fetch` rejects with. Uncaught, `timed-out`,
+ * `connect`, `tls` and `broken` are a retry, and `denied`, `invalid` and `too-large` are fatal.
  */
 export class HttpError extends Error {
-  readonly kind: 'denied' | 'invalid' | 'timed-out' | 'too-large' | 'connect' | 'tls' | 'broken' | 'status' | 'json'
+  readonly kind: 'denied' | 'invalid' | 'timed-out' | 'too-large' | 'connect' | 'tls' | 'broken' | 'status'
+  /** Node's code for the same failure, such as `ECONNREFUSED`, if it has one. */
+  readonly code?: string
   /** Of the kind `status`. */
   readonly status?: number
+  /** What `Retry-After` asks for, in milliseconds. */
   readonly retryAfter?: number
 }
 

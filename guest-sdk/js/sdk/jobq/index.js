@@ -1,5 +1,5 @@
-// What a handler can throw and catch. index.d.ts describes it, and the context that a handler receives.
+// What a handler can import. index.d.ts describes it, and the context that a handler receives.
 
-export { fatal, retry, retryAfter, snooze } from './answers.js'
-export { Headers, HttpError, Response } from './http.js'
-export { StepError } from './steps.js'
+export { fatal, retry, retryAfter, snooze } from './attempt/answers.js'
+export { ensureOk, HttpError } from './attempt/http-error.js'
+export { StepError } from './attempt/steps.js'

@@ -1,6 +1,6 @@
 // A host for tests, without WebAssembly. Only tests import it.
 
-import type { Answer, Context, FollowUp } from './index.js'
+import type { Answer, Context, JobOptions } from './index.js'
 
 /** A request and its response. */
 export interface Exchange {
@@ -54,7 +54,7 @@ export interface FakeOptions {
   /** Contents by absolute path. */
   files?: Record<string, string | Uint8Array>
   /** Exchanges, each used once; a JSON file of them; or a function that answers every request. */
-  http?: Exchange[] | string | URL | ((request: FakeRequest) => FakeResponse)
+  http?: Exchange[] | string | URL | ((request: FakeRequest) => FakeResponse | Promise<FakeResponse>)
   /** Steps of earlier attempts. */
   steps?: FakeSteps
   /** The previous attempt of the same job: its steps and files are still there. */
@@ -69,7 +69,8 @@ export interface FakeOptions {
 export interface Fake extends Context {
   lines: string[]
   shown: [number, string][]
-  followUps: FollowUp[]
+  /** The jobs that are committed: those of finished steps and, unless the attempt failed, those outside steps. */
+  followUps: ({ type: string; payload: any } & JobOptions)[]
   requests: FakeRequest[]
   files: Record<string, string | Uint8Array>
   steps: FakeSteps
@@ -77,9 +78,10 @@ export interface Fake extends Context {
   unusedResponses(): number
 }
 
+/** Creates a context that records what the handler does. It also replaces the global `fetch`. */
 export function fake(options?: FakeOptions): Fake
 
 export type Outcome<R> = Answer | { tag: 'completed'; val: R } | { tag: 'crashed'; val: string }
 
-/** Runs a handler as the host does. Returns its result as `{ tag: 'completed', val }`, or the answer for what it threw. */
-export function attempt<P, R>(handle: (payload: P, ctx: Context) => R, payload: P, ctx: Context): Outcome<R>
+/** Runs a handler as the host does. Resolves to its result as `{ tag: 'completed', val }`, or the answer for what it threw. */
+export function attempt<P, R>(handle: (payload: P, ctx: Context) => R, payload: P, ctx: Fake): Promise<Outcome<Awaited<R>>>

@@ -8,15 +8,25 @@ test('the attempt has its times, limits and environment', () => {
   assert.ok(ctx.startedAt instanceof Date && ctx.scheduledAt instanceof Date)
 })
 
-test('a follow-up job is enqueued with its own settings', () => {
+test('a follow-up job has the options of the Node client', () => {
   const ctx = fake()
-  assert.equal(ctx.enqueue({ jobType: 'mail', payload: { to: 'a' }, delayMs: '1m' }), 'follow-up 1')
-  assert.deepEqual(ctx.followUps, [{ jobType: 'mail', payload: { to: 'a' }, delayMs: 60_000 }])
-  ctx.enqueue({ jobType: 'mail', payload: 1, options: { timeout: '10m' } })
-  assert.deepEqual(ctx.followUps[1], { jobType: 'mail', payload: 1, options: { timeout: '10m' } })
-  assert.throws(() => ctx.enqueue({ payload: {} }), /`jobType` of a follow-up job is not a string/)
-  assert.throws(() => ctx.enqueue({ jobType: 'mail', payload: undefined }), /`payload` of a follow-up job/)
-  assert.throws(() => ctx.enqueue({ jobType: 'mail', payload: {}, priority: '5' }), /`priority` of a follow-up job is not an integer/)
+  const payload = { to: 'a' }
+  assert.equal(ctx.enqueue('mail', payload, { in: '1m', key: 'k', uniqueFor: 5000, tags: { a: 'b' } }), 'follow-up 1')
+  payload.to = 'changed later'
+  ctx.enqueue('mail')
+  assert.deepEqual(ctx.followUps, [
+    { type: 'mail', payload: { to: 'a' }, in: 60_000, key: 'k', uniqueFor: '5000ms', tags: { a: 'b' } },
+    { type: 'mail', payload: {} },
+  ])
+})
+
+test('an invalid follow-up job is refused', () => {
+  const { enqueue } = fake()
+  assert.throws(() => enqueue({ jobType: 'mail', payload: {} }), /call `ctx.enqueue\(type, payload, options\)`/)
+  assert.throws(() => enqueue('mail', () => {}), /cannot be written as JSON/)
+  assert.throws(() => enqueue('mail', {}, { priority: '5' }), /`priority` must be an integer/)
+  assert.throws(() => enqueue('mail', {}, { delayMs: 5 }), /no option delayMs/)
+  assert.throws(() => enqueue('mail', {}, { in: 5, at: new Date() }), /exclude each other/)
 })
 
 test('progress is bounded', () => {
@@ -37,8 +47,8 @@ test('files are read, written and listed', () => {
   assert.throws(() => ctx.readFile('/data/in/a.txt', 'latin1'), /utf8, not latin1/)
 })
 
-test('a fake keeps the files of the attempt before', () => {
+test('a fake keeps the files of the attempt before', async () => {
   const first = fake({ files: { '/data/a': '1' } })
   first.writeFile('/data/b', '2')
-  assert.deepEqual(attempt((_, ctx) => ctx.readDir('/data'), {}, fake({ after: first })).val, ['a', 'b'])
+  assert.deepEqual((await attempt((_, ctx) => ctx.readDir('/data'), {}, fake({ after: first }))).val, ['a', 'b'])
 })

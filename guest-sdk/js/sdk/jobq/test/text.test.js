@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inspect as nodeInspect } from 'node:util'
-import { structuredClone as clone } from '../clone.js'
-import { describe, format, inspect } from '../inspect.js'
-import { lines } from '../mappings.js'
-import { sourceStack } from '../source-map.js'
-import { decode, encode } from '../utf8.js'
+import { structuredClone as clone } from '../web/structured-clone.js'
+import { describe, format, inspect } from '../attempt/inspect.js'
+import { lines } from '../toolchain/mappings.js'
+import { sourceStack, useSources } from '../attempt/source-map.js'
 
 class Point {
   x = 1
@@ -44,31 +43,15 @@ test('a log line takes the formats of printf', () => {
   assert.equal(format(['%s and %s', 'one']), 'one and %s')
 })
 
-test('frames of the bundle point to the sources', () => {
-  // Line 1 has nothing; on line 2 source 0 line 5 begins at column 1, and source 1 line 1 at column 11.
-  const mapped = lines(';AAIA,UCJA')
-  assert.deepEqual(mapped, [2, 1, 0, 5, 2, 11, 1, 1])
-  const bytes = Buffer.from(new Int32Array(mapped).buffer)
-  globalThis.__jobqSources = { names: ['handler.js', 'jobq/host.js'], lines: new Int32Array(mapped) }
-  try {
-    assert.equal(bytes.length, 32)
-    assert.equal(sourceStack('    at f (/build/bundle.js:2:4)\n    at g (/build/bundle.js:2:30)\n'), '    at f (handler.js:5)')
-    assert.equal(sourceStack('    at f (/build/bundle.js:1:1)'), '    at f (/build/bundle.js:1:1)')
-  } finally {
-    delete globalThis.__jobqSources
-  }
-})
-
-test('UTF-8 is written and read', () => {
-  for (const text of ['', 'ascii', 'é€😀\0']) {
-    assert.deepEqual(encode(text), new TextEncoder().encode(text))
-    assert.equal(decode(encode(text)), text)
-  }
-  assert.deepEqual(encode('\ud800'), new Uint8Array([0xef, 0xbf, 0xbd]))
-  for (const bytes of [[0xff], [0xc3], [0x61, 0xe2, 0x82], [0xf0, 0x9f, 0x98, 0x41], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0xe0, 0x80, 0x80], [0xf4, 0x90, 0x80, 0x80], [0xc3, 0xa9, 0xf8]]) {
-    assert.equal(decode(new Uint8Array(bytes)), new TextDecoder('utf-8', { ignoreBOM: true }).decode(new Uint8Array(bytes)), String(bytes))
-    assert.throws(() => decode(new Uint8Array(bytes), true), TypeError)
-  }
+test('frames of the bundle point to the sources, and those of the runtime are left out', (t) => {
+  // Line 2 of the bundle has line 1 of a.js and, from column 5, its line 3. Line 3 has line 3 of b.js.
+  useSources({ names: ['a.js', 'b.js'], lines: Int32Array.from(lines(';AAAA,IAEA;ACAA')) })
+  t.after(() => useSources(undefined))
+  const stack = (...positions) => positions.map((position) => `    at f (${position})`).join('\n')
+  assert.equal(
+    sourceStack(stack('<input>:2:4', '<input>:2:5', 'user.js:2:1', '<input>:1:1', '<input>:3:9')),
+    stack('a.js:1', 'a.js:3', 'b.js:3'),
+  )
 })
 
 test('a structured clone is like that of Node', () => {

@@ -1,0 +1,68 @@
+// The answers other than a result. Throw them. Their shape is that of `job-error` in wit/handler.wit.
+
+import { milliseconds } from './duration.js'
+import { describe } from './inspect.js'
+
+/** The attempt fails, and the job runs again after the backoff of its type. */
+export const retry = (message) => ({ tag: 'retry', val: String(message).toWellFormed() })
+
+/** The attempt fails, and the job runs again after this delay. */
+export const retryAfter = (message, delay) => ({
+  tag: 'retry-after',
+  val: { message: String(message).toWellFormed(), afterMs: milliseconds(delay) },
+})
+
+/** The job is dead at once. */
+export const fatal = (message) => ({ tag: 'fatal', val: String(message).toWellFormed() })
+
+/** Not a failure: the job runs again after this delay, and the attempt isn't counted. */
+export const snooze = (delay) => ({ tag: 'snooze', val: milliseconds(delay) })
+
+const TAGS = ['retry', 'retry-after', 'fatal', 'snooze']
+
+// The maximum length of an error with its stack, in characters.
+const MAX_TEXT = 4000
+
+// A chain of causes may contain itself.
+const MAX_CAUSES = 20
+
+/**
+ * The answer for a thrown value: the value itself if it is an answer, otherwise one that describes it. It is a retry
+ * unless the error or one of its causes has an `answer(text)` of its own, as those of HTTP requests and steps have.
+ */
+export function thrownAnswer(thrown) {
+  if (TAGS.includes(thrown?.tag) && !(thrown instanceof Error)) return thrown
+  const text = describe(thrown).slice(0, MAX_TEXT)
+  let error = thrown
+  for (let depth = 0; error instanceof Error && depth < MAX_CAUSES; depth++, error = error.cause) {
+    if (typeof error.answer === 'function') return error.answer(text)
+  }
+  return retry(text)
+}
+
+/** An answer as the bindings expect it: 64-bit integers are BigInts. */
+export function toJobError({ tag, val }) {
+  if (tag === 'snooze') return { tag, val: BigInt(val) }
+  return { tag, val: tag === 'retry-after' ? { ...val, afterMs: BigInt(val.afterMs) } : val }
+}
+
+/** Parses a payload. Throws a fatal answer unless it is a JSON object. */
+export function parsePayload(json) {
+  let value
+  try {
+    value = JSON.parse(json)
+  } catch (error) {
+    throw fatal(`bad payload: ${error.message}`)
+  }
+  if (value === null || typeof value !== 'object' || Array.isArray(value)) throw fatal('bad payload: it is not an object')
+  return value
+}
+
+/** A handler's result as JSON, which is empty for `undefined`. Throws a fatal answer if it can't be serialized. */
+export function serializeResult(result) {
+  try {
+    return JSON.stringify(result) ?? ''
+  } catch (error) {
+    throw fatal(`the result cannot be written as JSON: ${error.message}`)
+  }
+}

@@ -1,0 +1,63 @@
+// The running attempt, as a handler sees it.
+
+import { fatal } from './answers.js'
+import { enqueue } from './enqueue.js'
+import { fileFunctions } from './files.js'
+import { format } from './inspect.js'
+
+/** The functions of a log. `write` is that of wit/handler.wit. */
+export function logger(write) {
+  const at =
+    (level) =>
+    (...values) =>
+      write(level, format(values))
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
+}
+
+/**
+ * Creates the context of an attempt from the imports of wit/js.wit and its `Steps`. In WebAssembly this
+ * happens once, at build time, and `startContext` adds the job.
+ */
+export function createContext(host, steps) {
+  const context = {
+    jobId: undefined,
+    jobType: undefined,
+    attempt: undefined,
+    maxAttempts: undefined,
+    log: logger(host.write),
+    remainingMs: () => Number(host.remainingMs()),
+    isCancelled: () => host.isCancelled(),
+    progress: (percent, message = '') => host.progress(percentage(percent), format([message])),
+    enqueue: (type, payload, options) => enqueue(host, steps.owner(), type, payload, options),
+    ...fileFunctions(host.getDirectories),
+    ...steps.functions,
+    stepKey: (name) => `${context.jobId}:${name}`,
+  }
+  for (const [name, get] of Object.entries({
+    env: () => Object.fromEntries(host.getEnvironment()),
+    enqueuedAt: () => new Date(Number(host.enqueuedAtMs())),
+    scheduledAt: () => new Date(Number(host.scheduledAtMs())),
+    startedAt: () => new Date(Number(host.startedAtMs())),
+    timeoutMs: () => Number(host.timeoutMs()),
+    memoryLimit: () => Number(host.memoryLimit()),
+    fuelLimit: () => Number(host.fuelLimit()) || undefined,
+  })) {
+    Object.defineProperty(context, name, { get, enumerable: true })
+  }
+  return Object.defineProperty(context, 'http', {
+    get() {
+      throw fatal('`ctx.http` was removed: use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`')
+    },
+  })
+}
+
+/** Gives a context its job: the record of wit/handler.wit. */
+export function startContext(context, job) {
+  context.jobId = job.id
+  context.jobType = job.jobType
+  context.attempt = job.attempt
+  context.maxAttempts = job.maxAttempts
+}
+
+// The bindings trap on a value that doesn't fit its WIT type.
+const percentage = (value) => Math.round(Math.min(Math.max(Number(value) || 0, 0), 100))

@@ -1,0 +1,146 @@
+// Steps: what has finished in one attempt is not repeated by the next.
+
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { fatal, retry } from './answers.js'
+import { milliseconds } from './duration.js'
+import { strictPromise } from './strict-promise.js'
+
+/** A step that could not begin or be stored. `kind` is that of `step-error` in wit/handler.wit, or `interrupted`. */
+export class StepError extends Error {
+  name = 'StepError'
+
+  constructor(kind, message) {
+    super(message)
+    this.kind = kind
+  }
+
+  answer(text) {
+    return this.kind === 'lease-lost' ? retry(text) : fatal(text)
+  }
+}
+
+/** The steps of one attempt. `host` has `begin`, `finish`, `forget` and `sleep` of wit/handler.wit. */
+export class Steps {
+  #host
+  /** The step whose callback started the running code, as `{ name, parent, isSleeping }`. */
+  #current = new AsyncLocalStorage()
+  #running = new Set()
+  #unawaited = new Set()
+
+  /** The functions that a context offers. */
+  functions = {
+    step: (name, work) => this.#start(name, work, true),
+    stepOnce: (name, work) => this.#start(name, work, false),
+    stepN: (name, index, work) => this.#start(`${name}:${index}`, work, true),
+    forgetStep: (name) => void call(name, () => this.#host.forget(name)),
+    sleep: (name, duration) => this.#sleep(name, duration),
+  }
+
+  constructor(host) {
+    this.#host = host
+  }
+
+  /** The name of the step that owns a job enqueued now, or null for the attempt. Throws if that is unclear. */
+  owner() {
+    const step = this.#current.getStore()
+    if (this.#running.has(step)) return step.name
+    if (step !== undefined) throw invalid(step.name, 'enqueued a job after it had ended; await everything that the step starts')
+    const [running] = this.#running
+    if (running === undefined) return null
+    // An event listener runs in the context of its emitter, so this may well be the step's own code.
+    throw invalid(
+      running.name,
+      "was running while a job was enqueued outside it; enqueue it before or after the step, or wrap the step's " +
+        'callback in `AsyncResource.bind`',
+    )
+  }
+
+  /** The step that started the running code, if any. */
+  current = () => this.#current.getStore()
+
+  /** The running steps, except those that are blocked by a sleep. */
+  active() {
+    return [...this.#running].filter(({ isSleeping }) => !isSleeping)
+  }
+
+  /** Throws if the promise of a step has no handler. A synchronous handler may have mistaken it for the value. */
+  checkAwaited() {
+    if (this.#unawaited.size > 0) throw notAwaited([...this.#unawaited][0].name)
+  }
+
+  /** Throws if a step is still running. */
+  checkFinished() {
+    if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
+  }
+
+  #start(name, work, mayRepeat) {
+    const step = { name, parent: this.current(), isSleeping: false }
+    this.#unawaited.add(step)
+    const promise = this.#current.run(step, () => this.#run(step, work, mayRepeat))
+    return strictPromise(promise, () => notAwaited(name), () => this.#unawaited.delete(step))
+  }
+
+  async #run(step, work, mayRepeat) {
+    const { name } = step
+    const { value, interrupted } = call(name, () => this.#host.begin(name))
+    if (value !== null) return JSON.parse(new TextDecoder().decode(value))
+    if (interrupted > 0 && !mayRepeat) throw wasInterrupted(name)
+    this.#running.add(step)
+    try {
+      const result = work(interrupted)
+      // The first attempt sees the same value as later ones, which parse it. `undefined` becomes null.
+      const json = JSON.stringify(typeof result?.then === 'function' ? await result : result) ?? 'null'
+      call(name, () => this.#host.finish(name, new TextEncoder().encode(json)))
+      return JSON.parse(json)
+    } finally {
+      this.#running.delete(step)
+    }
+  }
+
+  // This blocks instead of returning a pending promise, so that a missing `await` can't skip the sleep.
+  #sleep(name, duration) {
+    const durationMs = BigInt(milliseconds(duration))
+    this.#markSleeping(true)
+    try {
+      call(name, () => this.#host.sleep(name, durationMs))
+    } finally {
+      this.#markSleeping(false)
+    }
+    return Promise.resolve()
+  }
+
+  #markSleeping(isSleeping) {
+    for (let step = this.current(); step !== undefined; step = step.parent) step.isSleeping = isSleeping
+  }
+}
+
+const invalid = (name, why) => new StepError('invalid', `step \`${name}\` ${why}`)
+const notAwaited = (name) => invalid(name, 'returns a promise: make the handler `async` and write `await ctx.step(…)`')
+
+const wasInterrupted = (name) =>
+  new StepError(
+    'interrupted',
+    `step \`${name}\` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; ` +
+      `if it had none, \`jobq retry ID --from ${name}\` runs it again`,
+  )
+
+/** Calls the host, and turns its `step-error` into a StepError. */
+function call(name, hostCall) {
+  if (typeof name !== 'string' || !name.isWellFormed()) {
+    throw new StepError('invalid', `the name of a step is not a well-formed string: ${String(name)}`)
+  }
+  try {
+    return hostCall()
+  } catch (error) {
+    const { tag, val } = error.payload ?? {}
+    if (tag === undefined) throw error
+    const why = {
+      'too-large': `would store more than ${val} bytes`,
+      'too-many': `is one too many: a job has at most ${val} steps`,
+      duplicate: 'was begun twice in this attempt; give each its own name, in a loop with stepN',
+      'lease-lost': 'was not stored, because this attempt no longer owns its job',
+      invalid: `was refused: ${val}`,
+    }[tag]
+    throw new StepError(tag, `step \`${name}\` ${why}`)
+  }
+}

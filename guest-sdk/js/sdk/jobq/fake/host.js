@@ -1,0 +1,105 @@
+// One attempt against a fake host.
+
+import { setImmediate } from 'node:timers/promises'
+import { parsePayload, serializeResult, thrownAnswer } from '../attempt/answers.js'
+import { createContext, startContext } from '../attempt/context.js'
+import { Steps } from '../attempt/steps.js'
+import { fakeDirectory } from './files.js'
+import { FakeHttp } from './http.js'
+import { FakeStore } from './steps.js'
+
+/** Unwinds a handler whose attempt is over. The real host stops it instead. */
+class AttemptEnded extends Error {}
+
+export class FakeHost {
+  #http
+  #store
+  #steps
+  /** The outcome, once a sleep or a crash has ended the attempt. */
+  #ending
+  /** The steps that were running when a sleep began. They may still finish. */
+  #survivors = []
+
+  constructor(options) {
+    const { after, attempt = (after?.attempt ?? 0) + 1 } = options
+    const records = { lines: [], shown: [], files: after?.files ?? { ...options.files } }
+    this.#http = new FakeHttp(options.http)
+    this.#store = new FakeStore(options, after?.steps ?? options.steps ?? {}, (outcome) => this.#end(outcome))
+    const imports = this.#imports(options, records)
+    this.#steps = new Steps(imports)
+    this.context = Object.assign(createContext(imports, this.#steps), records, {
+      followUps: this.#store.followUps,
+      requests: this.#http.requests,
+      steps: this.#store.steps,
+      unusedResponses: () => this.#http.unusedResponses(),
+    })
+    const { jobId: id = '0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10', jobType = 'test', maxAttempts = 3 } = options
+    startContext(this.context, { id, jobType, attempt, maxAttempts })
+  }
+
+  async fetch(input, init) {
+    this.#checkAlive()
+    return this.#http.fetch(input, init)
+  }
+
+  /** Runs a handler, and resolves to its outcome. */
+  async run(handle, payload) {
+    const outcome = await this.#call(handle, payload).catch(thrownAnswer)
+    // Lets work finish that the handler didn't wait for.
+    do await setImmediate()
+    while (this.#steps.active().some((step) => outcome.tag === 'completed' || this.#survivors.includes(step)))
+    if (this.#http.unexpected !== undefined) throw this.#http.unexpected
+    const final = this.#ending ?? outcome
+    if (final.tag !== 'completed') this.#store.rollBack()
+    return final
+  }
+
+  async #call(handle, payload) {
+    const returned = handle(parsePayload(JSON.stringify(payload)), this.context)
+    if (typeof returned?.then !== 'function') this.#steps.checkAwaited()
+    const json = serializeResult(await returned)
+    return { tag: 'completed', val: json === '' ? undefined : JSON.parse(json) }
+  }
+
+  #imports(options, { lines, shown, files }) {
+    const started = new Date()
+    const time = (date = started) => BigInt(date.getTime())
+    const store = this.#store
+    const effects = {
+      write: (level, message) => void lines.push(`${level}: ${message}`),
+      progress: (percent, message) => void shown.push([percent, message]),
+      ...Object.fromEntries(['begin', 'finish', 'forget', 'sleep', 'enqueueIn'].map((name) => [name, store[name].bind(store)])),
+    }
+    const root = fakeDirectory(files)
+    return {
+      ...Object.fromEntries(Object.entries(effects).map(([name, effect]) => [name, this.#whileAlive(effect)])),
+      getDirectories: () => [[{ openAt: this.#whileAlive(root.openAt) }, '/']],
+      getEnvironment: () => Object.entries(options.env ?? {}),
+      remainingMs: () => options.remainingMs ?? 30_000,
+      isCancelled: () => options.isCancelled ?? false,
+      enqueuedAtMs: () => time(options.enqueuedAt),
+      scheduledAtMs: () => time(options.scheduledAt),
+      startedAtMs: () => time(options.startedAt),
+      timeoutMs: () => options.timeoutMs ?? 30_000,
+      memoryLimit: () => options.memoryLimit ?? 128 << 20,
+      fuelLimit: () => options.fuelLimit ?? null,
+    }
+  }
+
+  #whileAlive(effect) {
+    return (...args) => {
+      this.#checkAlive()
+      return effect(...args)
+    }
+  }
+
+  #checkAlive() {
+    if (this.#ending !== undefined && !this.#survivors.includes(this.#steps.current())) throw new AttemptEnded()
+  }
+
+  #end(outcome) {
+    this.#ending ??= outcome
+    this.#survivors = outcome.tag === 'snooze' ? this.#steps.active() : []
+    throw new AttemptEnded()
+  }
+}

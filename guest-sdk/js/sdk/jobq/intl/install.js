@@ -1,0 +1,86 @@
+// Makes everything that depends on a locale either correct or an error. QuickJS ignores the locale and the options, and
+// the polyfills fall back to another locale when they lack data.
+
+import { reportError } from '../runtime/microtasks.js'
+import { Collator } from './collator.js'
+
+const FORMATTERS = ['DateTimeFormat', 'ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']
+const UNSUPPORTED = ['DisplayNames', 'DurationFormat', 'Segmenter']
+
+/** The languages with their own rules for upper and lower case. */
+const SPECIAL_CASING = /^(az|el|lt|tr)\b/i
+
+/** @param {string[]} available the tags that have data, in lower case; none if the polyfills aren't included */
+export function installIntl(available) {
+  const intl = (globalThis.Intl ??= {})
+  const guard = (target) => guarded(target, (locales, options) => checkLocale(available, locales, options))
+
+  for (const name of FORMATTERS) intl[name] = guard(intl[name] ?? function () {})
+  for (const name of ['Locale', 'getCanonicalLocales']) intl[name] ??= guard(function () {})
+  for (const name of UNSUPPORTED) {
+    intl[name] = guarded(function () {}, () => {
+      throw new RangeError(`Intl.${name} is not available in a handler: use a package that implements it`)
+    })
+  }
+  intl.Collator = guarded(Collator, () => {})
+
+  for (const name of ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString']) {
+    define(Date.prototype, name, guard(Date.prototype[name]))
+  }
+  for (const { prototype } of [Number, BigInt]) {
+    define(prototype, 'toLocaleString', function (locales, options) {
+      return new intl.NumberFormat(locales, options).format(prototype.valueOf.call(this))
+    })
+  }
+  for (const prototype of [Array.prototype, Object.getPrototypeOf(Uint8Array.prototype)]) {
+    define(prototype, 'toLocaleString', function (locales, options) {
+      return Array.from(this, (item) => item?.toLocaleString(locales, options)).join()
+    })
+  }
+  define(String.prototype, 'localeCompare', function (other, locales, options) {
+    return new Collator(locales, options).compare(this, other)
+  })
+  for (const name of ['toLocaleLowerCase', 'toLocaleUpperCase']) {
+    define(String.prototype, name, guarded(String.prototype[name], checkCasing))
+  }
+}
+
+function define(prototype, name, value) {
+  Object.defineProperty(prototype, name, { value, writable: true, configurable: true })
+}
+
+/** Wraps a function so that `check` sees its arguments first. Like those of `Intl`, a class works without `new`. */
+function guarded(target, check) {
+  return new Proxy(target, {
+    apply(_, receiver, args) {
+      check(...args)
+      return target === Collator ? new Collator(...args) : Reflect.apply(target, receiver, args)
+    },
+    construct(_, args, subclass) {
+      check(...args)
+      return Reflect.construct(target, args, subclass)
+    },
+  })
+}
+
+function checkLocale(available, locales, options) {
+  const tag = String([locales ?? []].flat()[0] ?? 'en-US')
+  const [base] = tag.split(/-[a-z]-/i, 1)
+  if (!available.includes(base.toLowerCase())) {
+    fail(`Intl and toLocaleString need the data of the locale ${base}: list it in package.json as "jobq": { "locales": ["${base}"] }`)
+  }
+  const calendar = options?.calendar ?? /-ca-([a-z0-9]+)/i.exec(tag)?.[1] ?? 'gregory'
+  if (calendar !== 'gregory' && calendar !== 'iso8601') fail(`the calendar ${calendar} is not available in a handler`)
+}
+
+function checkCasing(locales) {
+  const [tag] = [locales ?? []].flat()
+  if (SPECIAL_CASING.test(tag)) fail(`the case rules of the locale ${tag} are not available in a handler`)
+}
+
+/** Fails the attempt even if the error is caught: libraries such as luxon would turn it into an invalid date. */
+function fail(message) {
+  const error = new RangeError(message)
+  reportError(error)
+  throw error
+}

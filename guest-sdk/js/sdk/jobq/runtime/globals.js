@@ -1,0 +1,32 @@
+// Installs the globals that QuickJS lacks. Polyfills detect each other through globals, so the order of imports matters.
+
+import './native-promises.js'
+import { defineGlobals } from './base-globals.js'
+import '#intl'
+import { URL, URLSearchParams } from 'whatwg-url-minimum'
+import { Buffer } from '../node/buffer.js'
+import { Blob, File, FormData } from '../web/blob.js'
+import { crypto } from '../web/crypto.js'
+import { fetch } from '../web/fetch/fetch.js'
+import { Headers } from '../web/fetch/headers.js'
+import { Request } from '../web/fetch/request.js'
+import { Response } from '../web/fetch/response.js'
+import { CryptoKey } from '../web/subtle-crypto.js'
+import { random } from './random.js'
+
+defineGlobals({
+  Blob,
+  Buffer,
+  crypto,
+  CryptoKey,
+  fetch,
+  File,
+  FormData,
+  Headers,
+  navigator: { userAgent: 'jobq' },
+  Request,
+  Response,
+  URL,
+  URLSearchParams,
+})
+Math.random = random

@@ -1,0 +1,118 @@
+// `setTimeout`, `setInterval` and `setImmediate`, with Node's handles.
+
+import { currentContext } from './async-context.js'
+import { now } from './clock.js'
+import { checkCallback } from './microtasks.js'
+
+/** As in Node, a longer or invalid delay is 1 ms. */
+const MAX_DELAY = 2 ** 31 - 1
+
+/** The scheduled timers, the next one first. */
+export const timers = []
+
+/** The scheduled immediates, in order. */
+export const immediates = new Set()
+
+/** The scheduled timers that have been converted to a number, by that number. */
+const timersById = new Map()
+let lastId = 0
+
+class Handle {
+  #hasRef = true
+  context = currentContext
+
+  constructor(callback, args) {
+    checkCallback(callback)
+    this.callback = () => callback.apply(this, args)
+  }
+
+  ref() {
+    this.#hasRef = true
+    return this
+  }
+
+  /** Lets the attempt complete without waiting for this callback. */
+  unref() {
+    this.#hasRef = false
+    return this
+  }
+
+  hasRef() {
+    return this.#hasRef
+  }
+}
+
+class Timeout extends Handle {
+  #id = ++lastId
+  #delay
+  #isCleared = false
+  /** When it is due on the monotonic clock; undefined unless it is scheduled. */
+  due
+
+  constructor(callback, delay, args, repeats) {
+    super(callback, args)
+    this.#delay = delay >= 1 && delay <= MAX_DELAY ? Math.trunc(delay) : 1
+    this.repeats = repeats
+    this.refresh()
+  }
+
+  /** Restarts the delay. */
+  refresh() {
+    if (this.#isCleared) return this
+    this.#unschedule()
+    this.due = now() + this.#delay
+    timers.splice(indexAfter(this.due), 0, this)
+    return this
+  }
+
+  close() {
+    this.#isCleared = true
+    this.#unschedule()
+    timersById.delete(this.#id)
+    return this
+  }
+
+  /** Called by the event loop just before the callback. */
+  expire() {
+    if (this.repeats) return this.refresh()
+    this.#unschedule()
+    timersById.delete(this.#id)
+  }
+
+  #unschedule() {
+    if (this.due !== undefined) timers.splice(timers.lastIndexOf(this, indexAfter(this.due) - 1), 1)
+    this.due = undefined
+  }
+
+  [Symbol.toPrimitive]() {
+    if (this.due !== undefined) timersById.set(this.#id, this)
+    return this.#id
+  }
+}
+
+function indexAfter(due) {
+  let [low, high] = [0, timers.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (timers[middle].due <= due) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+export const setTimeout = (callback, delay, ...args) => new Timeout(callback, delay, args, false)
+export const setInterval = (callback, delay, ...args) => new Timeout(callback, delay, args, true)
+
+export function clearTimeout(timer) {
+  ;(timer instanceof Timeout ? timer : timersById.get(Number(timer)))?.close()
+}
+
+export function setImmediate(callback, ...args) {
+  const immediate = new Handle(callback, args)
+  immediates.add(immediate)
+  return immediate
+}
+
+export function clearImmediate(immediate) {
+  immediates.delete(immediate)
+}

@@ -1,0 +1,63 @@
+// Loads the handler into the engine and stores the resulting memory in the component, so that attempts start from there.
+//
+// componentize-qjs can do this too, but it compiles QuickJS to machine code on every run, which takes seconds. Node
+// starts the same code in milliseconds. There is no host at build time, which also reveals top-level code whose result
+// would differ between attempts: it can't get the time, random numbers or the environment without calling an import.
+
+import { BuildError } from './build-error.js'
+import { HostCall, instantiate, SECTION } from './core-instances.js'
+import { withMemory } from './memory-image.js'
+import { rewriteSections, sections } from './wasm-binary.js'
+
+const REASONS = {
+  'get-environment': 'reads the environment',
+  'get-random-bytes': 'uses random numbers',
+  now: 'reads the clock',
+  write: 'writes to the log',
+}
+
+/**
+ * Returns `{ component, deferredBecause }`. If the top level of the script calls the host, the component has it
+ * compiled but not yet run, and `deferredBecause` says why.
+ */
+export function snapshot(engine, script) {
+  // The first nested component is QuickJS; the rest only stubs its module loader.
+  const quickjs = sections(engine).find(({ id }) => id === SECTION.component).content
+  const { image, deferredBecause } = load(instantiate(quickjs), script)
+  const component = rewriteSections(engine, ({ content }) => {
+    if (content.byteOffset !== quickjs.byteOffset) return content
+    return rewriteSections(content, (inner) => (inner.id === SECTION.coreModule ? withMemory(inner.content, image) : inner.content))
+  })
+  return { component, deferredBecause }
+}
+
+function load(exports, script) {
+  const { memory } = exports.get('compile')
+  invoke(exports.get('compile'), script)
+  const compiled = Buffer.from(memory.buffer.slice(0))
+  try {
+    invoke(exports.get('preload'))
+    return { image: Buffer.from(memory.buffer) }
+  } catch (error) {
+    if (!(error instanceof HostCall)) throw error
+    return { image: compiled, deferredBecause: REASONS[error.message] ?? 'performs I/O' }
+  }
+}
+
+/** Calls a function that takes an optional string and returns `result<_, string>`, following the canonical ABI. */
+function invoke({ call, memory, realloc, postReturn }, text) {
+  const parameters = []
+  if (text !== undefined) {
+    const length = Buffer.byteLength(text)
+    const address = realloc(0, 0, 1, length)
+    Buffer.from(memory.buffer).write(text, address)
+    parameters.push(address, length)
+  }
+  const result = call(...parameters)
+  const bytes = Buffer.from(memory.buffer)
+  if (bytes[result] !== 0) {
+    const start = bytes.readUInt32LE(result + 4)
+    throw new BuildError(`the handler failed to load: ${bytes.toString('utf8', start, start + bytes.readUInt32LE(result + 8))}`)
+  }
+  postReturn(result)
+}
