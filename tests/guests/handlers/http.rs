@@ -25,8 +25,8 @@ struct Payload {
     /// Zeros that are sent after the head.
     #[serde(default)]
     body_bytes: usize,
-    /// What to do instead of finishing that body.
-    instead_of_finish: Option<Neglect>,
+    /// How that body ends, if it isn't finished at once.
+    body_end: Option<BodyEnd>,
     connect_ms: Option<u64>,
     first_byte_ms: Option<u64>,
     between_bytes_ms: Option<u64>,
@@ -41,7 +41,9 @@ struct Payload {
 
 #[derive(Clone, Copy, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Neglect {
+enum BodyEnd {
+    /// Waits for the response, finishes the body, and returns before the host can send the rest.
+    Late,
     /// Waits for the response, then traps.
     Trap,
     /// Keeps the body open until the attempt ends.
@@ -109,10 +111,17 @@ fn start(payload: &Payload, url: &str) -> Result<FutureIncomingResponse, ErrorCo
             left -= chunk;
         }
         drop(stream);
-        match payload.instead_of_finish {
+        match payload.body_end {
             None => OutgoingBody::finish(outgoing, None)?,
-            Some(Neglect::Leak) => std::mem::forget(outgoing),
-            Some(Neglect::Trap) => {
+            Some(BodyEnd::Late) => {
+                response.subscribe().block();
+                let Some(Ok(head)) = response.get() else { unreachable!("the response is ready") };
+                std::mem::forget(head?);
+                OutgoingBody::finish(outgoing, None)?;
+                return Err(ErrorCode::InternalError(Some("returned right after finishing the body".to_owned())));
+            }
+            Some(BodyEnd::Leak) => std::mem::forget(outgoing),
+            Some(BodyEnd::Trap) => {
                 response.subscribe().block();
                 panic!("as it was asked to");
             }

@@ -77,7 +77,7 @@ async fn a_request_body_can_be_written_after_an_early_success() {
     assert_eq!(response["response"]["status"], 200, "{response}");
 }
 
-/// Runs an upload to a server that sends `response` at once and then reads slowly. Returns what the server received.
+/// Runs an upload to a server that sends `response` at once. Returns what the server received.
 async fn upload_after(response: &'static str, mut request: Value) -> (GuestOutcome, Vec<u8>) {
     let (bodies, mut received) = unbounded_channel();
     let server = Server::doing(move |mut stream, _| {
@@ -85,13 +85,12 @@ async fn upload_after(response: &'static str, mut request: Value) -> (GuestOutco
         async move {
             head_of(&mut stream).await;
             stream.write_all(response.as_bytes()).await.unwrap();
-            let (mut body, mut buffer) = (Vec::new(), [0; 512]);
+            let (mut body, mut buffer) = (Vec::new(), [0; 4096]);
             while let Ok(len @ 1..) = stream.read(&mut buffer).await {
                 body.extend(&buffer[..len]);
                 if body.ends_with(LAST_CHUNK) {
                     break;
                 }
-                tokio::task::yield_now().await;
             }
             _ = bodies.send(body);
         }
@@ -108,15 +107,15 @@ const EMPTY_SUCCESS: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
 
 #[test]
 async fn an_attempt_waits_for_an_upload_that_the_server_has_accepted() {
-    const LEN: usize = 16 << 20;
-    let (outcome, body) = upload_after(EMPTY_SUCCESS, json!({ "body_bytes": LEN })).await;
+    const LEN: usize = 1 << 20;
+    let (outcome, body) = upload_after(EMPTY_SUCCESS, json!({ "body_bytes": LEN, "body_end": "late" })).await;
     assert!(matches!(outcome, GuestOutcome::Completed(_)), "{outcome:?}");
     assert_eq!((body.iter().filter(|byte| **byte == 0).count(), body.ends_with(LAST_CHUNK)), (LEN, true));
 }
 
 #[test]
 async fn a_body_that_the_guest_never_finishes_is_aborted_without_delaying_the_attempt() {
-    let (outcome, body) = upload_after(EMPTY_SUCCESS, json!({ "body_bytes": 10, "instead_of_finish": "leak" })).await;
+    let (outcome, body) = upload_after(EMPTY_SUCCESS, json!({ "body_bytes": 10, "body_end": "leak" })).await;
     assert!(matches!(outcome, GuestOutcome::Completed(_)), "{outcome:?}");
     assert!(!body.ends_with(LAST_CHUNK), "{body:?}");
 }
@@ -124,7 +123,7 @@ async fn a_body_that_the_guest_never_finishes_is_aborted_without_delaying_the_at
 #[test]
 async fn a_trap_does_not_make_a_partial_upload_look_complete() {
     for response in [EMPTY_SUCCESS, "HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n"] {
-        let (outcome, body) = upload_after(response, json!({ "body_bytes": 10, "instead_of_finish": "trap" })).await;
+        let (outcome, body) = upload_after(response, json!({ "body_bytes": 10, "body_end": "trap" })).await;
         assert!(matches!(outcome, GuestOutcome::Trapped(_)), "{outcome:?}");
         assert!(!body.ends_with(LAST_CHUNK), "{body:?}");
     }
