@@ -11,7 +11,8 @@
 
 static struct jobq_answer follow(const char *job_type) {
     char *error;
-    struct jobq_job_options options = {.timeout_ms = 20000, .tags = (struct jobq_tag[]){{"from", "\"c\""}, {NULL, NULL}}};
+    struct jobq_tag tags[] = {{"from", "\"c\""}, {NULL, NULL}};
+    struct jobq_job_options options = {.timeout_ms = 20000, .tags = tags};
     char *id = jobq_enqueue(job_type, "{\"n\": 21}", &options, &error);
     return id ? jobq_done("{\"id\": \"%s\"}", id) : jobq_fatal("%s", error);
 }

@@ -25,8 +25,8 @@ struct fake {
 };
 extern struct fake fake;
 
-// Runs the next attempt of the job. A sleep or a crash ends it at once; after a crash, the answer is a retry that says so.
-// A snooze moves the clock on.
+// Runs the next attempt of the job. A sleep or a crash ends it at once; after a crash, the answer is a retry that says
+// so. A snooze moves the clock on.
 struct jobq_answer fake_attempt(const char *payload);
 // Starts with a new job.
 void fake_reset(void);

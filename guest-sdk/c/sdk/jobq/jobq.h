@@ -81,7 +81,8 @@ struct jobq_job_options {
 // The job is committed when the innermost open step finishes or, outside steps, when this attempt completes. If that
 // never happens, the job is dropped.
 //
-// Returns the id and sets *error to NULL, or returns NULL and sets *error to the reason. The caller frees either string.
+// Returns the id and sets *error to NULL, or returns NULL and sets *error to the reason. The caller frees either
+// string.
 char *jobq_enqueue(const char *job_type, const char *payload, const struct jobq_job_options *options, char **error);
 
 // When the job was enqueued, when this attempt was due, and when it started, in milliseconds since the Unix epoch.
@@ -137,8 +138,9 @@ struct jobq_step {
     unsigned interrupted;
 };
 
-// Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, the step is open: run it and
-// call jobq_step_finish or jobq_step_fail. If the host refuses, returns false, and *failure is what the handler may return.
+// Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, the step is open: run it
+// and call jobq_step_finish or jobq_step_fail. If the host refuses, returns false, and *failure is what the handler may
+// return.
 //
 // The value is recorded exactly once, but the effects happen at least once: if an attempt dies before jobq_step_finish, the next
 // one repeats them. Send the other side jobq_step_key, so that it can recognise the repetition.
@@ -151,8 +153,8 @@ void jobq_step_fail(const char *name);
 bool jobq_step_forget(const char *name, struct jobq_answer *failure);
 // An idempotency key for a step: the id of the job, a colon, and the name. The caller frees it.
 char *jobq_step_key(const struct jobq_job *job, const char *name);
-// Waits durably, without occupying a worker. It is a step that stores when the time is over. Until then, the call doesn't
-// return: the host ends the attempt as snoozed, and the next attempt starts from the top.
+// Waits durably, without occupying a worker. It is a step that stores when the time is over. Until then, the call
+// doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
 void jobq_sleep(const char *name, uint64_t milliseconds);
 
 // Formats a string. The caller frees it.

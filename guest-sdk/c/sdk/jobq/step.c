@@ -41,8 +41,8 @@ struct jobq_answer step_run_handler(const struct jobq_job *job) {
     for (const struct open_step *step = innermost; step && answer.kind == JOBQ_DONE; step = step->outer) {
         if (step->has_jobs) {
             free(answer.text);
-            return jobq_fatal("jobs were enqueued in step `%s`, which never ended: call jobq_step_finish to commit them, "
-                              "or jobq_step_fail to drop them", step->name);
+            return jobq_fatal("jobs were enqueued in step `%s`, which never ended: call jobq_step_finish to commit "
+                              "them, or jobq_step_fail to drop them", step->name);
         }
     }
     return answer;

@@ -18,7 +18,8 @@ type Job struct {
 
 // Context is the running attempt. It can be used from several goroutines.
 //
-// It is also a context.Context: its deadline is the time limit of the attempt, and it is done once the job is cancelled.
+// It is also a context.Context: its deadline is the time limit of the attempt, and it is done once the job is
+// cancelled.
 type Context struct {
 	Host
 	job    Job

@@ -76,7 +76,8 @@ func (options JobOptions) check() error {
 	if options.In != 0 && !options.At.IsZero() {
 		return Fatal("the options In and At exclude each other")
 	}
-	if shortest := min(options.In, options.Timeout, options.MaxWait, options.UniqueFor, options.StartWithin); shortest < 0 {
+	shortest := min(options.In, options.Timeout, options.MaxWait, options.UniqueFor, options.StartWithin)
+	if shortest < 0 {
 		return Fatal("a duration in the options is %v: expected at least 0", shortest)
 	}
 	return nil

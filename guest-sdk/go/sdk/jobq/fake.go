@@ -43,14 +43,14 @@ type Fake struct {
 // ErrCrash is the error of an attempt that ended because of CrashAfter or CrashIn.
 var ErrCrash = errors.New("the attempt crashed, as the test asked for")
 
-// unwindTimeout is how long Attempt waits for a handler that was ended from another of its goroutines. The handler may be
-// waiting for that goroutine forever.
+// unwindTimeout is how long Attempt waits for a handler that was ended from another of its goroutines. The handler may
+// be waiting for that goroutine forever.
 const unwindTimeout = time.Second
 
 // Attempt runs the next attempt of the job.
 //
-// A sleep or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the real host,
-// deferred calls still run, so that they release the locks that the next attempt needs.
+// A sleep or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the real
+// host, deferred calls still run, so that they release the locks that the next attempt needs.
 func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (R, error) {
 	type outcome struct {
 		result   R
@@ -95,8 +95,8 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 	return handled.result, handled.err
 }
 
-// Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are committed
-// at once, and a sleep or a crash panics.
+// Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are
+// committed at once, and a sleep or a crash panics.
 func (fake *Fake) Context() *Context {
 	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake})
 }

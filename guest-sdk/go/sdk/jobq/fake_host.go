@@ -96,7 +96,8 @@ func (host *fakeHost) SleepStep(name string, duration time.Duration) {
 	}
 }
 
-// lock locks the Fake and returns the function that unlocks it. If the attempt has ended, it ends the goroutine instead.
+// lock locks the Fake and returns the function that unlocks it. If the attempt has ended, it ends the goroutine
+// instead.
 func (host *fakeHost) lock() (unlock func()) {
 	host.mutex.Lock()
 	if host.ended {

@@ -28,7 +28,8 @@ type Host interface {
 	// FuelLimit is the fuel limit of this attempt, or false if fuel isn't limited.
 	FuelLimit() (uint64, bool)
 
-	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call Context.Enqueue.
+	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call
+	// Context.Enqueue.
 	EnqueueIn(step string, job FollowUp) (string, error)
 	// RoundTrip sends a request. Handlers call Context.Send or use net/http.
 	RoundTrip(Request) (Response, *HTTPError)

@@ -69,7 +69,7 @@ func (owners *owners) current() (string, error) {
 	case owner == nil:
 		return "", nil
 	case owner.ended:
-		return "", Fatal("step `%s` enqueued a job after it had ended; wait for the goroutines that it starts", owner.step)
+		return "", Fatal("step `%s` enqueued a job after it had ended; wait for its goroutines", owner.step)
 	default:
 		return owner.step, nil
 	}

@@ -44,8 +44,9 @@ func (ctx *Context) Forget(name string) error {
 
 // Sleep waits durably, without occupying a worker. It is a step that stores when the time is over.
 //
-// Until then, Sleep doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top. Deferred
-// calls don't run, recover has no effect, and other goroutines are stopped. Once the time is over, Sleep returns ctx.Err().
+// Until then, Sleep doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
+// Deferred calls don't run, recover has no effect, and other goroutines are stopped. Once the time is over, Sleep
+// returns ctx.Err().
 func (ctx *Context) Sleep(name string, duration time.Duration) error {
 	ctx.SleepStep(name, duration)
 	return ctx.Err()

@@ -28,7 +28,12 @@ pub var requests: usize = 0;
 /// The number of jobs that finished steps and completed attempts have committed.
 pub var follow_ups: usize = 0;
 
-const Step = struct { value: ?[]const u8 = null, interrupted: u32 = 0, begun: bool = false, uncommitted_jobs: usize = 0 };
+const Step = struct {
+    value: ?[]const u8 = null,
+    interrupted: u32 = 0,
+    begun: bool = false,
+    uncommitted_jobs: usize = 0,
+};
 var steps: std.StringHashMapUnmanaged(Step) = .empty;
 var enqueued: usize = 0;
 /// Enqueued outside steps in this attempt.

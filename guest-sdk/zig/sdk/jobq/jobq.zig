@@ -81,8 +81,8 @@ pub const Context = struct {
 
     /// Adds a follow-up job and returns its id. `payload` is any value, which is written as JSON.
     ///
-    /// The job is committed when the running step finishes or, outside steps, when this attempt completes. If that never
-    /// happens, the job is dropped. Fails if jobq.toml doesn't allow the job or an option is invalid.
+    /// The job is committed when the running step finishes or, outside steps, when this attempt completes. If that
+    /// never happens, the job is dropped. Fails if jobq.toml doesn't allow the job or an option is invalid.
     pub fn enqueue(_: Context, job_type: []const u8, payload: anytype, options: JobOptions) ![]const u8 {
         return queue.enqueue(job_type, json(payload), options);
     }

@@ -46,14 +46,16 @@ func build(output string, flags []string) error {
 	packages := strings.Fields(listed)
 	if slices.Contains(packages, modulePath+"/jobq/jobqhttp") {
 		return errors.New("the package jobqhttp was removed, because net/http works without it: " +
-			"use http.DefaultClient instead of jobqhttp.Client(ctx), and jobq.CheckStatus instead of jobqhttp.CheckStatus")
+			"use http.DefaultClient instead of jobqhttp.Client(ctx), " +
+			"and jobq.CheckStatus instead of jobqhttp.CheckStatus")
 	}
 	overlay, err := writeOverlay(slices.Contains(packages, "net/http"))
 	if err != nil {
 		return err
 	}
 	core := filepath.Join(workDir, "core.wasm")
-	if _, err := runGo("build", flags, "-buildmode=c-shared", "-overlay", overlay, "-o", core, mainPackage); err != nil {
+	_, err = runGo("build", flags, "-buildmode=c-shared", "-overlay", overlay, "-o", core, mainPackage)
+	if err != nil {
 		return err
 	}
 	return finish(core, output)
@@ -62,8 +64,8 @@ func build(output string, flags []string) error {
 // runGo runs a subcommand of go for WebAssembly and returns its stdout.
 func runGo(subcommand string, flags []string, args ...string) (string, error) {
 	command := exec.Command("go", slices.Concat([]string{subcommand}, flags, args)...)
-	// The newer implementation of encoding/json adds 1 MB and makes attempts a quarter slower to start. Later entries win,
-	// so the user's GOEXPERIMENT overrides this one.
+	// The newer implementation of encoding/json adds 1 MB and makes attempts a quarter slower to start. Later entries
+	// win, so the user's GOEXPERIMENT overrides this one.
 	command.Env = slices.Concat([]string{"GOEXPERIMENT=nojsonv2"}, os.Environ(), []string{"GOOS=wasip1", "GOARCH=wasm"})
 	command.Stderr = os.Stderr
 	stdout, err := command.Output()

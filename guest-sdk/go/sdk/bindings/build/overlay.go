@@ -22,7 +22,9 @@ type replacement struct {
 
 var replacements = []replacement{
 	{file: "runtime/lock_wasip1.go", function: "notetsleepg"},
+	{file: "runtime/os_wasip1.go", function: "goenvs"},
 	{file: "time/zoneinfo_wasip1.go", function: "initLocal"},
+	{file: "os/file_open_wasip1.go", function: "open"},
 	{file: "os/exec/exec.go", receiver: "(c *Cmd) ", function: "Start"},
 	{file: "net/dial.go", receiver: "(d *Dialer) ", function: "DialContext"},
 	{file: "net/net_fake.go", function: "socket"},

@@ -8,7 +8,8 @@ import (
 	host "plugin.local/__ident__/bindings/jobq_handler_context"
 )
 
-// cancellationInterval is how often the host is asked whether the job was cancelled, once the handler watches its context.
+// cancellationInterval is how often the host is asked whether the job was cancelled, once the handler watches its
+// context.
 const cancellationInterval = 100 * time.Millisecond
 
 // attempt is the host of the running attempt. The linker leaves out what the handler doesn't call.

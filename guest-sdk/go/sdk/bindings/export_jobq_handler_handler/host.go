@@ -19,8 +19,8 @@ import (
 	"plugin.local/__ident__/jobq"
 )
 
-// The collector is off while the host passes the job and takes the result; hostcall.Receive explains why. gcPercent is the
-// setting in between, which GOGC or the handler's init functions may have changed.
+// The collector is off while the host passes the job and takes the result; hostcall.Receive explains why. gcPercent is
+// the setting in between, which GOGC or the handler's init functions may have changed.
 var gcPercent = debug.SetGCPercent(-1)
 
 // Handle runs one attempt.
@@ -72,7 +72,8 @@ func finishGoroutines(before int) {
 	poller.Drain()
 	if left := runtime.NumGoroutine() - before; left > 0 {
 		jobq_handler_log.Write(jobq_handler_log.Level_Warn, "the handler returned while "+strconv.Itoa(left)+
-			" of its goroutines waited for a timer or a channel; they end with the attempt, so wait for any that have work left")
+			" of its goroutines waited for a timer or a channel; "+
+			"they end with the attempt, so wait for any that have work left")
 	}
 }
 

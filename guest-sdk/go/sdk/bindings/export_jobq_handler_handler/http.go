@@ -51,7 +51,7 @@ func headers(header jobq.Header) []Tuple2[string, string] {
 			list = append(list, Tuple2[string, string]{F0: name, F1: value})
 		}
 	}
-	slices.SortStableFunc(list, func(one, other Tuple2[string, string]) int { return strings.Compare(one.F0, other.F0) })
+	slices.SortStableFunc(list, func(a, b Tuple2[string, string]) int { return strings.Compare(a.F0, b.F0) })
 	return list
 }
 

@@ -16,8 +16,8 @@ var Uninterrupted func(func())
 // Receive makes a call whose result may contain a string or a list, for which the host allocates memory in the guest.
 //
 // The garbage collector must not run meanwhile: it reads the clock, and a guest that calls the host while the host is
-// passing it a value traps with "cannot leave component instance". Other goroutines must not run either, because they would
-// unpin the memory before the result refers to it.
+// passing it a value traps with "cannot leave component instance". Other goroutines must not run either, because they
+// would unpin the memory before the result refers to it.
 func Receive[T any](call func() T) (result T) {
 	Uninterrupted(func() {
 		result = call()

@@ -1,7 +1,8 @@
 // Package poller lets goroutines wait for the host without blocking each other.
 //
-// A guest has one thread, so a blocking call to the host stops every goroutine and timer. Instead, goroutines register what
-// they wait for, and a single goroutine polls all of it. It blocks only while nothing else can run, until the next timer.
+// A guest has one thread, so a blocking call to the host stops every goroutine and timer. Instead, goroutines register
+// what they wait for, and a single goroutine polls all of it. It blocks only while nothing else can run, until the next
+// timer.
 package poller
 
 import (
@@ -63,8 +64,8 @@ func (event *Event) Close() {
 	})
 }
 
-// Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each other
-// remain.
+// Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
+// other remain.
 func Drain() {
 	for idle := int64(0); idle == 0; {
 		yield()

@@ -7,6 +7,9 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
+const usePlainDialer = "jobq makes the connection and blocks private addresses; " +
+	"use a plain net.Dialer, or an external worker"
+
 //go:linkname interceptDial net.interceptDial
 var interceptDial func(dialer *net.Dialer, network, address string) net.Conn
 
@@ -18,8 +21,9 @@ var expected struct {
 
 // checkDialer returns the time limit for connecting, or zero for the host's default.
 //
-// Most libraries set a dialer only for its timeouts, but a dialer can also block addresses or connect elsewhere. To tell
-// these apart, checkDialer calls it and accepts only an unchanged connection from a plain net.Dialer to the URL's address.
+// Most libraries set a dialer only for its timeouts, but a dialer can also block addresses or connect elsewhere. To
+// tell these apart, checkDialer calls it and accepts only an unchanged connection from a plain net.Dialer to the URL's
+// address.
 func (r route) checkDialer() (time.Duration, error) {
 	if r.transport.DialContext == nil && r.transport.Dial == nil {
 		return 0, nil
@@ -31,15 +35,14 @@ func (r route) checkDialer() (time.Duration, error) {
 	if conn != nil {
 		defer conn.Close()
 	}
-	const remedy = "jobq makes the connection and blocks private addresses; use a plain net.Dialer, or an external worker"
 	dialed, isUnchanged := conn.(*placeholder)
 	if !isUnchanged {
-		return 0, unsupported("a dialer that wraps or replaces the connection", remedy)
+		return 0, unsupported("a dialer that wraps or replaces the connection", usePlainDialer)
 	}
 	dialer := dialed.dialer
 	if dialer.Control != nil || dialer.ControlContext != nil || dialer.LocalAddr != nil ||
 		dialer.Resolver != nil && dialer.Resolver.Dial != nil {
-		return 0, unsupported("a net.Dialer with Control, LocalAddr or a custom Resolver", remedy)
+		return 0, unsupported("a net.Dialer with Control, LocalAddr or a custom Resolver", usePlainDialer)
 	}
 	if dialer.Timeout <= 0 {
 		return 0, nil
@@ -76,11 +79,17 @@ func intercept(dialer *net.Dialer, network, address string) net.Conn {
 	return &placeholder{dialer: dialer}
 }
 
-// A placeholder records a dial. Like any unconnected TCPConn, it fails when it is used.
+// A placeholder records a dial. It carries no data.
 type placeholder struct {
 	net.TCPConn
 	dialer *net.Dialer
 }
+
+func (*placeholder) Read([]byte) (int, error) {
+	return 0, unsupported("a dialer that uses the connection", usePlainDialer)
+}
+
+func (conn *placeholder) Write([]byte) (int, error) { return conn.Read(nil) }
 
 func (*placeholder) LocalAddr() net.Addr  { return &net.TCPAddr{} }
 func (*placeholder) RemoteAddr() net.Addr { return &net.TCPAddr{} }

@@ -34,7 +34,8 @@ type download struct {
 	release func()
 	// received is what has arrived but hasn't been read.
 	received spool
-	// err follows the received bytes. It is io.EOF for a complete body. Once it is set, the host's resources are released.
+	// err follows the received bytes. It is io.EOF for a complete body. Once it is set, the host's resources are
+	// released.
 	err      error
 	trailers http.Header
 }

@@ -19,7 +19,8 @@ import (
 
 // unsupported is the error for a setting that the host can't honour. Another attempt wouldn't help, so it is fatal.
 func unsupported(what, remedy string) error {
-	return &jobq.HTTPError{Kind: jobq.HTTPInvalid, Message: what + " is not supported: " + remedy, Err: errors.ErrUnsupported}
+	message := what + " is not supported: " + remedy
+	return &jobq.HTTPError{Kind: jobq.HTTPInvalid, Message: message, Err: errors.ErrUnsupported}
 }
 
 // bodyError explains why the body of a response has failed, and takes ownership of failure.
@@ -40,10 +41,11 @@ func hostError(code wasi.ErrorCode, origin string) error {
 	}
 	switch code.Tag() {
 	case wasi.ErrorCode_HttpRequestDenied:
-		return explain(jobq.HTTPDenied, nil, "the request to %[1]s was denied: add %[1]q to `http` under `[jobs.TYPE]` in "+
-			"jobq.toml; if it is there, the attempt has reached its limit of 1,000 requests")
+		return explain(jobq.HTTPDenied, nil, "the request to %[1]s was denied: add %[1]q to `http` under "+
+			"`[jobs.TYPE]` in jobq.toml; if it is there, the attempt has reached its limit of 1,000 requests")
 	case wasi.ErrorCode_DestinationIpProhibited:
-		return explain(jobq.HTTPDenied, nil, "%s has only private addresses: add one to `http` under `[jobs.TYPE]` in jobq.toml")
+		return explain(jobq.HTTPDenied, nil,
+			"%s has only private addresses: add one to `http` under `[jobs.TYPE]` in jobq.toml")
 	case wasi.ErrorCode_HttpRequestUriInvalid, wasi.ErrorCode_HttpRequestUriTooLong:
 		return explain(jobq.HTTPInvalid, nil, "the URL for %s is too long or malformed: escape its path and query")
 	case wasi.ErrorCode_HttpRequestMethodInvalid:
@@ -53,7 +55,8 @@ func hostError(code wasi.ErrorCode, origin string) error {
 	case wasi.ErrorCode_HttpRequestBodySize:
 		return explain(jobq.HTTPTooLarge, nil, "the request to %s is larger than jobq allows: send it in parts")
 	case wasi.ErrorCode_HttpResponseBodySize:
-		return explain(jobq.HTTPTooLarge, nil, "the response from %s is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml")
+		return explain(jobq.HTTPTooLarge, nil,
+			"the response from %s is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml")
 	case wasi.ErrorCode_DnsError:
 		cause := &net.DNSError{Err: "no such host", Name: hostname(origin), IsNotFound: true}
 		return explain(jobq.HTTPConnect, dialError(cause), "failed to resolve %s: no such host")
@@ -84,7 +87,8 @@ func hostError(code wasi.ErrorCode, origin string) error {
 	case wasi.ErrorCode_HttpProtocolError:
 		return explain(jobq.HTTPBroken, nil, "%s sent a malformed response")
 	default:
-		return explain(jobq.HTTPBroken, nil, fmt.Sprintf("the request to %%s failed with wasi:http error code %d", code.Tag()))
+		return explain(jobq.HTTPBroken, nil,
+			fmt.Sprintf("the request to %%s failed with wasi:http error code %d", code.Tag()))
 	}
 }
 

@@ -100,7 +100,8 @@ func (request *outgoingRequest) completeHeader() {
 
 // start hands the request to the host. The body is nil if the request has none.
 func (request *outgoingRequest) start(ctx context.Context) (*wasi.FutureIncomingResponse, *wasi.OutgoingBody, error) {
-	// The host closes abandoned connections in the background, so it may briefly count more than there are slots in use.
+	// The host closes abandoned connections in the background, so it may briefly count more than there are slots in
+	// use.
 	for delay := 10 * time.Millisecond; ; delay *= 2 {
 		outgoing, err := request.toWASI()
 		if err != nil {

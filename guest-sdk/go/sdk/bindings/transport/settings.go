@@ -35,7 +35,8 @@ func sameHost(host string, target *url.URL) bool {
 	return strings.EqualFold(strings.TrimSuffix(host, defaultPort), strings.TrimSuffix(target.Host, defaultPort))
 }
 
-// checkTLS accepts what the host does anyway: TLS 1.2 or 1.3, with a certificate for hostname from an authority it trusts.
+// checkTLS accepts what the host does anyway: TLS 1.2 or 1.3, with a certificate for hostname from an authority it
+// trusts.
 func checkTLS(transport *http.Transport, hostname string) error {
 	const (
 		addAuthority = "jobq always verifies certificates; to trust another authority, set SSL_CERT_FILE for the daemon"

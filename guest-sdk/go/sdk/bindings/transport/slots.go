@@ -18,8 +18,8 @@ const (
 // A semaphore is acquired by sending to it.
 type semaphore chan struct{}
 
-// semaphores holds one for each key that has been used. It needs no initialisation, because packages that are initialised
-// earlier than this one may send requests.
+// semaphores holds one for each key that has been used. It needs no initialisation, because packages that are
+// initialised earlier than this one may send requests.
 var semaphores sync.Map
 
 type (
@@ -67,8 +67,8 @@ func (r route) acquireSlot() (release func(), err error) {
 	return func() { releaseHostSlot(); perServer.release() }, nil
 }
 
-// acquireHostSlot waits for one of the host's connections. A response holds its connection until it has been read, which
-// may never happen, so the first waiting request frees connections by reading ahead.
+// acquireHostSlot waits for one of the host's connections. A response holds its connection until it has been read,
+// which may never happen, so the first waiting request frees connections by reading ahead.
 func acquireHostSlot(ctx context.Context) (release func(), err error) {
 	open, head := semaphoreOf(openRequests{}, maxOpen), semaphoreOf(headOfQueue{}, 1)
 	if err := head.acquire(ctx); err != nil {

@@ -1,5 +1,5 @@
-// Package jobqtest connects net/http to a jobq.Fake in native tests. Without it, a test's requests use the real network,
-// which suits net/http/httptest.
+// Package jobqtest connects net/http to a jobq.Fake in native tests. Without it, a test's requests use the real
+// network, which suits net/http/httptest.
 package jobqtest
 
 import (
@@ -14,8 +14,8 @@ import (
 	"plugin.local/__ident__/jobq"
 )
 
-// Intercept answers requests from the fake's Exchanges until the test ends. It replaces http.DefaultTransport, so the test
-// must not be parallel.
+// Intercept answers requests from the fake's Exchanges until the test ends. It replaces http.DefaultTransport, so the
+// test must not be parallel.
 func Intercept(test testing.TB, fake *jobq.Fake) {
 	original := http.DefaultTransport
 	http.DefaultTransport = Transport(fake)
@@ -32,7 +32,8 @@ type transport struct {
 }
 
 func (transport transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	sent := jobq.Request{Method: cmp.Or(request.Method, http.MethodGet), URL: request.URL.String(), Header: jobq.Header{}}
+	method := cmp.Or(request.Method, http.MethodGet)
+	sent := jobq.Request{Method: method, URL: request.URL.String(), Header: jobq.Header{}}
 	for name, values := range request.Header {
 		sent.Header[strings.ToLower(name)] = values
 	}

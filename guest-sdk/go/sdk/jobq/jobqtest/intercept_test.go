@@ -12,14 +12,16 @@ import (
 func TestExchangesAnswerTheDefaultClient(t *testing.T) {
 	const url = "https://api.example.com/plans"
 	created := jobq.RecordedResponse{Status: 201, Headers: map[string]string{"location": "/plans/8"}, Body: "created"}
-	Intercept(t, &jobq.Fake{Exchanges: []jobq.Exchange{{Method: "POST", URL: url, Body: new("large"), Response: created}}})
+	exchange := jobq.Exchange{Method: "POST", URL: url, Body: new("large"), Response: created}
+	Intercept(t, &jobq.Fake{Exchanges: []jobq.Exchange{exchange}})
 
 	response, err := http.Post(url, "text/plain", strings.NewReader("large"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != 201 || response.Header.Get("Location") != "/plans/8" || string(body) != "created" {
+	if err != nil || response.StatusCode != 201 || response.Header.Get("Location") != "/plans/8" ||
+		string(body) != "created" {
 		t.Errorf("got %v, %q, %v", response, body, err)
 	}
 	if _, err := http.Get(url); err == nil || !strings.Contains(err.Error(), "no exchange left for GET") {

@@ -32,6 +32,12 @@ func relay(p Payload, size int) object {
 	return decoded(http.Post(p.Servers.ProbePlain+"/upload", "", must(http.Get(downloadURL(p, size))).Body))
 }
 
+// meet sends requests that succeed only if all of them are open at once.
+func meet(p Payload, count int) []object {
+	url := fmt.Sprintf("%s/barrier/%s/%d", p.Servers.Probe, p.Run, count)
+	return concurrently(count, func() object { return decoded(http.Get(url)) })
+}
+
 // abandon sends requests and neither reads nor closes their bodies.
 func abandon(p Payload, count, size int) int {
 	for range count {
@@ -53,7 +59,7 @@ var limits = map[string]check{
 		return decoded(http.DefaultClient.Do(request))
 	},
 	"concurrent": func(_ *jobq.Context, p Payload) any {
-		return concurrently(50, func() object { return decoded(http.Get(p.Servers.Probe + "/barrier/" + p.Run + "/50")) })
+		return meet(p, 50)
 	},
 	"more_than_the_host_allows": func(_ *jobq.Context, p Payload) any {
 		return concurrently(200, func() object { return relay(p, 200_000) })
@@ -87,7 +93,7 @@ var limits = map[string]check{
 			})
 			cancel()
 		}
-		return concurrently(60, func() object { return decoded(http.Get(p.Servers.Probe + "/barrier/" + p.Run + "/60")) })
+		return meet(p, 60)
 	},
 	"garbage_meanwhile": func(_ *jobq.Context, p Payload) any {
 		return concurrently(20, func() (sizes []int) {

@@ -38,7 +38,8 @@ var requests = map[string]check{
 		var echoes []any
 		for _, method := range []string{"GET", "POST"} {
 			for _, text := range []string{"", "text"} {
-				request := must(http.NewRequest(method, p.Servers.Probe+"/upload", io.MultiReader(strings.NewReader(text))))
+				body := io.MultiReader(strings.NewReader(text))
+				request := must(http.NewRequest(method, p.Servers.Probe+"/upload", body))
 				echoes = append(echoes, decoded(http.DefaultClient.Do(request)))
 			}
 		}
@@ -89,7 +90,8 @@ var requests = map[string]check{
 		request.Header.Set("Accept-Encoding", "gzip")
 		manual := must(http.DefaultClient.Do(request))
 		return []any{
-			automatic.Uncompressed, automatic.ContentLength, automatic.Header["Content-Encoding"], decoded(automatic, nil),
+			automatic.Uncompressed, automatic.ContentLength, automatic.Header["Content-Encoding"],
+			decoded(automatic, nil),
 			manual.Uncompressed, manual.Header["Content-Encoding"], must(io.ReadAll(manual.Body))[:2],
 		}
 	},

@@ -24,7 +24,9 @@ func refuses(transport *http.Transport) check {
 }
 
 func dialing(dial func(address string) (net.Conn, error)) *http.Transport {
-	return &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return dial(address) }}
+	return &http.Transport{
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return dial(address) },
+	}
 }
 
 var settings = map[string]check{
@@ -38,7 +40,9 @@ var settings = map[string]check{
 			{DisableCompression: true},
 			{Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext},
 			{Dial: (&net.Dialer{KeepAlive: time.Minute}).Dial},
-			dialing(func(address string) (net.Conn, error) { return cloned.DialContext(context.TODO(), "tcp", address) }),
+			dialing(func(address string) (net.Conn, error) {
+				return cloned.DialContext(context.TODO(), "tcp", address)
+			}),
 		} {
 			echoes = append(echoes, decoded(getWith(transport, p)))
 		}

@@ -24,6 +24,16 @@ var files = map[string]check{
 		_, err := os.Stat(dir)
 		return []any{string(text), errors.Is(err, fs.ErrNotExist)}
 	},
+	"unclosed_files": func(_ *jobq.Context, p Payload) any {
+		var open []*os.File
+		for {
+			file, err := os.CreateTemp(p.Dir, "")
+			if err != nil {
+				return err
+			}
+			open = append(open, file)
+		}
+	},
 	"many_files": func(_ *jobq.Context, p Payload) any {
 		for i := range 5000 {
 			must(0, os.WriteFile(filepath.Join(p.Dir, strconv.Itoa(i)), []byte(strconv.Itoa(i)), 0o644))

@@ -38,7 +38,8 @@ func init() {
 var noon = time.Date(2026, 3, 29, 12, 0, 0, 0, time.UTC)
 
 var system = map[string]check{
-	"environment": func(*jobq.Context, Payload) any { return []string{greetingInVariable, greetingInInit} },
+	"environment":  func(*jobq.Context, Payload) any { return []string{greetingInVariable, greetingInInit} },
+	"program_name": func(*jobq.Context, Payload) any { return os.Args[0] != "" },
 	"time_zones": func(*jobq.Context, Payload) any {
 		_, unknown := time.LoadLocation("Mars/Olympus")
 		berlin := must(time.LoadLocation("Europe/Berlin"))

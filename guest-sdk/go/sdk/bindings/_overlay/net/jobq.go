@@ -7,7 +7,8 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-var errNoSockets = errors.New("a jobq handler in Go has no sockets: use net/http, or run the job in an external worker")
+var errNoSockets = errors.New(
+	"a jobq handler in Go has no sockets: use net/http with a plain dialer, or run the job in an external worker")
 
 // interceptDial lets the HTTP transport find out what a custom dialer does. It returns nil for any other dial.
 //
@@ -24,7 +25,8 @@ func (d *Dialer) DialContext(_ context.Context, network, address string) (Conn, 
 	return nil, &OpError{Op: "dial", Net: network, Err: errNoSockets}
 }
 
-// socket replaces a simulated network, in which connections are refused, datagrams vanish and listeners are unreachable.
+// socket replaces a simulated network, in which connections are refused, datagrams vanish and listeners are
+// unreachable.
 func socket(
 	context.Context, string, int, int, int, bool, sockaddr, sockaddr,
 	func(context.Context, string, string, syscall.RawConn) error,

@@ -22,7 +22,8 @@ var uninterrupted = func(f func()) {
 }
 
 // schedulerState returns the nanoseconds until another goroutine can run. hasIdleWork says that the scheduler has work
-// that it does only while no goroutine is runnable: finishing a collection, or polling the files that goroutines wait for.
+// that it does only while no goroutine is runnable: finishing a collection, or polling the files that goroutines wait
+// for.
 //
 //go:linkname schedulerState
 var schedulerState = func() (idle int64, hasIdleWork bool) {
@@ -42,4 +43,13 @@ func notetsleepg(n *note, ns int64) bool {
 		timeSleep(100e6)
 	}
 	return true
+}
+
+// goenvs gives the program a name. A handler has no arguments, but libraries read os.Args[0] while they are
+// initialised.
+func goenvs() {
+	originalGoenvs()
+	if len(argslice) == 0 {
+		argslice = []string{"handler"}
+	}
 }

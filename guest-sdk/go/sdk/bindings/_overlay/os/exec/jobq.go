@@ -4,5 +4,6 @@ import "errors"
 
 // Start says why it can't work. The original blames a missing executable or /dev/null.
 func (c *Cmd) Start() error {
-	return &Error{Name: c.Path, Err: errors.New("a jobq handler can't start processes: run the job in an external worker")}
+	cause := errors.New("a jobq handler can't start processes: run the job in an external worker")
+	return &Error{Name: c.Path, Err: cause}
 }
