@@ -6,12 +6,12 @@ import { fatal, retry, retryAfter, snooze } from './jobq/index.js'
 const MAX_N = 1_000_000
 
 /**
- * Runs one attempt. The return value becomes the result, as JSON. Throw any other answer.
+ * Runs one attempt. The return value becomes the result, as JSON. Throw any other answer. It may be `async`.
  *
  * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of the service that does the doubling
  * @param {import('./jobq/index.js').Context} ctx
  */
-export async function handle(payload, ctx) {
+export function handle(payload, ctx) {
   const { n, service = 'up' } = payload
 
   // Another attempt wouldn't help: the job is dead at once.

@@ -15,8 +15,8 @@ export interface Result {
   doubled: number
 }
 
-/** Runs one attempt. The return value becomes the result, as JSON. Throw any other answer. */
-export async function handle(payload: Payload, ctx: Context): Promise<Result> {
+/** Runs one attempt. The return value becomes the result, as JSON. Throw any other answer. It may be `async`. */
+export function handle(payload: Payload, ctx: Context): Result {
   const { n, service = 'up' } = payload
 
   // Another attempt wouldn't help: the job is dead at once. Nothing else checks the payload against its type.

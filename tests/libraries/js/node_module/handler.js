@@ -1,0 +1,3 @@
+import { readFileSync } from 'node:fs'
+
+export const handle = () => readFileSync('/data/a', 'utf8')

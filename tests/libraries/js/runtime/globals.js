@@ -1,0 +1,99 @@
+import { createHash, createHmac, generateKeyPairSync } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
+import path from 'node:path'
+import { Readable, Transform } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { promisify } from 'node:util'
+
+const hex = (bytes) => Buffer.from(bytes).toString('hex')
+const TEXT = 'aé€😀\ud800'
+
+export function global_names() {
+  const names = `AbortController AbortSignal Blob Buffer Event EventTarget File FormData Headers ReadableStream Request
+    Response TextDecoderStream TransformStream URL URLSearchParams WritableStream crypto fetch global performance process
+    queueMicrotask setImmediate structuredClone window document XMLHttpRequest`
+  return [names.split(/\s+/).map((name) => typeof globalThis[name]), typeof fetch, process.env.GREETING]
+}
+
+export function text() {
+  const bytes = new TextEncoder().encode(TEXT)
+  const decoder = new TextDecoder()
+  return {
+    bytes: hex(bytes),
+    streamed: Array.from(bytes, (byte) => decoder.decode(Uint8Array.of(byte), { stream: true })),
+    invalid: new TextDecoder().decode(Uint8Array.of(0xef, 0xbb, 0xbf, 0xc0, 0x80, 0xe2, 0x82, 0x41, 0xed, 0xa0, 0x80)),
+    others: ['utf-16le', 'iso-8859-2'].map((label) => new TextDecoder(label).decode(Uint8Array.of(0xb1, 0x20))),
+    url: new URL('../ü?q=a b#c', 'https://Bücher.example:443/x/y').href,
+  }
+}
+
+export function large_text() {
+  const original = '{"name":"Zoë","note":"plain text, mostly"}\n'.repeat(250_000)
+  const bytes = new TextEncoder().encode(original)
+  return [bytes.length, new TextDecoder().decode(bytes) === original]
+}
+
+export function buffers() {
+  const buffer = Buffer.from(`${TEXT}>>>???`)
+  const encodings = ['utf8', 'base64', 'base64url', 'hex', 'latin1', 'utf16le']
+  return {
+    written: encodings.map((encoding) => buffer.toString(encoding, 0, 10)),
+    read: encodings.map((encoding) => hex(Buffer.from(buffer.toString(encoding), encoding))),
+    lenient: ['YQ', 'Y Q=\n=YQ', 'YWJjZ', '-_+/'].map((base64) => hex(Buffer.from(base64, 'base64'))),
+    json: Buffer.concat([Buffer.from('a'), Buffer.alloc(1, 7)]),
+  }
+}
+
+export async function hashes() {
+  const data = new TextEncoder().encode(TEXT)
+  const key = await crypto.subtle.importKey('raw', data, { name: 'HMAC', hash: 'SHA-256' }, false, ['sign', 'verify'])
+  const signature = await crypto.subtle.sign('HMAC', key, data)
+  const names = ['SHA-1', 'SHA-256', 'sha-384', { name: 'SHA-512' }]
+  return {
+    digests: await Promise.all(names.map(async (name) => hex(await crypto.subtle.digest(name, data)))),
+    hmac: [hex(signature), key.algorithm, createHmac('sha1', 'key').update(TEXT).digest('base64')],
+    verified: await Promise.all([data, data.subarray(1)].map((part) => crypto.subtle.verify('HMAC', key, signature, part))),
+    md5: createHash('md5').update('a').update(data).digest('hex'),
+  }
+}
+
+export async function web_streams() {
+  const pieces = []
+  await new Blob([TEXT, Uint8Array.of(33)])
+    .stream()
+    .pipeThrough(new TextDecoderStream())
+    .pipeThrough(new TransformStream({ transform: (piece, output) => output.enqueue(piece.toUpperCase()) }))
+    .pipeTo(new WritableStream({ write: (piece) => void pieces.push(piece) }))
+  return pieces.join('')
+}
+
+export async function node_modules() {
+  const lines = []
+  const double = new Transform({ transform: (chunk, _, done) => done(null, `${chunk}${chunk}`) })
+  await pipeline(Readable.from(['a', 'b']), double, async (chunks) => {
+    for await (const chunk of chunks) lines.push(...String(chunk))
+  })
+  const emitter = new EventEmitter()
+  setImmediate(() => emitter.emit('ready', 1))
+  return [lines, await once(emitter, 'ready'), path.join('/a', '../b.txt'), await promisify(setTimeout)(1, 'late')]
+}
+
+export const collation = () => ['b', 'Zoë', 'A', 'é', 'a', 'Émile', '_x'].sort((a, b) => a.localeCompare(b))
+export const unsupported_cipher = () => crypto.subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt'])
+export const unavailable_function = () => generateKeyPairSync('ed25519')
+export const date_without_intl = () => new Date(0).toLocaleString('en-GB', { timeZone: 'Asia/Tokyo' })
+
+export function caught_number_without_intl() {
+  try {
+    return (1234.5).toLocaleString()
+  } catch {}
+}
+
+export function many_files({ dir }, ctx) {
+  let bytes = 0
+  for (let i = 0; i < 5000; i++) {
+    ctx.writeFile(`${dir}/${i % 10}`, `file ${i}`)
+    bytes += ctx.readFile(`${dir}/${i % 10}`).length + ctx.readDir(dir).length
+  }
+  return bytes
+}

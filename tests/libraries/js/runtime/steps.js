@@ -1,0 +1,39 @@
+import { setTimeout as delay } from 'node:timers/promises'
+
+export const answer = 42
+
+export function overlapping_steps({ servers, run }, ctx) {
+  const meet = async () => (await fetch(`${servers.probe}/barrier/${run}/3`)).json()
+  return Promise.all([0, 1, 2].map((i) => ctx.stepN('meet', i, meet)))
+}
+
+export async function enqueue_after_step(_, ctx) {
+  await ctx.step('early', () => void delay(1).then(() => ctx.enqueue('mail')))
+}
+
+export async function unawaited_step(_, ctx) {
+  return ctx.step('charge', () => ({ id: 1 })).id
+}
+
+export function unawaited_sleep(_, ctx) {
+  try {
+    ctx.sleep('grace', '30d')
+  } catch {}
+}
+
+/** A sleep of no time returns, which shows what it has waited for. */
+export async function sleep_waits_for_steps({ servers }, ctx) {
+  const done = []
+  await ctx.step('floating', () => void setTimeout(() => done.push('timer'), 50))
+  const request = ctx.step('request', async () => {
+    await fetch(`${servers.probe}/download/1`)
+    await delay(1)
+    done.push('step')
+  })
+  const heartbeat = setInterval(() => {}, 5)
+  ctx.sleep('nap', 0)
+  const seen = done.toSorted()
+  clearInterval(heartbeat)
+  await request
+  return seen
+}

@@ -1,0 +1,3 @@
+const answer = await Promise.resolve(42)
+
+export const handle = () => answer
