@@ -1,5 +1,10 @@
 """What a handler can use. Nothing here needs WebAssembly, so handlers can be tested natively; see `jobq.testing`."""
 
+import sys
+
+if sys.version_info < (3, 11):
+    raise ImportError(f"jobq needs Python 3.11 or newer, not {sys.version.split()[0]}")
+
 from .answers import Answer, Fatal, Retry, RetryAfter, Snooze
 from .context import Context
 from .follow_up import JobOptions, Refused

@@ -55,6 +55,10 @@ def project_files(directory, _):
     ]
 
 
+def private_files(*_):
+    return sorted(os.listdir("settings"))
+
+
 def writing_to_the_project(*_):
     Path("report.txt").write_text("lost")
 
@@ -132,9 +136,18 @@ def thread(*_):
     threading.Thread(target=print).start()
 
 
-def exit_handler(*_):
-    """The error of an exit handler is only printed, so this one leaves a trace that fails the attempt."""
-    atexit.register(os.abort)
+def unclosed_file(*_):
+    """Only code that runs after the handler can see the file, and only a trap can report what it saw."""
+    import gzip
+
+    class Witness:
+        def __del__(self, decompress=gzip.decompress, path=Path("/tmp/log.gz"), abort=os.abort):
+            if decompress(path.read_bytes()) == b"written at exit":
+                abort()
+
+    global witness, log
+    witness, log = Witness(), gzip.open("/tmp/log.gz", "wb")
+    atexit.register(log.write, b"written at exit")
 
 
 async def async_steps(_, ctx):

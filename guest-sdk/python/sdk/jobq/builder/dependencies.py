@@ -4,10 +4,10 @@ import importlib.metadata
 import json
 import subprocess
 import sys
-import tomllib
+import time
 from pathlib import Path
 
-from . import BuildError, archive, cache
+from . import BuildError, archive, cache, read_toml
 from .base import Base
 
 # Packages are resolved for Linux, because few have wheels for WASI. Their machine code is then left out.
@@ -21,7 +21,9 @@ class Dependencies:
         self._project, self._base = project, base
         self._settings = read_settings(project / "pyproject.toml")
         directory = project / ".jobq/dependencies"
-        cache.ensure(directory, cache.digest(repr((self._settings, base.key, sys.version)).encode()), self._install)
+        # A local package can change without a change to pyproject.toml.
+        inputs = (self._settings, base.key, sys.version, has_local_package(self._settings) and time.time_ns())
+        cache.ensure(directory, cache.digest(repr(inputs).encode()), self._install)
         self.archive = (directory / "archive").read_bytes()
         # The names of the distributions, by the names of their extension modules.
         self.native_modules: dict[str, str] = json.loads((directory / "native-modules.json").read_text())
@@ -43,7 +45,8 @@ class Dependencies:
 
     def _run_uv(self, target: Path, options: list[str]) -> None:
         command = ["uv", "pip", "install", "--quiet", "--system-certs", "--python", sys.executable]
-        command += ["--requirements", "pyproject.toml", "--target", str(target), *options]
+        command += ["--requirements", "pyproject.toml", "--target", str(target), "--no-editable", *options]
+        command += ["--refresh"] * has_local_package(self._settings)
         done = subprocess.run(command, cwd=self._project, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise BuildError(
@@ -54,18 +57,21 @@ class Dependencies:
 
 def read_settings(pyproject: Path) -> dict:
     """The parts of the file that decide what is installed."""
-    try:
-        document = tomllib.loads(pyproject.read_text(encoding="utf-8")) if pyproject.exists() else {}
-    except tomllib.TOMLDecodeError as error:
-        raise BuildError(f"pyproject.toml is invalid: {error}") from None
+    document = read_toml(pyproject)
     return {"dependencies": document.get("project", {}).get("dependencies"), "uv": document.get("tool", {}).get("uv")}
+
+
+def has_local_package(settings: dict) -> bool:
+    sources = (settings["uv"] or {}).get("sources", {}).values()
+    has_file_url = any("file:" in requirement for requirement in settings["dependencies"] or [])
+    return has_file_url or any("path" in source or "workspace" in source for source in sources)
 
 
 def is_needed(path: str) -> bool:
     name = path.rpartition("/")[2]
-    is_machine_code = name.endswith((".so", ".a")) or ".so." in name
+    is_native = name.endswith((".so", ".a", ".c", ".cpp", ".h", ".pxd", ".pyx")) or ".so." in name
     # Scripts and the record of a local source contain paths of the build machine.
-    return not (is_machine_code or name == "direct_url.json" or path.startswith(f"{GUEST_DIRECTORY}/bin/"))
+    return not (is_native or name == "direct_url.json" or path.startswith(f"{GUEST_DIRECTORY}/bin/"))
 
 
 def find_native_modules(directory: Path) -> dict[str, str]:

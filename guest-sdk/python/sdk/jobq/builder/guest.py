@@ -5,6 +5,7 @@ guest can neither see the build machine nor acquire a handle, which wouldn't be 
 """
 
 import base64
+import itertools
 import json
 import os
 import time
@@ -138,8 +139,8 @@ class Guest:
         return {
             "wasi:cli/environment": {"get-environment": lambda _: [], "get-arguments": lambda _: []},
             "wasi:clocks/wall-clock": {"now": using("the clock", wall_clock)},
-            # Stands still, so that no attempt sees it run backwards.
-            "wasi:clocks/monotonic-clock": {"now": using("the clock", lambda: 0)},
+            # Starts at 0, so that an attempt is unlikely to see it run backwards.
+            "wasi:clocks/monotonic-clock": {"now": using("the clock", itertools.count(step=1_000_000).__next__)},
             "wasi:random/random": {"get-random-bytes": using("random numbers", os.urandom)},
             "wasi:filesystem/preopens": {"get-directories": using(HOST_ACCESS, self._list_directories)},
             "jobq:handler/context": {"progress": lambda _, _percent, event: self.on_event(*json.loads(event))},

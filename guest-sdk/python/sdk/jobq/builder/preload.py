@@ -1,9 +1,10 @@
 """Imports the handler during the build, so that attempts don't have to, as far as that can't change its behavior.
 
-- A module of the project is imported in every attempt if its top level uses anything outside the component: the
-  environment, the clock, random numbers, files, the network or the log. The other modules of the project then are too.
-- A dependency may read the clock, like one in a long-running process. It may read variables and look for files, because
-  each attempt checks what it saw (`jobq.runtime.imports.assumptions`). Otherwise, every attempt imports it.
+- Every attempt imports the project if the top level of one of its modules uses anything outside the component: the
+  environment, the clock, random numbers, files, the network or the log.
+- A dependency may read the clock, like one in a long-running process. It may also read variables and look for files,
+  because each attempt checks what it saw (`jobq.runtime.imports.assumptions`), unless the project could have changed
+  them first. Otherwise, every attempt imports it.
 - The standard library may also draw random numbers.
 
 An import can't be undone, so after finding such a module the build starts over with a new guest.
@@ -15,6 +16,8 @@ from typing import NamedTuple
 
 from . import BuildError
 from .guest import HOST_ACCESS, Guest, Trapped
+
+PROJECT = "the project"
 
 TOLERATED = {
     "project": set(),
@@ -31,18 +34,18 @@ class Module(NamedTuple):
     @property
     def unit(self) -> str:
         """What is deferred as a whole."""
-        return "the project" if self.origin == "project" else self.name.partition(".")[0]
+        return PROJECT if self.origin == "project" else self.name.partition(".")[0]
 
 
 class Trace:
-    """What happened while a guest imported modules."""
+    """What happened while a guest imported modules. A module that imports a unit in `excluded` is deferred too."""
 
-    def __init__(self) -> None:
+    def __init__(self, excluded: dict[str, str]) -> None:
+        self._excluded = excluded
         self.modules: list[Module] = []
         # The reasons why units must be imported in every attempt.
         self.deferred: dict[str, str] = {}
         self._stack: list[Module] = []
-        self._written: set[str] = set()
 
     def run(self, guest: Guest, call: str) -> dict | None:
         """Calls a function of `jobq.runtime.imports.recorder`."""
@@ -58,32 +61,28 @@ class Trace:
     def _on_enter(self, name: str, origin: str) -> None:
         self._stack.append(Module(name, origin))
         self.modules.append(self._stack[-1])
+        if reason := self._excluded.get(self._stack[-1].unit):
+            self._defer(reason)
 
     def _on_leave(self) -> None:
         self._stack.pop()
 
     def _on_use(self, what: str) -> None:
-        if self._stack and what not in TOLERATED[self._stack[-1].origin]:
-            self._defer(what)
+        if not self._stack:
+            return
+        name, origin = self._stack[-1]
+        may_have_changed = origin == "dependency" and what != "the clock" and PROJECT in self.deferred
+        if may_have_changed or what not in TOLERATED[origin]:
+            self._defer(f"the top level of {name} uses {what}")
 
-    def _on_write(self, variable: str) -> None:
-        self._on_use("the environment")
-        if self._stack and self._stack[-1].origin == "project":
-            self._written.add(variable)
-
-    def _on_read(self, variable: str) -> None:
-        self._on_use("the environment")
-        if variable in self._written:
-            self._defer(f"{variable}, which the project sets")
-
-    def _defer(self, what: str) -> None:
+    def _defer(self, reason: str) -> None:
         for module in self._stack:
-            self.deferred.setdefault(module.unit, f"the top level of {self._stack[-1].name} uses {what}")
+            self.deferred.setdefault(module.unit, reason)
 
 
 def preload(start: Callable[[], Guest]) -> Guest:
     """Returns a guest from `start` that has imported all that it safely can."""
-    guest, trace = start(), Trace()
+    guest, trace = start(), Trace({})
     error = trace.run(guest, "import_handler()")
     # An error may be due to what the build lacks, as with `os.environ["KEY"]`.
     if error and (error["is_in_the_code"] or not trace.deferred):
@@ -94,9 +93,9 @@ def preload(start: Callable[[], Guest]) -> Guest:
     modules, deferred = trace.modules, {}
     while trace.deferred:
         deferred = trace.deferred | deferred
-        # A module that imports a deferred one is deferred by the next trace.
         names = [module.name for module in modules if module.origin != "project" and module.unit not in deferred]
-        guest, trace = start(), Trace()
+        guest, trace = start(), Trace(deferred)
         trace.run(guest, f"import_modules({names!r})")
-    print(f"note: every attempt imports {', '.join(deferred)}: {'; '.join(set(deferred.values()))}", file=sys.stderr)
+    reasons = "; ".join(dict.fromkeys(deferred.values()))
+    print(f"note: every attempt imports {', '.join(deferred)}, because {reasons}", file=sys.stderr)
     return guest

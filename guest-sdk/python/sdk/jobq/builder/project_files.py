@@ -5,7 +5,7 @@ from pathlib import Path
 
 from pathspec import GitIgnoreSpec
 
-from . import BuildError
+from . import BuildError, read_toml
 
 # In the syntax of .gitignore. A project's own rules come after these, so `!name` embeds a file nevertheless.
 EXCLUDED = GitIgnoreSpec.from_lines(
@@ -26,7 +26,10 @@ Rules = list[tuple[Path, GitIgnoreSpec]]
 
 
 def project_files(project: Path) -> list[Path]:
-    files = list(walk(project, [(project, EXCLUDED)], set()))
+    named = {(project / path).resolve() for path in private_paths(read_toml(project / "jobq.toml"))}
+    private = named - {project.resolve(), *project.resolve().parents}
+    files = walk(project, [(project, EXCLUDED)], set())
+    files = [file for file in files if private.isdisjoint([file.resolve(), *file.resolve().parents])]
     if sum(file.stat().st_size for file in files) > MAX_SIZE:
         largest = max(files, key=lambda file: file.stat().st_size).relative_to(project)
         raise BuildError(
@@ -34,6 +37,18 @@ def project_files(project: Path) -> list[Path]:
             "List large data in .gitignore, and grant its directory with `dirs` in jobq.toml"
         )
     return files
+
+
+def private_paths(settings: object) -> Iterator[str]:
+    """The files of secrets and the writable directories that jobq.toml names."""
+    match settings:
+        case {"file": str(path)} | {"host": str(path), "write": True}:
+            yield path
+        case dict():
+            yield from private_paths(list(settings.values()))
+        case list():
+            for each in settings:
+                yield from private_paths(each)
 
 
 def sdk_files(project: Path) -> list[Path]:

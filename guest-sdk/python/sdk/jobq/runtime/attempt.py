@@ -1,8 +1,8 @@
 """Runs one attempt, starting from the memory that the build has saved."""
 
+import contextlib
 import inspect
 import logging
-import random
 from collections.abc import Callable
 from typing import Any
 
@@ -13,9 +13,9 @@ from ..answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..payload import payload_reader
-from . import environment, event_loop, logs, shutdown
+from . import environment, event_loop, logs, shutdown, threads
 from .host_context import HostContext
-from .imports import assumptions
+from .imports import assumptions, generators
 
 
 class Handler:
@@ -37,17 +37,22 @@ preloaded: Handler | None = None
 
 def run(job: types.Job) -> str:
     try:
-        try:
-            result = call_handler(job)
-        finally:
+        result = call_handler(job)
+    except BaseException as error:
+        failure = job_error(answer_to(error))
+        # The handler's own error says more than one from cleaning up after it.
+        with contextlib.suppress(Exception):
             shutdown.run()
-        return result
+        raise Err(failure) from None
+    try:
+        shutdown.run()
     except BaseException as error:
         raise Err(job_error(answer_to(error))) from None
+    return result
 
 
 def call_handler(job: types.Job) -> str:
-    random.seed()
+    generators.seed()
     environment.load()
     if reason := assumptions.first_broken():
         assumptions.unload_modules()
@@ -60,6 +65,7 @@ def call_handler(job: types.Job) -> str:
     if not isinstance(result, dict) and inspect.isawaitable(result):
         result = event_loop.run(result)
     ctx._check_steps_were_awaited()
+    threads.check_none_was_needed()
     return "" if result is None else result_text(result)
 
 

@@ -14,6 +14,7 @@ from ..context import instant
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..follow_up import FollowUp
+from . import threads
 from .shutdown import flush_output
 
 
@@ -87,6 +88,7 @@ class HostContext(jobq.Context):
         return steps.Started(started.value, started.interrupted)
 
     def _finish(self, name: str, value: bytes) -> None:
+        threads.check_none_was_needed()
         try:
             host_steps.finish(unicode(name), value)
         except Err as error:

@@ -1,6 +1,5 @@
 """Prepares the interpreter during the build. The order matters: each layer is replaced before its users are loaded."""
 
-import contextlib
 import gc
 import io
 import logging
@@ -9,6 +8,8 @@ from datetime import datetime
 
 import jobq_interpreter
 from wit_world.imports import log
+
+from ..payload import payload_reader
 
 
 def before_the_project(native_modules: dict[str, str]) -> None:
@@ -55,13 +56,13 @@ def warm_up() -> None:
     """Runs what every attempt runs, so that the interpreter has specialized it and filled its caches."""
     from . import attempt, logs, shutdown
 
+    # Not the reader of the handler, whose types may have side effects.
+    read_payload = payload_reader(lambda payload: None)
     logger = logging.Logger("warm-up")
     logger.addHandler(logs.host_handler())
     write, log.write = log.write, lambda level, message: None
     for _ in range(20):
-        for payload in ("{}", "null", '{"n": 1, "name": "é", "items": [1.5, true, null, {"at": "x"}]}'):
-            with contextlib.suppress(Exception):
-                attempt.preloaded.read_payload(payload)
+        read_payload('{"n": 1, "name": "é", "items": [1.5, true, null, {"at": "x"}]}')
         for value in (1, "text", 1.5, True, None, [], {}, ()):
             logger.info("warm-up %s", value)
             logger.info("warm-up %s of %s", value, value)

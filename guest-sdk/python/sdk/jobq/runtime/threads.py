@@ -1,17 +1,33 @@
 """There is only one thread. A thread pool runs each task when it is submitted, and starting a thread is an error."""
 
 import asyncio
+import sys
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, thread
+
+from ..answers import Fatal
+from .files.archive import DEPENDENCIES
 
 NO_THREADS = (
     "can't start new thread: a handler has only one. Use asyncio for concurrent requests, follow-up jobs for parallel "
     "work, or an external worker"
 )
 
+# The modules of dependencies that have tried to start a thread.
+refused_modules: list[str] = []
+
 
 def start_thread(self: threading.Thread) -> None:
+    caller = sys._getframe(1)
+    if caller.f_code.co_filename.startswith(DEPENDENCIES):
+        refused_modules.append(caller.f_globals["__name__"])
     raise RuntimeError(NO_THREADS)
+
+
+def check_none_was_needed() -> None:
+    """Libraries take the error for a sign that the interpreter is exiting, and silently drop the thread's work."""
+    if refused_modules:
+        raise Fatal(f"{refused_modules[0]} ignored this error, so its background work wasn't done: {NO_THREADS}")
 
 
 def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:

@@ -1,5 +1,6 @@
 """Saves what a handler has written to files that it didn't close, as CPython does when it exits."""
 
+import contextlib
 import gc
 import sys
 
@@ -7,21 +8,25 @@ from .archive import PROJECT
 from .overlay import written_files
 
 
-def flush() -> None:
+def flush() -> bool:
+    """Returns whether any file is open."""
+    is_any_open = False
     for file in list(written_files):
-        try:
+        # Raised if the file is closed or detached.
+        with contextlib.suppress(ValueError):
             file.flush()
-        except ValueError:
-            pass  # It is closed or detached.
+            is_any_open = True
+    return is_any_open
 
 
 def finalize() -> None:
     """Releases the globals of the project, so that a GzipFile or ZipFile writes its trailer, and flushes the rest."""
-    if not written_files:
+    if not flush():
         return
-    flush()
     for name, module in list(sys.modules.items()):
         if name.partition(".")[0] != "jobq" and (getattr(module, "__file__", None) or "").startswith(PROJECT):
-            vars(module).clear()
+            # In reverse, because an object's `__del__` may need what was defined before it.
+            for variable in reversed(list(vars(module))):
+                vars(module)[variable] = None
     gc.collect()
     flush()

@@ -1,7 +1,7 @@
 """Tells the build which module is being imported, and what it does that could differ in an attempt.
 
-The events are `enter` and `leave` for each module, `use` for a resource, and `read` and `write` for a variable. The
-build sees clocks, random bytes and output by itself, because they are calls to the host.
+The events are `enter` and `leave` for each module, and `use` for a resource. The build sees clocks, random bytes and
+output by itself, because they are calls to the host.
 """
 
 import contextlib
@@ -9,7 +9,6 @@ import errno
 import importlib
 import json
 import os
-import random
 import sys
 import traceback
 from collections.abc import Iterator
@@ -19,7 +18,7 @@ from wit_world.imports import context
 
 from .. import attempt
 from ..files import archive, overlay
-from . import assumptions, native
+from . import assumptions, generators, native
 
 
 def emit(*event: object) -> None:
@@ -33,11 +32,11 @@ class RecordingEnvironment(dict):
     def __getitem__(self, key: bytes) -> bytes:
         value = self.get(key)
         assumptions.variables.setdefault(os.fsdecode(key), value and os.fsdecode(value))
-        emit("read", os.fsdecode(key))
+        emit("use", "the environment")
         return super().__getitem__(key)
 
     def __setitem__(self, key: bytes, value: bytes) -> None:
-        emit("write", os.fsdecode(key))
+        emit("use", "the environment")
         super().__setitem__(key, value)
 
     def __iter__(self) -> Iterator[bytes]:
@@ -63,11 +62,10 @@ def origin_of(spec) -> str:
 
 @contextlib.contextmanager
 def recording() -> Iterator[None]:
-    load, random_state = _bootstrap._load_unlocked, random.getstate()
+    load = _bootstrap._load_unlocked
 
     def check_random() -> None:
-        nonlocal random_state
-        if random_state != (random_state := random.getstate()):
+        if were_generators_used():
             emit("use", "random numbers")
 
     def load_and_record(spec):
@@ -82,7 +80,8 @@ def recording() -> Iterator[None]:
     os.environ._data = os.environb._data = RecordingEnvironment(os.environ._data)
     _bootstrap._load_unlocked, overlay.before_host_read = load_and_record, treat_as_missing
     try:
-        yield
+        with generators.watching() as were_generators_used:
+            yield
     finally:
         _bootstrap._load_unlocked, overlay.before_host_read = load, None
         os.environ._data = os.environb._data = dict(dict.items(os.environ._data))
@@ -94,7 +93,7 @@ def import_handler() -> dict | None:
         with recording():
             attempt.preloaded = attempt.Handler()
     except BaseException as error:
-        return {"text": explain(error), "is_in_the_code": isinstance(error, ImportError | SyntaxError | NameError)}
+        return {"text": explain(error), "is_in_the_code": isinstance(error, ImportError | SyntaxError)}
     return None
 
 
