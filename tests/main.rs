@@ -20,6 +20,7 @@ fn main() -> std::process::ExitCode {
         ("cli::dependencies", &[Sqlite, Postgres]),
         ("cli::libpq", &[Postgres]),
         ("cli::key_scope", &[Sqlite, Postgres]),
+        ("cli::plugin_job", &[Sqlite, Postgres]),
         ("cli::upgrade", &[Sqlite, Postgres]),
         ("daemon::cancel", &[Sqlite, Postgres]),
         ("daemon::drain", &[Sqlite, Postgres]),

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::fixture;
+use super::{fixture, plugin_build};
 use crate::project::TestProject;
 
 /// The example object of each heading.
@@ -109,6 +109,7 @@ fn every_documented_object_has_the_keys_that_are_printed() {
     let dir = demo.stderr.lines().find_map(|line| line.strip_prefix("A fresh directory: ")).unwrap();
     fs::remove_dir_all(dir).unwrap();
     daemon.stop();
+    add("Build", serde_json::from_str(&plugin_build::build(&plugin_build::project()).stdout).unwrap());
     add("New files", one(&project, &["init", "new"]));
     project.configure(
         "[jobs.follow]\nenqueue = [\"next\"]\n[jobs.gone]\n[schedules.nightly]\ntype = \"follow\"\ncron = \"30 2 * * *\"\n",

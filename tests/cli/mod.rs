@@ -23,6 +23,8 @@ mod many;
 mod pages;
 mod passwords;
 mod plugin;
+mod plugin_build;
+mod plugin_job;
 mod plugin_steps;
 mod read;
 mod read_only;

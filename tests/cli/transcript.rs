@@ -108,6 +108,8 @@ const COMMANDS: &[&[&str]] = &[
     &["schedule", "resume"],
     &["plugin"],
     &["plugin", "new"],
+    &["plugin", "build"],
+    &["plugin", "dev"],
     &["plugin", "run"],
     &["plugin", "inspect"],
     &["plugin", "list"],

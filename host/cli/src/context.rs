@@ -1,10 +1,12 @@
 //! What every command needs: the settings, the store and a runtime.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use clap::ValueEnum as _;
 use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Location, Settings};
@@ -53,6 +55,18 @@ impl Context {
     /// How data is printed.
     pub fn format(&self) -> Format {
         self.global.output
+    }
+
+    /// The global flags, for passing on to another `jobq` process.
+    pub(crate) fn flags(&self) -> Vec<OsString> {
+        let config = self.settings_flag().map(|file| ["--config".into(), file.into()]);
+        let output = self.format().to_possible_value().map(|format| ["--output".into(), format.get_name().into()]);
+        config.into_iter().chain(output).flatten().collect()
+    }
+
+    /// The value of `--config`.
+    pub(crate) fn settings_flag(&self) -> Option<PathBuf> {
+        self.global.config.clone()
     }
 
     /// The settings. An error reports all problems at once.

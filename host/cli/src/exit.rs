@@ -13,7 +13,7 @@ use crate::print::{log, terminal};
 pub(crate) const HELP: &str = "\
 Exit codes:
   0 success · 1 unexpected error · 2 usage error · 3 not found · 4 conflict, such as a job in the
-  wrong state · 5 `check` found problems, or a plugin cannot be loaded
+  wrong state · 5 `check` found problems, or a plugin cannot be built or loaded
   75 `plugin run` ended in a retry or a snooze
   100 the awaited job is dead, or `plugin run` ended in fatal, a trap or a limit
   101 the awaited job was cancelled · 124 the wait timed out · 130 interrupted";

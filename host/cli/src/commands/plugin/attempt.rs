@@ -1,20 +1,19 @@
 //! One attempt without a queue: the same sandbox, limits and grants as in the daemon. Follow-ups are listed, not enqueued.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
-use jobq_queue::{AttemptFailure, Due, Id, JobType, NewJob, Next, Outcome, Payload, Timestamp, Tries, snooze_delay};
+use jobq_queue::{AttemptFailure, Due, JobType, NewJob, Next, Outcome, Timestamp, Tries, snooze_delay};
 use jobq_sandbox::plugins::Version;
-use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Line, MemorySteps, Sandbox, Services, Source, Steps,
-};
+use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Sandbox, Services, Source};
 use jobq_worker::{AttemptEnd, JobTypeOptions, JobTypes, decide};
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::follow_ups::{Collector, Fate};
+use super::local_job::LocalJob;
 use super::steps_file::StepsFile;
 use crate::exit::{Code, Failure};
 use crate::print::output::{cell, print_stderr};
@@ -33,6 +32,8 @@ pub(super) struct Setup<'a> {
     pub(super) job_type: &'a JobType,
     pub(super) rules: Arc<JobTypes>,
     pub(super) limits: Limits,
+    pub(super) grants: Grants,
+    pub(super) skips_sleeps: bool,
     /// The maximum number of attempts; `None` means that of the type.
     pub(super) max_attempts: Option<u32>,
 }
@@ -104,35 +105,28 @@ impl Setup<'_> {
         self.rules.of(self.job_type.as_str())
     }
 
-    /// Runs one attempt; Ctrl-C stops it. Without `steps`, the steps are forgotten at its end. `on_line` is called for each line
-    /// while the guest runs.
+    /// Runs one attempt; Ctrl-C stops it. `on_line` is called for each line while the guest runs.
     ///
     /// # Errors
     /// When the host has no room for the guest.
-    pub(super) async fn attempt(
-        &self,
-        payload: &Payload,
-        number: u32,
-        steps: Option<&Arc<StepsFile>>,
-        on_line: impl Fn(&Line),
-    ) -> anyhow::Result<Attempt> {
+    pub(super) async fn attempt(&self, job: &LocalJob, on_line: impl Fn(&Line)) -> anyhow::Result<Attempt> {
+        let (number, steps) = (job.attempt, job.steps_file.as_ref());
         let max_attempts = self.max_attempts().max(number);
         let call = Call {
-            id: steps.map_or_else(|| Id::generate().to_string(), |steps| steps.job()),
+            id: job.id.clone(),
             job_type: self.job_type.to_string(),
-            payload: payload.as_str().to_owned(),
+            payload: job.payload.clone(),
             attempt: number,
             max_attempts,
-            enqueued_at: SystemTime::now(),
-            scheduled_at: SystemTime::now(),
+            enqueued_at: job.enqueued_at,
+            scheduled_at: job.scheduled_at,
             trace_parent: None,
             command: Arc::clone(&self.rule().command),
         };
         let handle = Arc::new(AttemptHandle::default());
-        let stored: Arc<dyn Steps> =
-            steps.map_or_else(|| Arc::new(MemorySteps::default()) as _, |file| file.clone() as _);
-        let collector = Arc::new(Collector::new(self.job_type.clone(), Arc::clone(&self.rules), stored));
-        let (plugin, grants) = (self.version.plugin(), &self.rule().grants);
+        let (job_type, rules) = (self.job_type.clone(), Arc::clone(&self.rules));
+        let collector = Arc::new(Collector::new(job_type, rules, Arc::clone(&job.steps), self.skips_sleeps));
+        let (plugin, grants) = (self.version.plugin(), &self.grants);
         let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
         let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
         let mut ctrl_c = signal(SignalKind::interrupt()).context("cannot listen to signals")?;

@@ -24,13 +24,14 @@ pub(super) struct Collector {
     parent: JobType,
     rules: Arc<JobTypes>,
     steps: Arc<dyn Steps>,
+    skips_sleeps: bool,
     uncommitted: Mutex<Uncommitted>,
     committed: Mutex<Vec<NewJob>>,
 }
 
 impl Collector {
-    pub(super) fn new(parent: JobType, rules: Arc<JobTypes>, steps: Arc<dyn Steps>) -> Self {
-        Self { parent, rules, steps, uncommitted: Mutex::default(), committed: Mutex::default() }
+    pub(super) fn new(parent: JobType, rules: Arc<JobTypes>, steps: Arc<dyn Steps>, skips_sleeps: bool) -> Self {
+        Self { parent, rules, steps, skips_sleeps, uncommitted: Mutex::default(), committed: Mutex::default() }
     }
 
     /// Returns all jobs. One that another has replaced is left out.
@@ -91,5 +92,9 @@ impl Steps for Collector {
         self.steps.forget(name).await?;
         self.uncommitted.lock().forgotten(name);
         Ok(())
+    }
+
+    fn skips_sleeps(&self) -> bool {
+        self.skips_sleeps
     }
 }

@@ -1,19 +1,22 @@
-//! `jobq plugin`: create a plugin, try it without a daemon, inspect it, list what is being served.
+//! `jobq plugin`: create and build a plugin, try it without a daemon, inspect it, list what is being served.
 
 mod attempt;
+mod build;
 mod cases;
+mod dev;
 mod follow_ups;
 mod inspect;
 mod list;
+mod local_job;
 pub(crate) mod needs;
 mod new;
 mod plugin_file;
+mod project;
 mod push;
 mod release;
 mod remove;
 mod run;
 mod steps_file;
-mod template;
 
 use crate::context::Context;
 use crate::exit::Code;
@@ -23,6 +26,12 @@ pub(crate) enum Command {
     /// Create a project for a new plugin
     #[command(after_help = new::HELP)]
     New(new::Args),
+    /// Build the project in the current directory
+    #[command(after_help = build::HELP)]
+    Build,
+    /// Rebuild the project and rerun its test cases on every change
+    #[command(after_help = dev::HELP)]
+    Dev(dev::Args),
     /// Run a plugin on one or more payloads, without a daemon or a queue
     #[command(after_help = run::HELP)]
     Run(run::Args),
@@ -46,6 +55,8 @@ pub(crate) enum Command {
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
     match command {
         Command::New(args) => new::run(args, context),
+        Command::Build => build::run(context),
+        Command::Dev(args) => dev::run(args, context),
         Command::Run(args) => run::run(args, context),
         Command::Inspect(args) => inspect::run(args, context),
         Command::List => list::run(context),

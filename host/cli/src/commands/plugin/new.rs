@@ -1,23 +1,20 @@
 //! `jobq plugin new`: creates a directory with a handler that builds, from a template in the binary.
 
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::Context as _;
-use clap::builder::{PossibleValue, PossibleValuesParser};
-use jobq_queue::JobType;
 use serde::Serialize;
 
-use super::template;
-use super::template::TemplateFile;
+use super::project::Language;
+use super::project::template::{self, TemplateFile};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
 
 /// Examples for `--help`.
 pub(super) const HELP: &str = "\
-The README in the new directory explains what to install and how to build and test. Nothing is downloaded.
+Nothing is downloaded until `jobq plugin build`. The README in the new directory explains the project.
 
 Examples:
   jobq plugin new resize --lang rust
@@ -29,30 +26,14 @@ pub(crate) struct Args {
     /// The name of the plugin, which is also the job type that it serves
     name: String,
     /// The language
-    #[arg(long, value_name = "LANGUAGE", value_parser = languages())]
-    lang: String,
+    #[arg(long, value_name = "LANGUAGE")]
+    lang: Language,
     /// Create an ordinary program, with the payload on stdin and the result on stdout
     #[arg(long)]
     program: bool,
     /// Where to create the directory
     #[arg(long, value_name = "PARENT", default_value = ".")]
     dir: PathBuf,
-}
-
-/// The languages with their aliases.
-fn languages() -> PossibleValuesParser {
-    let value = |language| {
-        let others: &[&str] = match language {
-            "go" => &["golang"],
-            "js" => &["javascript"],
-            "python" => &["py"],
-            "rust" => &["rs"],
-            "ts" => &["typescript"],
-            _ => &[],
-        };
-        PossibleValue::new(language).aliases(others.iter().copied())
-    };
-    PossibleValuesParser::new(template::languages().into_iter().map(value))
 }
 
 /// What was created, for programs.
@@ -64,13 +45,12 @@ struct Report<'a> {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    check_name(&args.name)?;
-    let language = canonical(&args.lang);
-    let available = template::languages_with(args.program);
+    template::check_name(&args.name)?;
+    let (language, available) = (args.lang, template::languages(args.program));
     if !available.contains(&language) {
         let (this, other) = if args.program { ("program", "without") } else { ("handler", "with") };
         let failure = Failure::usage(format!("there is no {this} template for {language}"));
-        let all = available.join(", ");
+        let all = available.iter().map(Language::to_string).collect::<Vec<_>>().join(", ");
         let hint = format!("{this} templates exist for {all}; {language} has a template {other} `--program`");
         return Err(failure.hint(hint).into());
     }
@@ -80,29 +60,10 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let report = Report {
         dir: target.display().to_string(),
         files: files.iter().map(|file| file.path.as_str()).collect(),
-        next: next(&target, &args.name, &files),
+        next: next(&target, &args.name),
     };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
-}
-
-/// The name must be a job type, and safe as a directory name and on a command line.
-fn check_name(name: &str) -> Result<(), Failure> {
-    JobType::parse(name).map_err(|error| Failure::usage(error.to_string()))?;
-    if name.starts_with(['.', '-']) {
-        let failure = Failure::usage(format!("a plugin name cannot start with `{}`: `{name}`", &name[..1]));
-        return Err(failure.hint("hidden files are not served, and `-` starts an option"));
-    }
-    Ok(())
-}
-
-/// The language of an alias. clap passes aliases on as they were typed.
-fn canonical(typed: &str) -> &'static str {
-    let parser = languages();
-    let values = clap::builder::TypedValueParser::possible_values(&parser);
-    let named = values.into_iter().flatten().find(|value| value.matches(typed, false));
-    let name = named.map(|value| value.get_name().to_owned()).unwrap_or_default();
-    template::languages().into_iter().find(|language| *language == name).unwrap_or("")
 }
 
 /// Creates all files in a temporary directory and renames that to the target, so that a failure leaves nothing behind.
@@ -118,7 +79,7 @@ fn create(parent: &Path, target: &Path, files: &[TemplateFile]) -> anyhow::Resul
     let temporary = temporary.with_context(|| format!("cannot write to `{}`", parent.display()))?;
     let dir = temporary.path().join("plugin");
     for file in files {
-        write(&dir.join(&file.path), file).with_context(|| format!("cannot write `{}`", file.path))?;
+        file.write_below(&dir).with_context(|| format!("cannot write `{}`", file.path))?;
     }
     match fs::rename(&dir, target) {
         Err(error) if is_taken(target) => Err(anyhow::Error::from(error).context(taken(target))),
@@ -139,49 +100,32 @@ fn taken(target: &Path) -> Failure {
     failure.hint("nothing was changed; choose another name, or another directory with `--dir`")
 }
 
-fn write(path: &Path, file: &TemplateFile) -> io::Result<()> {
-    if let Some(dir) = path.parent() {
-        fs::create_dir_all(dir)?;
-    }
-    fs::write(path, &file.content)?;
-    if file.executable {
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755))?;
-    }
-    Ok(())
-}
-
 /// The commands from here to a first attempt.
-fn next(target: &Path, name: &str, files: &[TemplateFile]) -> [String; 3] {
-    let has = |path: &str| files.iter().any(|file| file.path == path);
-    let build = if has("build.sh") {
-        "./build.sh"
-    } else if has("Makefile") {
-        "make"
-    } else if has("package.json") {
-        "npm install && npm run build"
-    } else {
-        "cat README.md"
-    };
-    [format!("cd {}", target.display()), build.to_owned(), format!("jobq plugin run {name}.wasm '{{\"n\": 2}}'")]
+fn next(target: &Path, name: &str) -> [String; 3] {
+    let try_it = format!("jobq plugin run {name}.wasm '{{\"n\": 2}}'");
+    [format!("cd {}", target.display()), "jobq plugin build".to_owned(), try_it]
 }
 
 fn render_text(report: &Report<'_>) -> String {
     let [enter, build, try_it] = &report.next;
+    let mut entries: Vec<_> = report.files.iter().filter_map(|path| path.split_inclusive('/').next()).collect();
+    entries.dedup();
     format!(
-        "created {}:\n  {}\n\nnext:\n  {enter}\n  {build:<44}  # see README.md for what it needs and how to test\n  \
+        "created {}:\n  {}\n\nnext:\n  {enter}\n  {build:<44}  # or `jobq plugin dev`, to rebuild on every save\n  \
          {try_it:<44}  # one attempt, no daemon",
         report.dir,
-        report.files.join("\n  ")
+        entries.join("\n  ")
     )
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     fn template_file(path: &str, content: &str) -> TemplateFile {
-        let executable = content.starts_with("#!");
-        TemplateFile { path: path.to_owned(), content: content.as_bytes().to_vec(), executable }
+        TemplateFile { path: path.to_owned(), content: content.as_bytes().to_vec() }
     }
 
     fn names(dir: &Path) -> Vec<String> {
@@ -205,13 +149,5 @@ mod tests {
         let files = [template_file("a", "a file"), template_file("a/b", "below a file")];
         assert!(create(parent.path(), &parent.path().join("x"), &files).is_err());
         assert!(names(parent.path()).is_empty(), "{:?}", names(parent.path()));
-    }
-
-    #[test]
-    fn every_language_is_its_own_alias() {
-        for language in template::languages() {
-            assert_eq!(canonical(language), language);
-        }
-        assert_eq!(canonical("cobol"), "");
     }
 }

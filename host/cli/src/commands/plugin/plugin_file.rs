@@ -20,10 +20,10 @@ use crate::user_cache::users_cache;
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArgs {
     /// The .wasm file
-    file: PathBuf,
+    pub(super) file: PathBuf,
     /// The job type whose limits and grants apply [default: the file's name without .wasm]
     #[arg(long = "type", value_name = "TYPE")]
-    job_type: Option<String>,
+    pub(super) job_type: Option<String>,
 }
 
 /// A file and its type.
@@ -40,6 +40,14 @@ impl PluginFile {
         let job_type = job_type(args, &settings)?;
         let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
         Ok(Self { file: args.file.clone(), job_type, settings, rule })
+    }
+
+    /// The file that serves `job_type`, or `file` in its place.
+    pub(super) fn of_type(job_type: &str, file: Option<PathBuf>, context: &Context) -> anyhow::Result<Self> {
+        let settings = context.settings()?;
+        let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
+        let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
+        Ok(Self { file: file.unwrap_or_else(|| served_by(job_type.as_str(), &settings)), job_type, settings, rule })
     }
 
     /// Adds the secrets of its type, which are needed to run it.
@@ -96,10 +104,14 @@ impl PluginFile {
         let name = stem(name).unwrap_or(name);
         let known = jobq_daemon::api::fleet::known_types::known_types(&self.settings);
         let near = suggest::closest(name, known.iter().map(String::as_str))?;
-        let own = || format!("{near}.wasm");
-        let file = self.settings.plugins.types.get(near).map_or_else(own, |source| source.file.clone());
-        Some(self.settings.plugins.dir.join(file)).filter(|path| path.is_file())
+        Some(served_by(near, &self.settings)).filter(|path| path.is_file())
     }
+}
+
+/// The path of the file that serves `job_type`.
+fn served_by(job_type: &str, settings: &Settings) -> PathBuf {
+    let file = settings.plugins.types.get(job_type).map(|source| source.file.clone());
+    settings.plugins.dir.join(file.unwrap_or_else(|| format!("{job_type}.wasm")))
 }
 
 /// The requested type, or the one that the file would serve by its name.

@@ -1,15 +1,16 @@
-//! `jobq plugin run`: try a handler on one payload or on a file of payloads.
+//! `jobq plugin run`: try a handler on one payload, a file of payloads, or a copy of a job in the queue.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::Payload;
-use jobq_sandbox::Limits;
+use jobq_queue::{Id, Payload, Status};
+use jobq_sandbox::{Grants, Limits};
 use serde::Serialize;
 
 use super::attempt::{Attempt, Setup};
 use super::cases::Case;
+use super::local_job::{LocalJob, StoredJob};
 use super::plugin_file::{FileArgs, PluginFile};
 use super::steps_file::{Crash, StepsFile};
 use super::{attempt, cases};
@@ -36,24 +37,42 @@ of outcome, error, result, fatal and after_ms. It may also have a name and an at
 Each run is a new job whose steps are forgotten, unless --steps names a file. The next run with that file is the next \
 attempt of the same job: it gets the results of the steps that are done. Delete the file to start over.
 
+--job reruns a job from the queue with its id, payload and stored steps, and changes nothing in the queue. To keep it \
+from repeating its effects, it has no network access and its directories are read-only, unless you add --live.
+
 Examples:
   jobq plugin run ./resize.wasm '{\"n\": 2}'
   jobq plugin run plugins/send_email.wasm @request.json --attempt 3 -o json
   jobq plugin run resize.wasm @cases.ndjson
   jobq plugin run checkout.wasm @order.json --steps steps.json --crash-after charge
-  jobq plugin run checkout.wasm @order.json --steps steps.json     the next attempt";
+  jobq plugin run checkout.wasm @order.json --steps steps.json     the next attempt
+  jobq plugin run --job ID --skip-sleeps                           with the plugin that serves its type
+  jobq plugin run checkout/checkout.wasm --job ID                  with a fixed build";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    #[command(flatten)]
-    file: FileArgs,
+    /// The .wasm file [default with --job: the one that serves the job's type]
+    #[arg(required_unless_present = "job")]
+    file: Option<PathBuf>,
     /// JSON text, @FILE, - for standard input, or @FILE.ndjson for one payload per line [default: {}]
     #[arg(value_name = "JSON")]
     payload: Option<String>,
+    /// The job type whose limits and grants apply [default: the file's name without .wasm]
+    #[arg(long = "type", value_name = "TYPE")]
+    job_type: Option<String>,
+    /// Rerun a copy of this job from the queue: its id, or a unique prefix
+    #[arg(long, value_name = "ID", value_parser = Id::parse, conflicts_with_all = ["payload", "job_type", "steps"])]
+    job: Option<Id>,
+    /// With --job, allow network access and writes as jobq.toml grants them
+    #[arg(long, requires = "job")]
+    live: bool,
+    /// Return from sleeps at once instead of snoozing
+    #[arg(long)]
+    skip_sleeps: bool,
     /// Time limit of the attempt [default: the type's]
     #[arg(long, value_name = "DURATION", value_parser = timeout)]
     timeout: Option<Duration>,
-    /// Number of the attempt, as the handler sees it [default: 1; with --steps, one more than last time]
+    /// Number of the attempt, as the handler sees it [default: 1, or as --steps or --job say]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     attempt: Option<u32>,
     /// Maximum number of attempts, as the handler sees it [default: the type's]
@@ -88,39 +107,79 @@ fn timeout(text: &str) -> Result<Duration, Failure> {
 enum Work {
     One(Payload),
     Many(Vec<Case>),
+    Stored(Box<StoredJob>),
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let file = PluginFile::of(&args.file, context)?.with_secrets(context)?;
-    let work = read(args.payload.as_deref().unwrap_or("{}"), file.settings.worker.job_types.max_payload)?;
+    let (file, work) = find_work(args, context)?;
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
-    let limits = file.rule.limits.clone();
+    let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };
+    let timeout = args.timeout.unwrap_or_else(|| file.rule.timeout(stored.and_then(|job| job.timeout)));
+    let is_restricted = stored.is_some() && !args.live;
     let setup = Setup {
         sandbox: &sandbox,
         version: &version,
         job_type: &file.job_type,
         rules: Arc::new(file.settings.worker.job_types.clone()),
-        limits: Limits { timeout: args.timeout.unwrap_or(limits.timeout), ..limits },
-        max_attempts: args.max_attempts,
+        limits: Limits { timeout, ..file.rule.limits.clone() },
+        grants: if is_restricted { without_effects(&file.rule.grants) } else { file.rule.grants.clone() },
+        skips_sleeps: args.skip_sleeps,
+        max_attempts: args.max_attempts.or(stored.and_then(|job| job.max_attempts)),
     };
+    let (first, format) = (args.attempt.unwrap_or(1), context.format());
     match (work, &args.steps) {
-        (Work::One(payload), None) => {
-            context.block_on(one(&setup, &payload, args.attempt.unwrap_or(1), None, context.format()))
-        }
+        (Work::One(payload), None) => context.block_on(one(&setup, &LocalJob::new(&payload, first), format)),
         (Work::One(payload), Some(path)) => {
             let steps = Arc::new(StepsFile::open(path, args.crash())?);
             let number = args.attempt.unwrap_or(steps.next_attempt());
             steps.start(number)?;
-            context.block_on(one(&setup, &payload, number, Some(&steps), context.format()))
+            context.block_on(one(&setup, &LocalJob::new(&payload, number).with_steps_file(steps), format))
         }
-        (Work::Many(cases), None) => {
-            context.block_on(many(&setup, &cases, args.attempt.unwrap_or(1), context.format()))
+        (Work::Stored(stored), _) => {
+            introduce(&stored, setup.grants != file.rule.grants);
+            context.block_on(one(&setup, &stored.into_local(args.attempt), format))
         }
+        (Work::Many(cases), None) => context.block_on(many(&setup, &cases, first, format)),
         (Work::Many(_), Some(_)) => {
             let failure = Failure::usage("`--steps` is for one job, not for a file of payloads");
             Err(failure.hint("give one payload; the steps of a test case are forgotten at its end").into())
         }
+    }
+}
+
+fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work)> {
+    if let Some(id) = &args.job {
+        let stored = StoredJob::read(id, context)?;
+        let file = PluginFile::of_type(&stored.job.job_type, args.file.clone(), context)?.with_secrets(context)?;
+        return Ok((file, Work::Stored(Box::new(stored))));
+    }
+    let file = FileArgs { file: args.file.clone().unwrap_or_default(), job_type: args.job_type.clone() };
+    let file = PluginFile::of(&file, context)?.with_secrets(context)?;
+    let work = read(args.payload.as_deref().unwrap_or("{}"), file.settings.worker.job_types.max_payload)?;
+    Ok((file, work))
+}
+
+/// Removes every grant with which a guest could change something outside its sandbox.
+fn without_effects(grants: &Grants) -> Grants {
+    // No `..`, so that a new kind of grant has to be considered here.
+    let Grants { env, secrets, mut dirs, http: _, headers: _, tcp: _, enqueue } = grants.clone();
+    dirs.iter_mut().for_each(|dir| dir.write = false);
+    Grants { env, secrets, dirs, enqueue, ..Grants::default() }
+}
+
+/// Says how the rerun of a stored job differs from an attempt in the daemon.
+fn introduce(StoredJob { job, steps }: &StoredJob, are_grants_withheld: bool) {
+    let finished = steps.iter().filter(|step| step.value.is_some()).count();
+    let (id, status) = (cell(job.id.as_str(), 255), job.status.as_str());
+    print_stderr(format!("rerunning a copy of job {id} ({status}); steps with a stored result: {finished}"));
+    if job.status == Status::Completed && steps.is_empty() {
+        print_stderr(
+            "note: any steps will run again, because a completed job keeps them only with `keep_steps = true`",
+        );
+    }
+    if are_grants_withheld {
+        print_stderr("note: network access and writes are denied, whatever jobq.toml grants; `--live` allows them");
     }
 }
 
@@ -132,14 +191,8 @@ fn read(argument: &str, max_payload: usize) -> Result<Work, Failure> {
     Payload::parse(text, max_payload).map(Work::One).map_err(|error| Failure::usage(error.to_string()))
 }
 
-async fn one(
-    setup: &Setup<'_>,
-    payload: &Payload,
-    number: u32,
-    steps: Option<&Arc<StepsFile>>,
-    format: Format,
-) -> anyhow::Result<Code> {
-    let attempt = setup.attempt(payload, number, steps, |line| print_stderr(attempt::line(line))).await?;
+async fn one(setup: &Setup<'_>, job: &LocalJob, format: Format) -> anyhow::Result<Code> {
+    let attempt = setup.attempt(job, |line| print_stderr(attempt::line(line))).await?;
     match (format, &attempt.result) {
         (Format::Table, None) => {}
         (Format::Table, Some(result)) => output::print(result)?,
@@ -149,7 +202,7 @@ async fn one(
         report_error(error, None);
     }
     attempt.print_follow_ups();
-    if let Some(step) = steps.and_then(|steps| steps.missed_crash()) {
+    if let Some(step) = job.steps_file.as_ref().and_then(|steps| steps.missed_crash()) {
         print_stderr(format!("nothing crashed: this attempt did not finish a step `{}`", cell(step, SHOWN)));
     }
     let next = attempt.next().map_or(String::new(), |next| format!("; {next}"));
@@ -171,7 +224,7 @@ struct CaseResult<'a> {
 async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) -> anyhow::Result<Code> {
     let mut results = Vec::new();
     for case in cases {
-        let run = setup.attempt(&case.payload, case.attempt.unwrap_or(number), None, |_| {}).await?;
+        let run = setup.attempt(&LocalJob::new(&case.payload, case.attempt.unwrap_or(number)), |_| {}).await?;
         if run.was_stopped() {
             print_stderr(format!("stopped by Ctrl-C in line {}", case.line));
             return Ok(Code::Interrupted);

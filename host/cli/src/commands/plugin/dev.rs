@@ -1,0 +1,101 @@
+//! `jobq plugin dev`: rebuilds the project and reruns its test cases whenever a file changes.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Context as _;
+
+use super::build::{Built, build, current_dir};
+use super::project::{Project, Sources};
+use crate::context::Context;
+use crate::exit::{self, Code};
+use crate::print::output::print_stderr;
+
+/// How often the project is scanned. A build starts after two scans agree, so that a save of several files is complete.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Details for `--help`.
+pub(super) const HELP: &str = "\
+Repeats `jobq plugin build` and `jobq plugin run NAME.wasm @CASES` after every change to the project or the settings, \
+until Ctrl-C. The cases run with the limits and grants of the plugin's type, including network access.
+
+Examples:
+  jobq plugin dev
+  jobq plugin dev --config ../jobq.toml --cases refunds.ndjson";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The test cases, in the format of `jobq plugin run` [default: cases.ndjson, if it exists]
+    #[arg(long, value_name = "FILE")]
+    cases: Option<PathBuf>,
+    /// Return from sleeps at once instead of snoozing
+    #[arg(long)]
+    skip_sleeps: bool,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let dir = current_dir()?;
+    Project::detect(&dir)?;
+    loop {
+        let watched = Watched::new(&dir, context);
+        let mut sources = watched.scan();
+        let built = Project::detect(&dir).map_err(anyhow::Error::from);
+        let built = built.and_then(|project| build(&project, || sources = watched.scan()));
+        if let Err(error) = built.and_then(|built| run_cases(&built, args, context)) {
+            exit::report(&error);
+        }
+        print_stderr("waiting for changes");
+        let changed = watched.wait_for_change(&sources);
+        print_stderr(format!("\n{} changed", changed.strip_prefix(&dir).unwrap_or(&changed).display()));
+    }
+}
+
+/// Runs the cases in a child process, which reads the settings afresh and reports its own errors.
+fn run_cases(built: &Built, args: &Args, context: &Context) -> anyhow::Result<()> {
+    print_stderr(built.summary());
+    let default = Some(Path::new("cases.ndjson")).filter(|file| file.exists());
+    let Some(cases) = args.cases.as_deref().or(default) else { return Ok(()) };
+    let mut command = Command::new(std::env::current_exe().context("cannot find the jobq executable")?);
+    command.args(context.flags()).args(["plugin", "run", &built.file, &format!("@{}", cases.display())]);
+    command.args(args.skip_sleeps.then_some("--skip-sleeps")).status().context("cannot run the cases")?;
+    Ok(())
+}
+
+/// The files to watch.
+struct Watched<'a> {
+    dir: &'a Path,
+    settings: Option<PathBuf>,
+    /// Directories that handlers write to. Watching them would make each run trigger the next.
+    outputs: Vec<PathBuf>,
+}
+
+impl<'a> Watched<'a> {
+    fn new(dir: &'a Path, context: &Context) -> Self {
+        let Ok((settings, _)) = context.load_valid_parts() else {
+            return Self { dir, settings: context.settings_flag(), outputs: Vec::new() };
+        };
+        let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
+        let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
+        let outputs = writable.filter_map(|grant| grant.host.canonicalize().ok()).collect();
+        Self { dir, settings: context.settings_flag().or(settings.file.clone()), outputs }
+    }
+
+    fn scan(&self) -> Sources {
+        Sources::scan(self.dir, &self.outputs, self.settings.as_deref())
+    }
+
+    /// Blocks until the files differ from `built` and have stopped changing. Returns one that differs.
+    fn wait_for_change(&self, built: &Sources) -> PathBuf {
+        let mut previous = self.scan();
+        loop {
+            thread::sleep(POLL_INTERVAL);
+            let current = self.scan();
+            if let Some(changed) = current.changed_since(built).filter(|_| current == previous) {
+                return changed.to_owned();
+            }
+            previous = current;
+        }
+    }
+}

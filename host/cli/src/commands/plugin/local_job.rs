@@ -1,0 +1,80 @@
+//! The job that `plugin run` attempts: a new one, or a copy of one in the queue.
+
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
+use jobq_queue::{Id, Job, Payload, Status, StoredStep};
+use jobq_sandbox::{MemorySteps, Steps};
+
+use super::steps_file::StepsFile;
+use crate::context::Context;
+
+/// A job that exists only in this process.
+pub(super) struct LocalJob {
+    pub(super) id: String,
+    pub(super) payload: String,
+    /// The number of the attempt to run.
+    pub(super) attempt: u32,
+    pub(super) enqueued_at: SystemTime,
+    pub(super) scheduled_at: SystemTime,
+    pub(super) steps: Arc<dyn Steps>,
+    /// The same steps, if they are in a file, which can simulate a crash.
+    pub(super) steps_file: Option<Arc<StepsFile>>,
+}
+
+impl LocalJob {
+    /// Creates a job whose steps are forgotten after the attempt.
+    pub(super) fn new(payload: &Payload, attempt: u32) -> Self {
+        Self {
+            id: Id::generate().to_string(),
+            payload: payload.as_str().to_owned(),
+            attempt,
+            enqueued_at: SystemTime::now(),
+            scheduled_at: SystemTime::now(),
+            steps: Arc::new(MemorySteps::default()),
+            steps_file: None,
+        }
+    }
+
+    /// Continues the job whose steps are in `file`.
+    pub(super) fn with_steps_file(self, file: Arc<StepsFile>) -> Self {
+        Self { id: file.job(), steps: file.clone(), steps_file: Some(file), ..self }
+    }
+}
+
+/// A job and its steps, as read from the queue.
+pub(super) struct StoredJob {
+    pub(super) job: Job,
+    pub(super) steps: Vec<StoredStep>,
+}
+
+impl StoredJob {
+    /// Reads the job with this id or unique prefix.
+    pub(super) fn read(id: &Id, context: &Context) -> anyhow::Result<Self> {
+        let store = context.open_to_read(&context.settings()?)?;
+        context.block_on(async {
+            let id = job_id(&*store, id).await?;
+            let steps = store.step_values(&id).await?;
+            let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+            Ok(Self { job, steps })
+        })
+    }
+
+    /// Copies the job. Unless `attempt` is given, it is at its next attempt if it is waiting for one, otherwise at its last.
+    pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
+        let Self { job, steps } = self;
+        let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
+        let copy = MemorySteps::default();
+        steps.into_iter().for_each(|step| copy.insert(step.name, step.begun, step.value));
+        LocalJob {
+            id: job.id.to_string(),
+            payload: job.payload,
+            attempt: attempt.unwrap_or(job.attempts.saturating_add(is_waiting.into()).max(1)),
+            enqueued_at: job.created_at.into(),
+            scheduled_at: job.scheduled_at.into(),
+            steps: Arc::new(copy),
+            steps_file: None,
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Recognises a project by its files.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::language::Language;
+use super::template;
+use crate::exit::{Code, Failure};
+
+/// The files that identify each kind of project, and whether it is a program. The first match wins.
+const LAYOUTS: &[(&[&str], Language, bool)] = &[
+    (&["Cargo.toml", "build.sh"], Language::Rust, true),
+    (&["go.mod", "build.sh", "handler"], Language::Go, false),
+    (&["go.mod", "build.sh"], Language::Go, true),
+    (&["Makefile", "handler.zig"], Language::Zig, false),
+    (&["Makefile", "main.zig"], Language::Zig, true),
+    (&["Makefile", "handler.c"], Language::C, false),
+    (&["Makefile", "main.c"], Language::C, true),
+    (&["handler.ts"], Language::Ts, false),
+    (&["handler.js"], Language::Js, false),
+    (&["handler.py"], Language::Python, false),
+];
+
+/// A directory with the layout of one of the templates.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Project {
+    pub(crate) dir: PathBuf,
+    /// The name of the plugin.
+    pub(crate) name: String,
+    pub(crate) language: Language,
+    /// Whether it is a WASI command, which has no SDK.
+    pub(crate) is_program: bool,
+}
+
+impl Project {
+    /// Recognises the project in `dir`, which must be absolute.
+    pub(crate) fn detect(dir: &Path) -> Result<Self, Failure> {
+        let layout = LAYOUTS.iter().find(|(files, ..)| files.iter().all(|file| dir.join(file).exists()));
+        let &(_, language, is_program) = layout.ok_or_else(|| {
+            Failure::new(Code::NotFound, format!("`{}` is not a plugin project", dir.display()))
+                .hint("change to the project's directory, or create one with `jobq plugin new NAME --lang LANGUAGE`")
+        })?;
+        // The two kinds of Rust project differ only in their dependencies.
+        let is_program = is_program && !(language == Language::Rust && depends_on_sdk_copy(dir));
+        let declared = declared_name(dir, language).filter(|name| template::check_name(name).is_ok());
+        let name = declared.unwrap_or_else(|| dir.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        Ok(Self { dir: dir.to_owned(), name, language, is_program })
+    }
+
+    /// Returns the name of the file that the build has produced.
+    ///
+    /// `build.sh` and `Makefile` name their output themselves, so it may differ from the name of the directory.
+    pub(crate) fn output(&self) -> Result<String, Failure> {
+        let expected = format!("{}.wasm", self.name);
+        let names = fs::read_dir(&self.dir).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        let built: Vec<_> =
+            names.filter_map(|name| name.into_string().ok()).filter(|name| name.ends_with(".wasm")).collect();
+        match &built[..] {
+            [only] => Ok(only.clone()),
+            built if built.contains(&expected) => Ok(expected),
+            _ => Err(Failure::new(Code::Problems, format!("the build succeeded, but there is no `{expected}`"))
+                .hint("the build must write that file, or the only .wasm file in the project's directory")),
+        }
+    }
+}
+
+/// Returns the package name in the manifest of a language whose build script gets the name from jobq.
+fn declared_name(dir: &Path, language: Language) -> Option<String> {
+    match language {
+        Language::Python => Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned()),
+        Language::Js | Language::Ts => {
+            let manifest: serde_json::Value = serde_json::from_slice(&fs::read(dir.join("package.json")).ok()?).ok()?;
+            Some(manifest.get("name")?.as_str()?.to_owned())
+        }
+        Language::C | Language::Go | Language::Rust | Language::Zig => None,
+    }
+}
+
+fn depends_on_sdk_copy(dir: &Path) -> bool {
+    let manifest = read_toml(dir, "Cargo.toml");
+    let path = || manifest.as_ref()?.get("dependencies")?.get("jobq-guest")?.get("path")?.as_str();
+    path().is_some_and(|path| Path::new(path) == Path::new(template::RUST_SDK))
+}
+
+/// A manifest that can't be read is left for the language's own tools to report.
+fn read_toml(dir: &Path, name: &str) -> Option<toml::Table> {
+    fs::read_to_string(dir.join(name)).ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn create(dir: &Path, language: Language, is_program: bool) {
+        for file in template::files(language, is_program, "resize") {
+            file.write_below(dir).unwrap();
+        }
+    }
+
+    #[test]
+    fn every_template_is_recognised() {
+        for is_program in [false, true] {
+            for language in template::languages(is_program) {
+                let parent = tempfile::tempdir().unwrap();
+                let dir = parent.path().join("resize");
+                create(&dir, language, is_program);
+                let expected = Project { dir: dir.clone(), name: "resize".to_owned(), language, is_program };
+                assert_eq!(Project::detect(&dir).unwrap(), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn a_project_keeps_its_name_in_a_renamed_directory() {
+        for language in [Language::Python, Language::Js, Language::Ts] {
+            let dir = tempfile::tempdir().unwrap();
+            create(dir.path(), language, false);
+            assert_eq!(Project::detect(dir.path()).unwrap().name, "resize", "{language}");
+        }
+        let dir = tempfile::tempdir().unwrap();
+        create(dir.path(), Language::Go, false);
+        fs::write(dir.path().join("resize.wasm"), "").unwrap();
+        assert_eq!(Project::detect(dir.path()).unwrap().output().unwrap(), "resize.wasm");
+    }
+
+    #[test]
+    fn an_unrelated_crate_is_not_a_project() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("Cargo.toml"), "").unwrap();
+        assert_eq!(Project::detect(dir.path()).unwrap_err().code(), Code::NotFound);
+    }
+}

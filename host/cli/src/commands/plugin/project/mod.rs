@@ -1,0 +1,22 @@
+//! A plugin's source directory: creating it, recognising it and building it.
+
+mod detect;
+mod language;
+mod sdk;
+mod sources;
+pub(super) mod template;
+mod toolchain;
+
+pub(super) use self::detect::Project;
+pub(crate) use self::language::Language;
+pub(super) use self::sdk::refresh_sdk;
+pub(super) use self::sources::Sources;
+pub(super) use self::toolchain::build_command;
+
+/// The directory in a project where jobq keeps its own files.
+pub(super) const STATE_DIR: &str = ".jobq";
+
+/// Whether a file or directory with this name is hidden, or holds a tool's output.
+fn is_generated(name: &std::ffi::OsStr) -> bool {
+    name.to_str().is_some_and(|name| name.starts_with('.') || ["node_modules", "target", "__pycache__"].contains(&name))
+}

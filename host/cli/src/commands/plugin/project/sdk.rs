@@ -1,0 +1,138 @@
+//! Keeps a project's copy of the SDK identical to the one in this binary.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use walkdir::WalkDir;
+
+use super::detect::Project;
+use super::language::Language;
+use super::template::{self, TemplateFile};
+use super::{STATE_DIR, is_generated};
+
+/// Rewrites the SDK files that differ, and removes those that the SDK no longer has. Other files keep their modification
+/// times, so build tools don't redo their work.
+///
+/// The old files may contain the user's changes, so they are moved to a new directory. Returns that directory, relative
+/// to the project, if there were any.
+pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> {
+    let files = sdk_files(project);
+    let is_current = |file: &TemplateFile| fs::read(project.dir.join(&file.path)).is_ok_and(|old| old == file.content);
+    let (current, outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_current(file));
+    let mut old = installed(project, &files)?;
+    old.retain(|path| current.iter().all(|file| Path::new(&file.path) != path));
+    let backup = (!old.is_empty()).then(|| back_up(&project.dir, &old)).transpose()?;
+    for file in outdated {
+        file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
+    }
+    Ok(backup)
+}
+
+/// Returns the files that belong in this project. A directory that is a symbolic link is managed by someone else.
+fn sdk_files(project: &Project) -> Vec<TemplateFile> {
+    let mut files = if project.is_program { Vec::new() } else { template::sdk(project.language, &project.name) };
+    files.retain(|file| !project.dir.join(file.root()).is_symlink());
+    if let Some(module) = go_module(project) {
+        let generated = format!("plugin.local/{}", template::identifier(&project.name));
+        files = files.into_iter().map(|file| file.replace(&generated, &module)).collect();
+    }
+    files
+}
+
+/// The Go SDK imports its own packages by the project's module path, which users often change.
+fn go_module(project: &Project) -> Option<String> {
+    let manifest = fs::read_to_string(project.dir.join("go.mod")).ok().filter(|_| project.language == Language::Go)?;
+    let path = manifest.lines().find_map(|line| line.trim().strip_prefix("module"))?.split_whitespace().next()?;
+    Some(path.trim_matches('"').to_owned())
+}
+
+/// Lists the files that are now in the SDK's directories, relative to the project.
+fn installed(project: &Project, files: &[TemplateFile]) -> anyhow::Result<Vec<PathBuf>> {
+    let roots: BTreeSet<_> = files.iter().map(|file| project.dir.join(file.root())).collect();
+    let mut paths = Vec::new();
+    for root in roots.iter().filter(|root| root.exists()) {
+        for entry in WalkDir::new(root).into_iter().filter_entry(|entry| !is_generated(entry.file_name())) {
+            let entry = entry.context("cannot read the project's copy of the SDK")?;
+            if !entry.file_type().is_dir() {
+                paths.push(entry.path().strip_prefix(&project.dir)?.to_owned());
+            }
+        }
+    }
+    Ok(paths)
+}
+
+fn back_up(dir: &Path, paths: &[PathBuf]) -> anyhow::Result<PathBuf> {
+    let create = || {
+        fs::create_dir_all(dir.join(STATE_DIR))?;
+        tempfile::Builder::new().prefix("old-sdk-").tempdir_in(dir.join(STATE_DIR))
+    };
+    let backup = create().with_context(|| format!("cannot write to `{STATE_DIR}`"))?.keep();
+    for path in paths {
+        let target = backup.join(path);
+        (target.parent().map_or(Ok(()), fs::create_dir_all))
+            .and_then(|()| fs::rename(dir.join(path), &target))
+            .with_context(|| format!("cannot move `{}` to `{}`", path.display(), target.display()))?;
+    }
+    Ok(backup.strip_prefix(dir)?.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn project(dir: &Path, language: Language) -> Project {
+        template::files(language, false, "resize").iter().for_each(|file| file.write_below(dir).unwrap());
+        Project::detect(dir).unwrap()
+    }
+
+    #[test]
+    fn a_new_project_is_left_alone() {
+        for language in template::languages(false) {
+            let dir = tempfile::tempdir().unwrap();
+            assert_eq!(refresh_sdk(&project(dir.path(), language)).unwrap(), None, "{language}");
+        }
+    }
+
+    #[test]
+    fn changed_and_obsolete_files_are_moved_away() {
+        let dir = tempfile::tempdir().unwrap();
+        let project = project(dir.path(), Language::Js);
+        let (path, read) = (|path| dir.path().join(path), |path: PathBuf| fs::read_to_string(path).unwrap());
+        let original = read(path("jobq/index.js"));
+        fs::create_dir(path("jobq/node_modules")).unwrap();
+        for file in ["jobq/index.js", "jobq/obsolete.js", "jobq/node_modules/kept.js", "handler.js"] {
+            fs::write(path(file), "mine").unwrap();
+        }
+        fs::remove_file(path("wit/handler.wit")).unwrap();
+
+        let backup = dir.path().join(refresh_sdk(&project).unwrap().unwrap());
+
+        assert_eq!(read(path("jobq/index.js")), original);
+        assert!(path("wit/handler.wit").exists() && !path("jobq/obsolete.js").exists());
+        assert_eq!([backup.join("jobq/index.js"), backup.join("jobq/obsolete.js")].map(read), ["mine"; 2]);
+        assert_eq!([path("handler.js"), path("jobq/node_modules/kept.js")].map(read), ["mine"; 2]);
+        assert_eq!(refresh_sdk(&project).unwrap(), None);
+    }
+
+    #[test]
+    fn a_linked_sdk_is_not_modified() {
+        let (dir, shared) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let project = project(dir.path(), Language::Python);
+        fs::remove_dir_all(dir.path().join("jobq")).unwrap();
+        std::os::unix::fs::symlink(shared.path(), dir.path().join("jobq")).unwrap();
+        assert_eq!(refresh_sdk(&project).unwrap(), None);
+        assert_eq!(fs::read_dir(shared.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn the_go_sdk_follows_the_module_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let project = project(dir.path(), Language::Go);
+        fs::write(dir.path().join("go.mod"), "// Ours.\nmodule example.com/shop // renamed\n").unwrap();
+        refresh_sdk(&project).unwrap();
+        let exports = fs::read_to_string(dir.path().join("bindings/wit_exports.go")).unwrap();
+        assert!(exports.contains("\"example.com/shop/bindings/") && !exports.contains("plugin.local"), "{exports}");
+    }
+}

@@ -1,0 +1,83 @@
+//! Detects edits by comparing snapshots of a project's files.
+//!
+//! Polling also works on network and container mounts, and notices files that were saved during a build.
+
+use std::collections::BTreeMap;
+use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use walkdir::{DirEntry, WalkDir};
+
+use super::is_generated;
+
+/// Directories at the top of a project that hold build output or installed packages.
+const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
+
+/// Build output, editors' backups, and the files of a daemon that runs in the same directory.
+const IGNORED_SUFFIXES: [&str; 7] = [".wasm", "~", "#", ".log", ".db", ".db-wal", ".db-shm"];
+
+/// A snapshot of the files that a build or its test cases may depend on.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Sources(BTreeMap<PathBuf, Version>);
+
+/// The inode, size and change time of a file.
+type Version = (u64, u64, i64, i64);
+
+impl Sources {
+    /// Scans `dir`, except for the directories in `outputs`, and also the settings file. Skips what it can't read.
+    pub(crate) fn scan(dir: &Path, outputs: &[PathBuf], settings: Option<&Path>) -> Self {
+        let is_source = |entry: &DirEntry| {
+            entry.depth() == 0 || !(is_ignored(entry) || outputs.iter().any(|output| output == entry.path()))
+        };
+        let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
+        let paths = files.map(DirEntry::into_path).chain(settings.map(Path::to_owned));
+        let own_output = [rustix::fs::fstat(io::stdout()), rustix::fs::fstat(io::stderr())];
+        let is_own_output = |file: &Metadata| own_output.iter().flatten().any(|own| own.st_ino == file.ino());
+        let version = |path: PathBuf| {
+            let file = fs::metadata(&path).ok().filter(|file| file.is_file() && !is_own_output(file))?;
+            Some((path, (file.ino(), file.len(), file.ctime(), file.ctime_nsec())))
+        };
+        Self(paths.filter_map(version).collect())
+    }
+
+    /// Returns a file that was added, changed or removed since the `earlier` snapshot.
+    pub(crate) fn changed_since<'a>(&'a self, earlier: &'a Self) -> Option<&'a Path> {
+        let mut paths = self.0.keys().chain(earlier.0.keys());
+        paths.find(|path| self.0.get(*path) != earlier.0.get(*path)).map(PathBuf::as_path)
+    }
+}
+
+fn is_ignored(entry: &DirEntry) -> bool {
+    let name = entry.file_name().to_string_lossy();
+    is_generated(entry.file_name())
+        || (entry.depth() == 1 && IGNORED_DIRS.contains(&&*name))
+        || IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_sources_count_as_changes() {
+        let dir = tempfile::tempdir().unwrap();
+        let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")], None);
+        let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
+        let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "jobq.db-wal", "outbox/1.eml"];
+        for name in sources.iter().chain(&others) {
+            let (before, path) = (scan(), dir.path().join(name));
+            let expected = sources.contains(name).then_some(path.as_path());
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(&path, "").unwrap();
+            let created = scan();
+            assert_eq!(created.changed_since(&before), expected);
+            fs::write(&path, "edited").unwrap();
+            let edited = scan();
+            assert_eq!(edited.changed_since(&created), expected);
+            fs::remove_file(&path).unwrap();
+            assert_eq!(scan().changed_since(&edited), expected);
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The templates and SDKs that are embedded in the binary.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::{fs, io};
+
+use clap::ValueEnum;
+use jobq_queue::JobType;
+
+use super::language::Language;
+use crate::exit::Failure;
+
+/// Every embedded file: its path from the root of the repository, and its content. `build.rs` generates the list.
+static EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/embedded.rs"));
+
+/// The placeholder for the name of the plugin.
+const NAME: &str = "__name__";
+
+/// The placeholder for the name as an identifier.
+const IDENTIFIER: &str = "__ident__";
+
+/// The directory of the SDK in a Rust project.
+pub(super) const RUST_SDK: &str = "jobq-guest";
+
+/// A file of a project.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct TemplateFile {
+    /// The path, relative to the project.
+    pub(crate) path: String,
+    pub(crate) content: Vec<u8>,
+}
+
+impl TemplateFile {
+    /// Writes the file to the project in `dir`. A script is made executable.
+    pub(crate) fn write_below(&self, dir: &Path) -> io::Result<()> {
+        let path = dir.join(&self.path);
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        fs::write(&path, &self.content)?;
+        if self.content.starts_with(b"#!") {
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o755))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the first component of the path.
+    pub(super) fn root(&self) -> &str {
+        self.path.split('/').next().unwrap_or_default()
+    }
+
+    /// Replaces `from` with `to` in the path and, unless the file is binary, in the content.
+    pub(super) fn replace(self, from: &str, to: &str) -> Self {
+        let content = match String::from_utf8(self.content) {
+            Ok(text) => text.replace(from, to).into_bytes(),
+            Err(binary) => binary.into_bytes(),
+        };
+        Self { path: self.path.replace(from, to), content }
+    }
+}
+
+/// Checks that a plugin's name is a job type, and is safe as a file name and on a command line.
+pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
+    JobType::parse(name).map_err(|error| Failure::usage(error.to_string()))?;
+    if name.starts_with(['.', '-']) {
+        let failure = Failure::usage(format!("a plugin name cannot start with `{}`: `{name}`", &name[..1]));
+        return Err(failure.hint("hidden files are not served, and `-` starts an option"));
+    }
+    Ok(())
+}
+
+/// Returns the languages that have a template of this kind.
+pub(crate) fn languages(program: bool) -> Vec<Language> {
+    let has_template = |language: &Language| below(&directory(*language, program)).next().is_some();
+    Language::value_variants().iter().copied().filter(has_template).collect()
+}
+
+fn directory(language: Language, program: bool) -> String {
+    format!("guest-sdk/{language}/{}/", if program { "program" } else { "template" })
+}
+
+/// Returns the files of a new project.
+pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<TemplateFile> {
+    let mut files = render_all(&directory(language, program), name);
+    if !program {
+        files.extend(sdk(language, name));
+    }
+    files.sort_by(|a, b| a.path.cmp(&b.path));
+    files
+}
+
+/// Returns the files of a handler project that belong to jobq rather than to the user.
+pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
+    let mut files = copy_all("wit/", "wit/");
+    files.extend(match language {
+        Language::Rust => copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/")),
+        Language::Js | Language::Ts => copy_all("guest-sdk/js/sdk/", ""),
+        Language::Python => copy_all("guest-sdk/python/sdk/", ""),
+        Language::C | Language::Go | Language::Zig => render_all(&format!("guest-sdk/{language}/sdk/"), name),
+    });
+    files
+}
+
+/// Returns the pip requirements for the language's build tools.
+pub(super) fn tools(language: Language) -> Vec<&'static str> {
+    let path = format!("guest-sdk/{language}/tools.txt");
+    let lines = below(&path).filter_map(|(_, content)| std::str::from_utf8(content).ok()).flat_map(str::lines);
+    lines.filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty()).collect()
+}
+
+fn render_all(dir: &str, name: &str) -> Vec<TemplateFile> {
+    below(dir).map(|(path, content)| render(path, content, name)).collect()
+}
+
+fn copy_all(from: &str, to: &str) -> Vec<TemplateFile> {
+    below(from).map(|(path, content)| verbatim(&format!("{to}{path}"), content)).collect()
+}
+
+fn below(dir: &str) -> impl Iterator<Item = (&'static str, &'static [u8])> {
+    EMBEDDED.iter().filter_map(move |(path, content)| path.strip_prefix(dir).map(|path| (path, *content)))
+}
+
+fn verbatim(path: &str, content: &[u8]) -> TemplateFile {
+    TemplateFile { path: path.to_owned(), content: content.to_vec() }
+}
+
+fn render(path: &str, content: &[u8], name: &str) -> TemplateFile {
+    verbatim(&file_name(path), content).replace(NAME, name).replace(IDENTIFIER, &identifier(name))
+}
+
+/// The final path. Templates use `gitignore` and `X.in` so that the tools of this repository ignore these files.
+fn file_name(path: &str) -> String {
+    let (dir, name) = path.rsplit_once('/').map_or(("", path), |(dir, name)| (dir, name));
+    let name = match name {
+        "gitignore" => ".gitignore",
+        name => name.strip_suffix(".in").unwrap_or(name),
+    };
+    if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
+}
+
+/// The name as an identifier that is valid in most languages.
+pub(super) fn identifier(name: &str) -> String {
+    let valid = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
+    let identifier: String = name.chars().map(valid).collect();
+    if identifier.starts_with(|c: char| c.is_ascii_digit()) { format!("_{identifier}") } else { identifier }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_become_identifiers() {
+        for (name, expected) in [("resize", "resize"), ("Send-E.mail", "send_e_mail"), ("2nd", "_2nd"), ("_x", "_x")] {
+            assert_eq!(identifier(name), expected);
+        }
+    }
+
+    #[test]
+    fn placeholders_are_replaced_in_paths_and_text_only() {
+        let file = render("src/__ident__/gitignore", b"__name__ is __ident__", "a-b");
+        assert_eq!((file.path.as_str(), file.content.as_slice()), ("src/a_b/.gitignore", &b"a-b is a_b"[..]));
+        let file = render("Cargo.toml.in", b"\xff__name__", "a-b");
+        assert_eq!((file.path.as_str(), file.content.as_slice()), ("Cargo.toml", &b"\xff__name__"[..]));
+    }
+
+    #[test]
+    fn every_template_has_a_readme_and_leaves_no_placeholder() {
+        for program in [false, true] {
+            for language in languages(program) {
+                let files = files(language, program, "some-plugin");
+                assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
+                assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");
+                // `__name__` is also a variable in Python.
+                for file in files.iter().filter(|file| language != Language::Python || file.root() != "jobq") {
+                    let open = [NAME, IDENTIFIER].map(|mark| String::from_utf8_lossy(&file.content).contains(mark));
+                    assert_eq!(open, [false, false], "{language}: {}", file.path);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn tools_from_pypi_are_pinned() {
+        for language in [Language::Go, Language::Python, Language::Zig] {
+            let tools = tools(language);
+            assert!(!tools.is_empty() && tools.iter().all(|tool| tool.contains("==")), "{tools:?}");
+        }
+    }
+
+    #[test]
+    fn the_sdk_in_rust_plugins_is_complete() {
+        let sdk: Vec<_> = below("guest-sdk/rust/sdk/").map(|(path, _)| path).collect();
+        for file in ["Cargo.toml", "README.md", "src/lib.rs", "wit/handler.wit"] {
+            assert!(sdk.contains(&file), "{file} is missing in {sdk:?}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! `jobq plugin build` and `dev`, with a script in place of a compiler. `tests/languages` uses the real toolchains.
+
+use std::fs;
+use std::process::Command;
+
+use jobq_harness::{eventually, guest};
+use serde_json::Value;
+
+use crate::project::{CommandOutput, TestProject};
+
+/// Creates the project `resize`, whose build copies the guest that the file `source` names.
+pub(super) fn project() -> TestProject {
+    let project = TestProject::new("");
+    assert_eq!(project.jobq(&["plugin", "new", "resize", "--lang", "rust"]).code, 0);
+    fs::write(project.path("resize/build.sh"), "echo compiling; cp \"$(cat source)\" resize.wasm").unwrap();
+    fs::write(project.path("resize/cases.ndjson"), "{\"payload\": 7, \"expect\": 7}\n").unwrap();
+    save(&project, &guest("echo").display().to_string());
+    project
+}
+
+fn save(project: &TestProject, source: &str) {
+    fs::write(project.path("resize/.source"), source).unwrap();
+    fs::rename(project.path("resize/.source"), project.path("resize/source")).unwrap();
+}
+
+fn command(project: &TestProject, args: &[&str]) -> Command {
+    let mut command = project.command(args);
+    // The variable keeps jobq from asking rustup for a WASI target.
+    command.current_dir(project.path("resize")).env("CARGO_UNSTABLE_BUILD_STD", "std");
+    command
+}
+
+pub(super) fn build(project: &TestProject) -> CommandOutput {
+    command(project, &["plugin", "build", "-o", "json"]).output().unwrap().into()
+}
+
+#[test]
+fn a_build_refreshes_the_sdk_and_reports_its_file() {
+    let project = project();
+    let sdk = project.path("resize/jobq-guest/src/lib.rs");
+    let current = fs::read(&sdk).unwrap();
+    fs::write(&sdk, "an older version").unwrap();
+
+    let output = build(&project);
+
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!((report["file"].as_str(), report["language"].as_str()), (Some("resize.wasm"), Some("rust")));
+    assert_eq!(report["bytes"], fs::metadata(guest("echo")).unwrap().len());
+    assert!(output.stderr.contains("are in .jobq/old-sdk-") && output.stderr.contains("compiling"), "{output:?}");
+    assert_eq!(fs::read(&sdk).unwrap(), current);
+    assert_eq!(build(&project).stderr, "compiling\n");
+}
+
+#[test]
+fn a_failed_build_is_an_error_even_if_an_older_file_exists() {
+    let project = project();
+    assert_eq!(build(&project).code, 0);
+    save(&project, "no-such-file");
+    let output = build(&project);
+    assert_eq!((output.code, output.stdout.as_str()), (5, ""), "{output:?}");
+    assert!(output.stderr.contains("no-such-file"), "{output:?}");
+}
+
+#[test]
+fn outside_a_project_nothing_is_written() {
+    let project = TestProject::new("");
+    for command in ["build", "dev"] {
+        let output = project.jobq(&["plugin", command]);
+        assert!(output.code == 3 && output.stderr.contains("is not a plugin project"), "{output:?}");
+    }
+    assert!(!project.path(".jobq").exists());
+}
+
+#[test]
+fn dev_reruns_the_cases_after_each_save_and_survives_a_failed_build() {
+    let project = project();
+    let dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
+    let round = |number: usize| {
+        eventually("a round to end", || {
+            let log = dev.log();
+            let rounds: Vec<_> = log.split("waiting for changes").collect();
+            (rounds.len() > number).then(|| rounds[number - 1].to_owned())
+        })
+    };
+    assert!(round(1).contains("1 passed, 0 failed"), "{}", dev.log());
+
+    save(&project, "no-such-file");
+    assert!(round(2).contains("source changed") && round(2).contains("the build of `resize` failed"), "{}", dev.log());
+
+    save(&project, &guest("noop").display().to_string());
+    assert!(round(3).contains("0 passed, 1 failed"), "{}", dev.log());
+}
+
+#[test]
+fn dev_notices_a_save_during_a_build() {
+    let project = project();
+    let script = "cp \"$(cat source)\" resize.wasm; [ -e saved ] || touch saved";
+    fs::write(project.path("resize/build.sh"), script).unwrap();
+    let mut dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
+    dev.await_line("saved changed");
+}
