@@ -24,7 +24,7 @@ class Cases:
             "print": ["last_line_without_newline"],
             "random": ["random_differs"],
             "fetch": ["http_response", "http_retry_after", "http_fatal", "http_denied"],
-            "steps": ["steps_outlive_attempts"],
+            "steps": ["steps_outlive_attempts", "sleep_cannot_be_swallowed", "failed_step_enqueues_nothing"],
         }
         able = [name for deed in self.deeds for name in deeds[deed]]
         return both if self.program else both[:3] + handler + thrown + able + both[3:]
@@ -135,9 +135,26 @@ class Cases:
         outcomes = [attempt["outcome"] for attempt in job["attempts_log"]]
         expect(outcomes == ["snoozed", "failed", "completed"], job)
         expect(json.loads(job["result"]) == {"at": 1, "key": f"{job['id']}:at"}, job)
-        listed = self.daemon.command("list", "--type", self.good, "-o", "ndjson").splitlines()
-        payloads = [json.loads(self.daemon.show(json.loads(line)["id"])["payload"]) for line in listed]
+        payloads = self.payloads()
         expect(payloads.count({"n": 1234}) == 1, f"the job that a step enqueued must exist once: {payloads}")
+
+    def sleep_cannot_be_swallowed(self):
+        job, attempt = self.daemon.first_attempt(self.daemon.enqueue(self.hostile, {"do": "swallow_sleep"}))
+        expect(job["status"] == "pending" and attempt["outcome"] == "snoozed", job)
+        expect(29 < delay(job) / 86_400 < 31, job)
+
+    def failed_step_enqueues_nothing(self):
+        before = self.payloads()
+        job = self.daemon.ended(self.daemon.enqueue(self.hostile, {"do": "failed_step", "type": self.good}))
+        expect(job["status"] == "completed" and json.loads(job["result"]) == {"ignored": True}, job)
+        expect(self.payloads() == before, self.payloads())
+        logs = self.daemon.logs(job["id"])
+        expect(any("because their step didn't finish: 1" in line["message"] for line in logs), logs)
+
+    def payloads(self) -> list:
+        """The payloads of all jobs of the template's type."""
+        listed = self.daemon.command("list", "--type", self.good, "-o", "ndjson").splitlines()
+        return [json.loads(self.daemon.show(json.loads(line)["id"])["payload"]) for line in listed]
 
     def panic(self):
         job, outcome, output = self.misbehave("panic")

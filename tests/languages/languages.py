@@ -1,12 +1,10 @@
 """The languages: each is a template, and what is peculiar about building it here."""
 
 import dataclasses
-import functools
 import os
 import pathlib
 import shutil
 import subprocess
-import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 REPO = HERE.parent.parent
@@ -20,7 +18,7 @@ class Language:
     name: str
     # Of `jobq plugin new`.
     lang: str
-    # What the build names when it is not there.
+    # The program that the build needs and jobq doesn't install.
     tool: str
     program: bool = False
     # Whether an error that nobody caught is a retry, instead of a trap.
@@ -46,40 +44,31 @@ RUST_VERSION = "rustc --version | cut -d' ' -f1,2"
 C_VERSION = "clang-22 --version | sed -n '1s/.*version \\([0-9.]*\\).*/clang \\1/p'"
 ZIG_VERSION = "echo zig $(python3 -m ziglang version)"
 GO_VERSION = "go version | cut -d' ' -f3"
-QJS_VERSION = "npm ls componentize-qjs | grep -o 'componentize-qjs@[0-9.]*' | tr @ ' '"
+QJS_VERSION = "npm ls --prefix jobq componentize-qjs | grep -o 'componentize-qjs@[0-9.]*' | tr @ ' '"
 
 # What needs an interface of the host.
 HOST_DEEDS = ("random", "fetch", "steps")
 
 LANGUAGES = [
     Language("rust", "rust", "cargo", deeds=(*HOST_DEEDS, "print"), version=RUST_VERSION),
-    Language("python", "python", "componentize-py", exceptions=True, deeds=(*HOST_DEEDS, "print"), version="pip list 2>/dev/null | awk '/componentize-py/ {print $1, $2}'"),
-    Language("js", "js", "esbuild", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
-    Language("ts", "ts", "esbuild", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
-    Language("go", "go", "go", deeds=("fetch", "steps", "print"), version=GO_VERSION),
-    Language("c", "c", "clang-22", deeds=("fetch", "steps", "print"), version=C_VERSION),
-    Language("zig", "zig", "ziglang", deeds=("fetch", "steps"), version=ZIG_VERSION),
+    Language("python", "python", "python3", exceptions=True, deeds=(*HOST_DEEDS, "print"), version="componentize-py --version"),
+    Language("js", "js", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
+    Language("ts", "ts", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
+    Language("go", "go", "python3", deeds=("fetch", "steps", "print"), version=GO_VERSION),
+    Language("c", "c", "make", deeds=("fetch", "steps", "print"), version=C_VERSION),
+    Language("zig", "zig", "make", deeds=("fetch", "steps"), version=ZIG_VERSION),
     Language("rust-program", "rust", "cargo", program=True, version=RUST_VERSION),
     Language("rust-program-p1", "rust", "cargo", program=True, env={"TARGET": "wasm32-wasip1"}, version=RUST_VERSION),
-    Language("go-program", "go", "go", program=True, version=GO_VERSION),
-    Language("c-program", "c", "clang-22", program=True, version=C_VERSION),
-    Language("zig-program", "zig", "ziglang", program=True, version=ZIG_VERSION),
+    Language("go-program", "go", "python3", program=True, version=GO_VERSION),
+    Language("c-program", "c", "make", program=True, version=C_VERSION),
+    Language("zig-program", "zig", "make", program=True, version=ZIG_VERSION),
 ]
 
 
-@functools.cache
-def virtual_environment(path: pathlib.Path) -> pathlib.Path:
-    """Its programs name its path: one that was moved, or whose Python is gone, is made anew."""
-    if subprocess.run(["sh", "-c", '"$0" --version', path / "bin/pip"], capture_output=True).returncode:
-        subprocess.run(["python3", "-m", "venv", "--clear", path], check=True)
-    return path
-
-
 def environment(language: Language, cache: pathlib.Path) -> dict:
-    """What the commands of a README run in: its tools come first, and every cache of theirs lies in ours."""
-    venv = virtual_environment(cache / "venv")
+    """The environment for the commands of a README, with every tool's cache inside ours."""
     kept = {
-        "VIRTUAL_ENV": venv,
+        "XDG_CACHE_HOME": cache,
         "PIP_CACHE_DIR": cache / "pip",
         "npm_config_cache": cache / "npm",
         "GOCACHE": cache / "go-build",
@@ -91,22 +80,24 @@ def environment(language: Language, cache: pathlib.Path) -> dict:
     env.update({name: str(value) for name, value in kept.items()})
     env.update(npm_config_prefer_offline="true", npm_config_audit="false", npm_config_fund="false")
     env.update(PIP_DISABLE_PIP_VERSION_CHECK="1")
-    env["PATH"] = os.pathsep.join([str(HERE / "bin"), str(venv / "bin"), env["PATH"]])
     env.update(language.env)
     return env
 
 
-# What may be expected of any machine, beside the tools of a language.
-ORDINARY = ["sh", "env", "dirname", "mkdir", "cp", "rm", "cat", "make", "node", "npm"]
+def with_installed_tools(language: Language, env: dict) -> dict:
+    """Adds the tools that `jobq plugin build` has installed to the PATH. Native tests in Go and Zig need them."""
+    pinned = REPO / "guest-sdk" / language.lang / "tools.txt"
+    pins = pinned.read_text().split() if pinned.exists() else []
+    markers = pathlib.Path(env["XDG_CACHE_HOME"]).glob("jobq-tools/*/installed")
+    bins = [str(marker.parent / "bin") for marker in markers if set(marker.read_text().split(", ")) <= set(pins)]
+    return env | {"PATH": os.pathsep.join([*bins, env["PATH"]])}
 
 
 def bare_environment(dir: pathlib.Path) -> dict:
-    """One without any build tool, made in `dir`."""
+    """An environment without any build tool, created in `dir`."""
     dir.mkdir()
-    (dir / "python3").symlink_to(sys.executable)
-    for name in ORDINARY:
-        if found := shutil.which(name):
-            (dir / name).symlink_to(found)
+    for name in ("sh", "dirname"):
+        (dir / name).symlink_to(shutil.which(name))
     return {"PATH": str(dir), "HOME": str(dir)}
 
 

@@ -20,8 +20,8 @@ class Cost:
     build_s: float
     # From the moment the file is in plugins/ until it serves.
     first_load_s: float
-    # The same for the next version, in which one text has changed.
-    edit_s: float
+    # From a save under `jobq plugin dev` until the cases have passed. Programs have no cases.
+    save_to_result_s: float | None
     # From the start of a daemon until it serves, the compiled code lying in its cache.
     cached_start_s: float
     # Through the queue, on all cores, each with an instance of its own.
@@ -64,13 +64,13 @@ def batch(daemon, job_type: str, jobs: int) -> float:
 
 def table(costs: list) -> str:
     rows = [
-        "| language | built by | size | build | first load | an edit | start, cached | attempts/s | an attempt | fuel | memory | to the first result |",
+        "| language | built by | size | build | first load | save to result | start, cached | attempts/s | an attempt | fuel | memory | to the first result |",
         "|---|---|---|---|---|---|---|---|---|---|---|---|",
     ]
     for cost in costs:
         rows.append(
             f"| {cost.language} | {cost.tool} | {size(cost.bytes)} | {seconds(cost.build_s)} | {seconds(cost.first_load_s)} "
-            f"| {seconds(cost.edit_s)} | {seconds(cost.cached_start_s)} | {cost.per_second:,.0f} | {cost.attempt_ms:.2f} ms | {cost.fuel:,} "
+            f"| {seconds(cost.save_to_result_s) if cost.save_to_result_s else '–'} | {seconds(cost.cached_start_s)} | {cost.per_second:,.0f} | {cost.attempt_ms:.2f} ms | {cost.fuel:,} "
             f"| {size(cost.memory)} | {seconds(cost.first_result_s)} |"
         )
     return "\n".join(rows)

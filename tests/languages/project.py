@@ -1,5 +1,6 @@
 """A project made from a template, and the commands of its README."""
 
+import itertools
 import json
 import os
 import pathlib
@@ -8,7 +9,7 @@ import shutil
 import subprocess
 import time
 
-from languages import REPO, Language, debian_rust, rustup_builds_for_wasi
+from languages import REPO, Language, debian_rust, rustup_builds_for_wasi, with_installed_tools
 
 BASH = shutil.which("bash")
 
@@ -25,7 +26,8 @@ class Project:
         self.jobq = jobq
         kind = ["--program"] if language.program else []
         output_of(jobq, "plugin", "new", name, "--lang", language.lang, *kind, "--dir", str(parent))
-        self.build_env = {}
+        # Where rustup has no target for WASI, Debian's toolchain builds instead.
+        self.build_env = debian_rust() if language.lang == "rust" and not rustup_builds_for_wasi() else {}
         self.readme = (self.dir / "README.md").read_text()
         # Where the commands of the README find jobq.
         self.bin = parent / "bin"
@@ -53,15 +55,28 @@ class Project:
                 target = self.dir / source.relative_to(template)
                 target.write_text(target.read_text().replace("doubling", "twice"))
 
-    def install(self, env: dict) -> float:
-        """What the README wants to be installed; where rustup has no target for WASI, Debian's toolchain instead."""
-        if self.language.lang == "rust" and not rustup_builds_for_wasi():
-            self.build_env = debian_rust()
-            return 0.0
-        return self.run("Install", env)
-
     def build(self, env: dict) -> float:
         return self.run("Build", env | self.build_env)
+
+    def test(self, env: dict) -> float:
+        return self.run("Test", with_installed_tools(self.language, env))
+
+    def save_while_watched(self, env: dict) -> float:
+        """Edits the handler under `jobq plugin dev`, and returns the seconds until the cases have passed again."""
+        command = [self.jobq, "plugin", "dev"]
+        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        with subprocess.Popen(command, cwd=self.dir, env=env | self.build_env, text=True, **streams) as dev:
+            try:
+                read_round(dev)
+                before, saved = self.wasm.read_bytes(), time.monotonic()
+                self.edit()
+                printed = read_round(dev)
+                seconds = time.monotonic() - saved
+            finally:
+                dev.terminate()
+        if " passed, 0 failed" not in printed or self.wasm.read_bytes() == before:
+            raise CommandFailed(f"`jobq plugin dev` didn't rebuild and pass the cases\n{printed}")
+        return seconds
 
     def run(self, heading: str, env: dict) -> float:
         """Runs the commands under a heading of the README, and returns the seconds they took."""
@@ -81,7 +96,7 @@ class Project:
     def names_missing_tool(self, env: dict) -> bool:
         """Whether the build says what is missing, and how it can be had, in an environment without its tool."""
         done = self.attempt("Build", env)
-        if done.returncode == 0 or not re.search(rf"error: .*\b{self.language.tool}\b.* is missing: ", done.stdout):
+        if done.returncode == 0 or not re.search(rf"error: {self.language.tool} is missing", done.stdout):
             raise CommandFailed(f"no word of a missing `{self.language.tool}`, exit status {done.returncode}\n{done.stdout}")
         return True
 
@@ -94,6 +109,11 @@ class Project:
             [BASH, "-euo", "pipefail", "-c", found[1]],
             cwd=self.dir, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         )
+
+
+def read_round(dev: subprocess.Popen) -> str:
+    """Returns what `jobq plugin dev` prints until it next waits."""
+    return "".join(itertools.takewhile(lambda line: line != "waiting for changes\n", dev.stdout))
 
 
 def output_of(*command: str) -> str:
