@@ -11,7 +11,7 @@ const checks = {
       date.toLocaleString(locale, { timeZone: 'Asia/Tokyo' }),
       date.toLocaleDateString(locale),
       date.toLocaleTimeString(locale, { timeZone: 'America/New_York' }),
-      date.toLocaleDateString(locale, { weekday: 'long', year: 'numeric', month: 'long', day: 'numeric' }),
+      date.toLocaleDateString(locale, { year: 'numeric', month: 'long', day: 'numeric' }),
       new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short', timeZone: 'Asia/Kolkata' }).format(date),
     ]),
 

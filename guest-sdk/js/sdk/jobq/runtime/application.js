@@ -5,7 +5,7 @@ import * as sdk from '../index.js'
 import { builtin } from '../node/builtins.js'
 import { nativeEval } from './native-promises.js'
 
-/** Runs the top level of the bundle and returns its exports. */
+/** Runs the top level of the bundle, as a CommonJS module. */
 let load
 
 /** The handler, once the top level has run. */
@@ -19,7 +19,9 @@ export function compileApplication(script) {
 
 /** Runs the top level of the bundle and returns the handler. */
 export function loadApplication() {
-  const exports = load(link)
+  const module = { exports: {} }
+  load(link, module)
+  const { exports } = module
   if (typeof exports?.handle !== 'function') throw new TypeError('the handler module must export a function `handle`')
   load = undefined
   handle = exports.handle

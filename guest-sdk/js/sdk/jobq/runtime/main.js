@@ -9,13 +9,14 @@ import { getEnvironment } from 'wasi:cli/environment@0.2.12'
 import { getDirectories } from 'wasi:filesystem/preopens@0.2.12'
 import { parsePayload, retry, serializeResult, thrownAnswer, toJobError } from '../attempt/answers.js'
 import { createContext, startContext } from '../attempt/context.js'
-import { describe } from '../attempt/inspect.js'
+import { describe, format } from '../attempt/inspect.js'
 import { Steps } from '../attempt/steps.js'
 import { hasListeners, process } from '../node/process.js'
 import { compileApplication, handle, loadApplication } from './application.js'
 import { runInContext } from './async-context.js'
 import { finishOtherWork, runEventLoop } from './event-loop.js'
 import { reportError, uncaught } from './microtasks.js'
+import { unhandledRejections } from './promise.js'
 
 const { runGc } = globalThis.__cqjs
 
@@ -30,6 +31,9 @@ const ctx = createContext(host, steps)
 function sleepWhenIdle(name, duration) {
   const belongsToStep = (timer) => !timer.repeats && runInContext(timer.context, steps.current) !== undefined
   finishOtherWork((timers) => steps.active().length > 0 || timers.some(belongsToStep))
+  for (const error of uncaught === undefined ? unhandledRejections.values() : [uncaught.error]) {
+    write('warn', format([`an error was still unhandled when the sleep \`${name}\` began:`, error]))
+  }
   sleep(name, duration)
 }
 

@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import { BuildError } from './build-error.js'
 import { bundle, virtualModule } from './bundle.js'
 import { fingerprint, isCurrent } from './fingerprint.js'
-import { intlModule } from './intl.js'
+import { intlModule, plainSpacesInDates } from './intl.js'
 
 const ENGINE = '.jobq/engine.wasm'
 const STAMP = '.jobq/engine.fingerprint'
@@ -48,6 +48,7 @@ async function bundleRuntime(locales) {
       virtualModule('abort-controller', 'module.exports = globalThis'),
       virtualModule('process/', 'module.exports = globalThis.process'),
       virtualModule('#intl', intlModule(locales), resolve('jobq/intl')),
+      plainSpacesInDates,
       virtualModule('#status-codes', `export default ${JSON.stringify(STATUS_CODES)}`),
     ],
   })

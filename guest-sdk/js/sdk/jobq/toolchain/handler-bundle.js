@@ -17,19 +17,21 @@ export async function bundleHandler(entry) {
     conditions: ['worker', 'module'],
     // For browsers, esbuild would otherwise replace this variable with a constant.
     define: { 'process.env.NODE_ENV': 'process.env.NODE_ENV' },
-    format: 'iife',
-    globalName: '__exports',
-    banner: { js: '({ load(require) { "use strict";' },
+    format: 'cjs',
+    // The engine keeps the source of every function in memory. Names are kept for stack traces.
+    minifyWhitespace: true,
+    banner: { js: '({ load(require, module) { "use strict";' },
     outfile: 'bundle.js',
     sourcemap: 'external',
     sourcesContent: false,
     external: ['jobq:runtime'],
+    inject: ['jobq/web/dom-parser.js'],
     plugins: [sharedSdk, nodeBuiltins],
   })
   const { text } = files.find(({ path }) => path.endsWith('.js'))
   const map = JSON.parse(files.find(({ path }) => path.endsWith('.map')).text)
   const table = Buffer.from(new Int32Array(lines(map.mappings)).buffer).toString('base64')
-  return `${text}return __exports }, sources: ${JSON.stringify({ names: map.sources, lines: table })} })`
+  return `${text}}, sources: ${JSON.stringify({ names: map.sources, lines: table })} })`
 }
 
 /** Links jobq/index.js to the copy inside the engine, so that `instanceof` works for the errors that it throws. */

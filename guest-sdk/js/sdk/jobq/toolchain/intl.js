@@ -1,6 +1,6 @@
 // Generates the module that installs `Intl`, with the FormatJS polyfills and data for the locales that a project lists.
 
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { BuildError } from './build-error.js'
 
 /** The locale of code that names none, as in Node without `LANG`. */
@@ -16,7 +16,19 @@ export function intlModule(listed) {
   return `
     ${imports.map((path) => `import '${path}'`).join('\n')}
     import { installIntl } from './install.js'
-    installIntl(${JSON.stringify(locales.flatMap(spellings))})`
+    installIntl(${JSON.stringify(locales.flatMap(spellings))})
+    // The first formatter of a locale parses its patterns, which would take every attempt a second.
+    for (const locale of ${JSON.stringify(locales)}) new Intl.DateTimeFormat(locale)`
+}
+
+/** An esbuild plugin. CLDR puts a narrow no-break space before AM and PM, which Node replaces with a plain one. */
+export const plainSpacesInDates = {
+  name: 'plain-spaces-in-dates',
+  setup(esbuild) {
+    esbuild.onLoad({ filter: /intl-datetimeformat.locale-data/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/\u202f|\\+u202f/gi, ' '),
+    }))
+  },
 }
 
 const polyfillImports = (locales) => [
