@@ -1,4 +1,5 @@
-def handle(payload, ctx):
-    from PIL import Image
+from pydantic import BaseModel
 
-    return Image.new("RGB", (1, 1)).size
+
+def handle(payload, ctx):
+    return BaseModel.__name__

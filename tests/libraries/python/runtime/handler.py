@@ -118,7 +118,7 @@ def many_files(directory, _):
 def key_derivation(*_):
     import hashlib
 
-    return [hashlib.pbkdf2_hmac(name, b"pw", b"salt", 50, size).hex() for name, size in (("sha256", None), ("sha1", 50))]
+    return [hashlib.pbkdf2_hmac(name, b"pw", b"salt", 9, size).hex() for name, size in (("sha256", None), ("sha1", 50))]
 
 
 def thread_pool(*_):

@@ -42,7 +42,7 @@ def wrap_pop_list(sections: dict[int, bytes]) -> dict[int, bytes]:
 
 
 def wrapper(pop_list: int, deallocate: int) -> bytes:
-    """The body of `(call, type, copy) -> length`. `*copy` is set to the address of the copy, or to 0 if there is none."""
+    """The body of `(call, type, copy) -> length`. `*copy` is set to the address of the copy, or to 0."""
     call, list_type, copy, length = (bytes([0x20, local]) for local in range(4))  # local.get
     address = copy + b"\x28\x02\x00"  # i32.load
     alignment = deferred = b"\x41\x01"  # i32.const 1

@@ -23,7 +23,7 @@ class Dependencies:
         directory = project / ".jobq/dependencies"
         # A local package can change without a change to pyproject.toml.
         inputs = (self._settings, base.key, sys.version, has_local_package(self._settings) and time.time_ns())
-        cache.ensure(directory, cache.digest(repr(inputs).encode()), self._install)
+        cache.ensure(directory, cache.digest(repr(inputs).encode(), Path(__file__).read_bytes()), self._install)
         self.archive = (directory / "archive").read_bytes()
         # The names of the distributions, by the names of their extension modules.
         self.native_modules: dict[str, str] = json.loads((directory / "native-modules.json").read_text())
@@ -75,9 +75,10 @@ def is_needed(path: str) -> bool:
 
 
 def find_native_modules(directory: Path) -> dict[str, str]:
+    """The extension modules, except compiled copies of Python modules that are installed too."""
     return {
         ".".join([*file.parent.parts, file.name.partition(".")[0]]): distribution.name
         for distribution in importlib.metadata.distributions(path=[str(directory)])
         for file in distribution.files or []
-        if file.suffix == ".so"
+        if file.suffix == ".so" and not (directory / file).with_name(f"{file.name.partition('.')[0]}.py").exists()
     }

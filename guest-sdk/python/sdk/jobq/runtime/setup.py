@@ -2,14 +2,10 @@
 
 import gc
 import io
-import logging
 import sys
 from datetime import datetime
 
 import jobq_interpreter
-from wit_world.imports import log
-
-from ..payload import payload_reader
 
 
 def before_the_project(native_modules: dict[str, str]) -> None:
@@ -45,28 +41,10 @@ def shrink_buffers() -> None:
 
 
 def after_the_project() -> None:
-    warm_up()
+    from . import warm_up
+
+    warm_up.run()
     jobq_interpreter.namespace.clear()
     # What was made so far is never collected, so that a collection doesn't touch all of its memory.
     gc.collect()
     gc.freeze()
-
-
-def warm_up() -> None:
-    """Runs what every attempt runs, so that the interpreter has specialized it and filled its caches."""
-    from . import attempt, logs, shutdown
-
-    # Not the reader of the handler, whose types may have side effects.
-    read_payload = payload_reader(lambda payload: None)
-    logger = logging.Logger("warm-up")
-    logger.addHandler(logs.host_handler())
-    write, log.write = log.write, lambda level, message: None
-    for _ in range(20):
-        read_payload('{"n": 1, "name": "é", "items": [1.5, true, null, {"at": "x"}]}')
-        for value in (1, "text", 1.5, True, None, [], {}, ()):
-            logger.info("warm-up %s", value)
-            logger.info("warm-up %s of %s", value, value)
-            attempt.result_text({"n": value})
-        attempt.HostContext("id", "type", 1, 3)
-        shutdown.flush_output()
-    log.write = write

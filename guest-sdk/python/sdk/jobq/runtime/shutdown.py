@@ -3,6 +3,7 @@
 import atexit
 import logging
 import sys
+from types import NoneType
 
 from .files import unclosed
 from .logs import HostLog
@@ -18,7 +19,8 @@ def run() -> None:
 def flush_output() -> None:
     """Passes on what is buffered in log handlers, standard streams, files and sockets."""
     for reference in logging._handlerList:
-        if (handler := reference()) and not isinstance(handler, HostLog) and handler is not logging.lastResort:
+        # A StreamHandler, which includes those for files, flushes each record itself.
+        if not isinstance(handler := reference(), (HostLog, logging.StreamHandler, NoneType)):
             handler.flush()
     for stream in (sys.stdout, sys.stderr):
         if stream and not getattr(stream, "closed", False):

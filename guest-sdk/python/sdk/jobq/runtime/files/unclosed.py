@@ -10,6 +10,8 @@ from .overlay import written_files
 
 def flush() -> bool:
     """Returns whether any file is open."""
+    if not written_files:
+        return False
     is_any_open = False
     for file in list(written_files):
         # Raised if the file is closed or detached.

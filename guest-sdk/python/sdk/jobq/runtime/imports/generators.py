@@ -1,6 +1,8 @@
 """The random number generators that exist at the end of the build. Each attempt seeds them anew."""
 
+import _random
 import contextlib
+import os
 import random
 from collections.abc import Callable, Iterator
 
@@ -9,7 +11,8 @@ generators: list[random.Random] = [random._inst]
 
 def seed() -> None:
     for generator in generators:
-        generator.seed()
+        # Cheaper than `generator.seed()`, which draws 2,496 bytes.
+        _random.Random.seed(generator, int.from_bytes(os.urandom(32)))
 
 
 @contextlib.contextmanager

@@ -15,7 +15,7 @@ class NativeCodeError(ModuleNotFoundError):
 
 
 class Finder:
-    """Comes last in `sys.meta_path`. `packages` has the name of the distribution for each extension module."""
+    """`packages` has the name of the distribution for each extension module."""
 
     def __init__(self, packages: dict[str, str]) -> None:
         self._packages = packages
@@ -27,7 +27,8 @@ class Finder:
 
 def install(packages: dict[str, str]) -> None:
     if packages:
-        sys.meta_path.append(Finder(packages))
+        # First, because a directory of type stubs would otherwise be imported as an empty namespace package.
+        sys.meta_path.insert(0, Finder(packages))
 
 
 def cause_of(error: BaseException | None) -> NativeCodeError | None:

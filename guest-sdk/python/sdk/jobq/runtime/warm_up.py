@@ -1,0 +1,60 @@
+"""Rehearses attempts during the build, so that the interpreter has specialized their code and filled its caches."""
+
+import atexit
+import contextlib
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Any, Literal
+
+from wit_world.imports import jobq_handler_types as types
+from wit_world.imports import log
+
+from ..context import Context
+from ..payload import payload_reader
+from . import attempt, logs
+from .imports import assumptions
+
+ROUNDS = 50
+
+PAYLOADS = ['{"number": 1}', '{"number": 2, "text": "é", "choice": "b", "items": [1.5, true, null, {"at": "x"}]}']
+
+logger = logging.Logger("warm-up")
+logger.addHandler(logs.host_handler())
+
+
+@dataclass
+class Payload:
+    number: int
+    text: str | None = None
+    choice: Literal["a", "b"] = "a"
+    items: list[Any] | None = None
+
+
+def handle(payload: Payload, ctx: Context) -> dict[str, Any]:
+    """Stands in for the project's handler, whose code may have side effects."""
+    logger.info("attempt %d of %s", ctx.attempt, payload.text)
+    return {"number": payload.number, "items": payload.items}
+
+
+def run() -> None:
+    with (
+        replaced(attempt, "preloaded", SimpleNamespace(handle=handle, read_payload=payload_reader(handle))),
+        replaced(assumptions, "first_broken", lambda: None),
+        replaced(atexit, "_run_exitfuncs", lambda: None),
+        replaced(log, "write", lambda level, message: None),
+    ):
+        for payload in PAYLOADS * ROUNDS:
+            attempt.run(types.Job("id", "type", payload, 1, 3))
+    logging.getLogger("handler").isEnabledFor(logging.INFO)
+
+
+@contextlib.contextmanager
+def replaced(module: object, name: str, value: object) -> Iterator[None]:
+    original = getattr(module, name)
+    setattr(module, name, value)
+    try:
+        yield
+    finally:
+        setattr(module, name, original)
