@@ -77,8 +77,15 @@ def described(error: BaseException) -> str:
         if isinstance(next_error, BaseExceptionGroup):
             next_error = next_error.exceptions[0]
         else:
-            next_error = next_error.__cause__ or (None if next_error.__suppress_context__ else next_error.__context__)
-    return unicode("\ncaused by: ".join(parts)[:MAX_TEXT])
+            # If an exception has no message, the context that `from None` hides is its only explanation.
+            is_hidden = next_error.__suppress_context__ and str(next_error)
+            next_error = next_error.__cause__ or (None if is_hidden else next_error.__context__)
+    # Each exception gets an equal share, so that deep stacks don't crowd out the root cause.
+    text = "\ncaused by: ".join(parts)
+    if len(text) > MAX_TEXT:
+        share = MAX_TEXT // len(parts)
+        text = "\ncaused by: ".join(part[:share] for part in parts)
+    return unicode(text[:MAX_TEXT])
 
 
 def unicode(text: str) -> str:

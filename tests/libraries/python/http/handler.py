@@ -149,6 +149,10 @@ def denied(job):
     requests.get(job.denied)
 
 
+async def denied_async(job):
+    await httpx.AsyncClient().get(job.denied)
+
+
 def oversized(job):
     requests.get(f"{job.probe}/download/20000000?chunked")
 
