@@ -1,7 +1,7 @@
 // The handler of the job type `checkout`: charges an order, waits, and asks the customer for a review.
 //
-// Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after the
-// last step that was recorded.
+// Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after
+// the last step that was recorded.
 
 import { ensureOk, fatal } from './jobq/index.js'
 
@@ -45,8 +45,8 @@ async function pay(number, amount, ctx) {
     headers: {
       Authorization: `Bearer ${ctx.env.PAY_KEY}`,
       'Content-Type': 'application/json',
-      // The same in every attempt. If this one dies before the step is recorded, the next one sends the request again, and
-      // the payment service recognizes it.
+      // The same in every attempt. If this one dies before the step is recorded, the next one sends the request again,
+      // and the payment service recognizes it.
       'Idempotency-Key': ctx.stepKey('charge'),
     },
     signal: AbortSignal.timeout(TIMEOUT),

@@ -8,7 +8,8 @@ const MAX_N = 1_000_000
 /**
  * Runs one attempt. The return value becomes the result, as JSON. Throw any other answer. It may be `async`.
  *
- * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of the service that does the doubling
+ * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of the service that
+ * does the doubling
  * @param {import('./jobq/index.js').Context} ctx
  */
 export function handle(payload, ctx) {

@@ -1,6 +1,6 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
-// "type", "url"}.
+// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "swallow_sleep" |
+// "failed_step", "type", "url"}.
 
 import { type Context, ensureOk, fatal, retryAfter } from './jobq'
 
@@ -23,7 +23,7 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
     case 'loop':
       for (;;);
     case 'hog':
-      for (const hoard = []; ; ) hoard.push(new Uint8Array(1 << 20).fill(1))
+      for (const hoard = []; ;) hoard.push(new Uint8Array(1 << 20).fill(1))
     case 'follow':
       return { id: ctx.enqueue(payload.type, { n: 21 }) }
     case 'random':

@@ -50,13 +50,14 @@ export interface Context {
   progress(percent: number, message?: string): void
   /**
    * Enqueues a job when the current step finishes or, outside steps, when this attempt completes.
-   * The payload defaults to `{}`. Returns the id. Throws an error with `tag: 'denied' | 'invalid'` if the job isn't accepted.
+   * The payload defaults to `{}`. Returns the id. Throws an error with `tag: 'denied' | 'invalid'` if the job isn't
+   * accepted.
    */
   enqueue(type: string, payload?: unknown, options?: JobOptions): string
 
   /**
-   * Runs `work` once for all attempts: returns the value that an earlier attempt stored, or runs `work` and stores its value
-   * as JSON. An attempt that dies between the effects of `work` and the end of the step repeats it.
+   * Runs `work` once for all attempts: returns the value that an earlier attempt stored, or runs `work` and stores its
+   * value as JSON. An attempt that dies between the effects of `work` and the end of the step repeats it.
    */
   step<T>(name: string, work: Work<T>): Promise<T>
   /** A step that throws instead if an earlier attempt began it and didn't finish it. */
@@ -122,8 +123,8 @@ export interface JobOptions {
 }
 
 /**
- * Resolves to the response if its status is 200 to 299, and rejects with an HttpError otherwise. Uncaught, 408, 425, 429
- * and 5xx are a retry, after `Retry-After` if the response has it, and any other status is fatal.
+ * Resolves to the response if its status is 200 to 299, and rejects with an HttpError otherwise. Uncaught, 408, 425,
+ * 429 and 5xx are a retry, after `Retry-After` if the response has it, and any other status is fatal.
  */
 export function ensureOk(response: Response | Promise<Response>): Promise<Response>
 

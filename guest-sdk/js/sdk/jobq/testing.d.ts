@@ -83,5 +83,12 @@ export function fake(options?: FakeOptions): Fake
 
 export type Outcome<R> = Answer | { tag: 'completed'; val: R } | { tag: 'crashed'; val: string }
 
-/** Runs a handler as the host does. Resolves to its result as `{ tag: 'completed', val }`, or the answer for what it threw. */
-export function attempt<P, R>(handle: (payload: P, ctx: Context) => R, payload: P, ctx: Fake): Promise<Outcome<Awaited<R>>>
+/**
+ * Runs a handler as the host does. Resolves to its result as `{ tag: 'completed', val }`, or the answer for what it
+ * threw.
+ */
+export function attempt<P, R>(
+  handle: (payload: P, ctx: Context) => R,
+  payload: P,
+  ctx: Fake,
+): Promise<Outcome<Awaited<R>>>

@@ -15,7 +15,9 @@ export function fake(options = {}) {
   return host.context
 }
 
-/** Runs a handler as the host does. Resolves to `{ tag: 'completed', val: RESULT }`, or the answer for what it threw. */
+/**
+ * Runs a handler as the host does. Resolves to `{ tag: 'completed', val: RESULT }`, or the answer for what it threw.
+ */
 export function attempt(handle, payload, ctx) {
   const host = hosts.get(ctx)
   return attempting.run(host, () => host.run(handle, payload))

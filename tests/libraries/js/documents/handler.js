@@ -22,11 +22,19 @@ const checks = {
   },
 
   async zod() {
-    const valid = { id: crypto.randomUUID(), email: 'a@example.com', link: 'https://example.com', lines: [{ price: '9.5' }] }
+    const valid = {
+      id: crypto.randomUUID(),
+      email: 'a@example.com',
+      link: 'https://example.com',
+      lines: [{ price: '9.5' }],
+    }
     const isFree = z.string().refine(async (name) => name !== 'taken')
     return {
       lines: Order.parse(valid).lines,
-      issues: Order.safeParse({ id: 1, email: 'a', link: 'b', lines: [] }).error.issues.map(({ path, message }) => [path, message]),
+      issues: Order.safeParse({ id: 1, email: 'a', link: 'b', lines: [] }).error.issues.map(({ path, message }) => [
+        path,
+        message,
+      ]),
       refined: (await isFree.safeParseAsync('taken')).success,
     }
   },

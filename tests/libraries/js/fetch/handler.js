@@ -5,7 +5,11 @@ import { ensureOk } from './jobq/index.js'
 const HUNDRED_MB = 100_000_000
 
 const json = async (...args) => (await fetch(...args)).json()
-const failure = (promise) => promise.then(() => 'no error', ({ name, message }) => `${name}: ${message}`)
+const failure = (promise) =>
+  promise.then(
+    () => 'no error',
+    ({ name, message }) => `${name}: ${message}`,
+  )
 const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)))
 
 const checks = {
@@ -13,7 +17,14 @@ const checks = {
     const form = new FormData()
     form.append('field', 'vålue')
     form.append('upload', new File(['file content'], 'a.txt', { type: 'text/plain' }))
-    const bodies = [undefined, 'téxt', Uint8Array.of(0, 255), new URLSearchParams({ a: 'b c' }), new Blob(['b'], { type: 'a/b' }), form]
+    const bodies = [
+      undefined,
+      'téxt',
+      Uint8Array.of(0, 255),
+      new URLSearchParams({ a: 'b c' }),
+      new Blob(['b'], { type: 'a/b' }),
+      form,
+    ]
     return times(bodies.length, async (i) => {
       const { data, form, files, headers } = await json(`${httpbin}/post`, { method: 'post', body: bodies[i] })
       return { data, form, files, type: headers['Content-Type']?.replace(/boundary=.*/, '') }
@@ -28,15 +39,29 @@ const checks = {
       head: [status, statusText, ok, url, redirected, headers.get('x-a'), headers.getSetCookie()],
       body: [response.bodyUsed, await response.text(), response.bodyUsed, (await copy.blob()).type],
       again: await response.text().catch(({ name }) => name),
-      empty: [(await fetch(`${httpbin}/status/204`)).body, await (await fetch(`${httpbin}/get`, { method: 'HEAD' })).text()],
+      empty: [
+        (await fetch(`${httpbin}/status/204`)).body,
+        await (await fetch(`${httpbin}/get`, { method: 'HEAD' })).text(),
+      ],
       query: (await json(`${httpbin}/get?a=[1]|{é}^`, { headers: { Connection: 'keep-alive' } })).args,
     }
   },
 
   async messages() {
-    const request = new Request('https://a.example/x', { method: 'PUT', body: 'a', headers: [['B', ' 1 '], ['a', '2']] })
+    const request = new Request('https://a.example/x', {
+      method: 'PUT',
+      body: 'a',
+      headers: [
+        ['B', ' 1 '],
+        ['a', '2'],
+      ],
+    })
     const moved = new Request(request.clone(), { redirect: 'manual' })
-    const invalid = [() => new Request('/x'), () => new Request(request, { method: 'GET' }), () => new Headers({ a: 'b\nc' })]
+    const invalid = [
+      () => new Request('/x'),
+      () => new Request(request, { method: 'GET' }),
+      () => new Headers({ a: 'b\nc' }),
+    ]
     const streamed = new Response('abc')
     const reader = streamed.body.getReader()
     await reader.read()
@@ -50,7 +75,11 @@ const checks = {
 
   async redirects({ httpbin, httpbin_plain }) {
     async function follow(status, origin) {
-      const init = { method: 'POST', body: 'data', headers: { Authorization: 'secret', Cookie: 'a=b', 'X-Other': 'kept' } }
+      const init = {
+        method: 'POST',
+        body: 'data',
+        headers: { Authorization: 'secret', Cookie: 'a=b', 'X-Other': 'kept' },
+      }
       const response = await fetch(`${httpbin}/redirect-to?status_code=${status}&url=${origin}/anything`, init)
       const { method, data, headers } = await response.json()
       const names = ['Authorization', 'Cookie', 'X-Other', 'Content-Type']
@@ -65,7 +94,10 @@ const checks = {
     }
   },
 
-  content_encodings: async ({ httpbin }) => [(await json(`${httpbin}/gzip`)).gzipped, (await json(`${httpbin}/deflate`)).deflated],
+  content_encodings: async ({ httpbin }) => [
+    (await json(`${httpbin}/gzip`)).gzipped,
+    (await json(`${httpbin}/deflate`)).deflated,
+  ],
 
   async aborts({ probe }) {
     const controller = new AbortController()
@@ -89,9 +121,26 @@ const checks = {
     ]
   },
 
+  async wrong_content_length({ probe }) {
+    const upload = (length) => {
+      const body = new Blob(['abc']).stream()
+      return fetch(`${probe}/upload`, { method: 'POST', body, duplex: 'half', headers: { 'Content-Length': length } })
+    }
+    return [await failure(upload(1)), await failure(upload(10))]
+  },
+
+  large_form({ probe }) {
+    const body = new FormData()
+    body.append('file', new Blob([new Uint8Array(20_000_000)]))
+    return json(`${probe}/upload`, { method: 'POST', body }).then(({ bytes }) => Math.floor(bytes / 1000))
+  },
+
+  unusual_url: async ({ httpbin }) => (await json(`${httpbin}/anything/a"<>|\`?q=\`"{|}\\`)).args,
+
   concurrency: ({ probe_plain }, run) => times(60, () => json(`${probe_plain}/barrier/${run}/60`)),
   thousand_at_once: async ({ probe_plain }) => (await times(1000, (i) => fetch(`${probe_plain}/download/${i}`))).length,
-  large_unread_responses: async ({ probe_plain }) => (await times(80, () => fetch(`${probe_plain}/download/500000`))).length,
+  large_unread_responses: async ({ probe_plain }) =>
+    (await times(80, () => fetch(`${probe_plain}/download/500000`))).length,
   unread_endless_response: async ({ probe }) => (await fetch(`${probe}/hang?body`)).status,
 
   async thousand_in_sequence({ probe_plain }, run) {

@@ -12,7 +12,9 @@ const checks = {
       date.toLocaleDateString(locale),
       date.toLocaleTimeString(locale, { timeZone: 'America/New_York' }),
       date.toLocaleDateString(locale, { year: 'numeric', month: 'long', day: 'numeric' }),
-      new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short', timeZone: 'Asia/Kolkata' }).format(date),
+      new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short', timeZone: 'Asia/Kolkata' }).format(
+        date,
+      ),
     ]),
 
   numbers: () =>

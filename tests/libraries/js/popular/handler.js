@@ -1,6 +1,12 @@
 // Popular libraries that were first tried after the runtime had been written.
 
-import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3'
 import axios from 'axios'
 import * as cheerio from 'cheerio'
 import Handlebars from 'handlebars'
@@ -34,7 +40,13 @@ const checks = {
   cheerio() {
     const $ = cheerio.load('<ul><li class=a>One &amp; <b>two</b><li><a href="/x">Caf&eacute;</a></ul>')
     $('li.a').append('<i>!</i>')
-    return [$('li').map((_, item) => $(item).text()).get(), $('a').attr('href'), $.html()]
+    return [
+      $('li')
+        .map((_, item) => $(item).text())
+        .get(),
+      $('a').attr('href'),
+      $.html(),
+    ]
   },
 
   handlebars() {
@@ -46,7 +58,11 @@ const checks = {
   async jose() {
     const secret = new TextEncoder().encode('a secret that is at least 32 bytes long')
     const token = await new SignJWT({ sub: 'zoë' }).setProtectedHeader({ alg: 'HS256' }).sign(secret)
-    return [token, (await jwtVerify(token, secret)).payload, await jwtVerify(token, secret.subarray(1)).catch(({ code }) => code)]
+    return [
+      token,
+      (await jwtVerify(token, secret)).payload,
+      await jwtVerify(token, secret.subarray(1)).catch(({ code }) => code),
+    ]
   },
 }
 

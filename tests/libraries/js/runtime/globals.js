@@ -10,8 +10,8 @@ const TEXT = 'aé€😀\ud800'
 
 export function global_names() {
   const names = `AbortController AbortSignal Blob Buffer Event EventTarget File FormData Headers ReadableStream Request
-    Response TextDecoderStream TransformStream URL URLSearchParams WritableStream crypto fetch global performance process
-    queueMicrotask setImmediate structuredClone window document XMLHttpRequest`
+    Response TextDecoderStream TransformStream URL URLSearchParams WritableStream crypto fetch global performance
+    process queueMicrotask setImmediate structuredClone window document XMLHttpRequest`
   return [names.split(/\s+/).map((name) => typeof globalThis[name]), typeof fetch, process.env.GREETING]
 }
 
@@ -52,12 +52,22 @@ export async function hashes() {
   return {
     digests: await Promise.all(names.map(async (name) => hex(await crypto.subtle.digest(name, data)))),
     hmac: [hex(signature), key.algorithm, createHmac('sha1', 'key').update(TEXT).digest('base64')],
-    verified: await Promise.all([data, data.subarray(1)].map((part) => crypto.subtle.verify('HMAC', key, signature, part))),
+    verified: await Promise.all(
+      [data, data.subarray(1)].map((part) => crypto.subtle.verify('HMAC', key, signature, part)),
+    ),
     md5: createHash('md5').update('a').update(data).digest('hex'),
   }
 }
 
+export function error_stack() {
+  const [message, frame] = new RangeError('too wide').stack.split('\n')
+  return [message, /^ {4}at .*error_stack .*globals\.js:\d+/.test(frame)]
+}
+
 export async function web_streams() {
+  const reader = new Blob(['cancelled before its end']).stream().getReader()
+  await reader.read()
+  await Promise.all([reader.read(), reader.cancel()])
   const pieces = []
   await new Blob([TEXT, Uint8Array.of(33)])
     .stream()

@@ -12,7 +12,9 @@ const checks = {
   async stripe_payment({ servers, run }, ctx) {
     const stripe = stripeClient(servers)
     const intent = { amount: 950, currency: 'eur', metadata: { note: 'für dich' } }
-    const charge = await ctx.step('charge', () => stripe.paymentIntents.create(intent, { idempotencyKey: ctx.stepKey('charge') }))
+    const charge = await ctx.step('charge', () =>
+      stripe.paymentIntents.create(intent, { idempotencyKey: ctx.stepKey('charge') }),
+    )
     const hooks = [1, 2, 3].map(() => `${servers.probe}/barrier/${run}/3`)
     const responses = await Promise.all(hooks.map((url) => fetch(url, { method: 'POST', body: charge.id })))
     const { amount, status, metadata } = await stripe.paymentIntents.retrieve(charge.id)
@@ -20,7 +22,9 @@ const checks = {
   },
 
   stripe_error: ({ servers }) =>
-    stripeClient(servers).customers.retrieve('cus_missing').catch(({ type, statusCode }) => ({ type, statusCode })),
+    stripeClient(servers)
+      .customers.retrieve('cus_missing')
+      .catch(({ type, statusCode }) => ({ type, statusCode })),
 
   async stripe_webhook({ servers }) {
     const { webhooks } = stripeClient(servers)

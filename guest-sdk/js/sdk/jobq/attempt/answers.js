@@ -54,7 +54,8 @@ export function parsePayload(json) {
   } catch (error) {
     throw fatal(`bad payload: ${error.message}`)
   }
-  if (value === null || typeof value !== 'object' || Array.isArray(value)) throw fatal('bad payload: it is not an object')
+  if (value === null || typeof value !== 'object' || Array.isArray(value))
+    throw fatal('bad payload: it is not an object')
   return value
 }
 

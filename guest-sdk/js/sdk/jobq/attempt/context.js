@@ -46,7 +46,9 @@ export function createContext(host, steps) {
   }
   return Object.defineProperty(context, 'http', {
     get() {
-      throw fatal('`ctx.http` was removed: use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`')
+      throw fatal(
+        '`ctx.http` was removed: use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`',
+      )
     },
   })
 }

@@ -10,7 +10,9 @@ export function milliseconds(duration) {
     return milliseconds(sum)
   }
   if (!Number.isFinite(duration)) {
-    throw new TypeError(`a delay must be a number of milliseconds or text such as "90s" or "1h30m", not ${JSON.stringify(duration)}`)
+    throw new TypeError(
+      `a delay must be a number of milliseconds or text such as "90s" or "1h30m", not ${JSON.stringify(duration)}`,
+    )
   }
   return Math.min(Math.max(0, Math.round(duration)), Number.MAX_SAFE_INTEGER)
 }

@@ -26,7 +26,8 @@ export function fileFunctions(getDirectories) {
   }
 
   function readFile(path, encoding) {
-    if (encoding !== undefined && !/^utf-?8$/i.test(encoding)) throw new TypeError(`the encoding of a file is utf8, not ${encoding}`)
+    if (encoding !== undefined && !/^utf-?8$/i.test(encoding))
+      throw new TypeError(`the encoding of a file is utf8, not ${encoding}`)
     const bytes = named('open', path, () => withHandle(open(path, {}, { read: true }), readAll))
     return encoding === undefined ? bytes : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
   }
@@ -36,14 +37,16 @@ export function fileFunctions(getDirectories) {
     if (!(bytes instanceof Uint8Array)) throw new TypeError('the data of a file is not a string or Uint8Array')
     named('open', path, () =>
       withHandle(open(path, { create: true, truncate: true }, { write: true }), (file) => {
-        for (let at = 0; at < bytes.length; ) at += Number(file.write(bytes.subarray(at, at + CHUNK), BigInt(at)))
+        for (let at = 0; at < bytes.length;) at += Number(file.write(bytes.subarray(at, at + CHUNK), BigInt(at)))
       }),
     )
   }
 
   const readDir = (path) =>
     named('scandir', path, () =>
-      withHandle(open(path, { directory: true }, { read: true }), (directory) => withHandle(directory.readDirectory(), readNames)),
+      withHandle(open(path, { directory: true }, { read: true }), (directory) =>
+        withHandle(directory.readDirectory(), readNames),
+      ),
     )
 
   return { readFile, writeFile, readDir }
@@ -59,13 +62,13 @@ function withHandle(handle, use) {
 
 function readNames(entries) {
   const names = []
-  for (let entry; (entry = entries.readDirectoryEntry()); ) names.push(entry.name)
+  for (let entry; (entry = entries.readDirectoryEntry());) names.push(entry.name)
   return names.sort()
 }
 
 function readAll(file) {
   const chunks = []
-  for (let size = 0, isEnd = false; !isEnd; ) {
+  for (let size = 0, isEnd = false; !isEnd;) {
     const [chunk, isLast] = file.read(BigInt(CHUNK), BigInt(size))
     chunks.push(chunk)
     size += chunk.length

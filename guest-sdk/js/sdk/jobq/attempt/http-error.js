@@ -59,7 +59,10 @@ async function excerpt({ body }) {
   return line === '' ? '' : `; body: ${line}`
 }
 
-/** Milliseconds of a `Retry-After`: seconds, or a date that is compared with `date`. Undefined if it isn't in the future. */
+/**
+ * Milliseconds of a `Retry-After`: seconds, or a date that is compared with `date`. Undefined if it isn't in the
+ * future.
+ */
 function parseRetryAfter(value, date) {
   if (value === null) return undefined
   const isDate = (text) => text !== null && /^[A-Za-z]{3,9},? /.test(text)

@@ -1,13 +1,23 @@
 // Text for values: log lines as Node prints them, and errors with their stack and causes.
 
-import { sourceStack } from './source-map.js'
-
 // Where Node breaks the lines of an object.
 const WIDTH = 72
 const MAX_DEPTH = 4
 const MAX_ITEMS = 100
 
-/** The text of a log line: `%s`, `%d`, `%i`, `%f`, `%j`, `%o`, `%O` and `%%` are replaced if the first value is a string. */
+/** What to show of the classes whose state is private. */
+const VIEWS = {
+  Headers: Object.fromEntries,
+  Request: ({ method, url, headers }) => ({ method, url, headers }),
+  Response: ({ status, statusText, headers, url }) => ({ status, statusText, headers, url }),
+  URL: ({ href }) => ({ href }),
+  URLSearchParams: Object.fromEntries,
+}
+
+/**
+ * The text of a log line: `%s`, `%d`, `%i`, `%f`, `%j`, `%o`, `%O` and `%%` are replaced if the first value is a
+ * string.
+ */
 export function format(values) {
   if (values.length === 1 && typeof values[0] === 'string') return values[0].toWellFormed()
   let rest = values
@@ -41,7 +51,8 @@ function replacement(mark, value) {
 }
 
 /** A thrown value in words: an error with its stack and causes, anything else after `thrown: `. */
-export const describe = (thrown) => (thrown instanceof Error ? describeError(thrown, [], 0) : `thrown: ${format([thrown])}`)
+export const describe = (thrown) =>
+  thrown instanceof Error ? describeError(thrown, [], 0) : `thrown: ${format([thrown])}`
 
 /** A value as `console.log` of Node prints it. */
 export const inspect = (value) => inspectAt(value, [], 0)
@@ -67,9 +78,13 @@ function inspectObject(value, inner) {
     const prefix = Array.isArray(value) ? '' : `${name}(${value.length ?? value.byteLength}) `
     return prefix + list('[', bounded(value instanceof DataView ? [] : Array.from(value), inner), ']')
   }
-  const fields = bounded(Object.entries(value), ([key, field]) => `${property(key)}: ${inner(field)}`)
+  const shown = VIEWS[value[Symbol.toStringTag]]?.(value) ?? value
+  const fields = bounded(Object.entries(shown), ([key, field]) => `${property(key)}: ${inner(field)}`)
   if (value instanceof Map) {
-    return `Map(${value.size}) ` + list('{', [...bounded([...value], ([key, item]) => `${inner(key)} => ${inner(item)}`), ...fields], '}')
+    return (
+      `Map(${value.size}) ` +
+      list('{', [...bounded([...value], ([key, item]) => `${inner(key)} => ${inner(item)}`), ...fields], '}')
+    )
   }
   if (value instanceof Set) return `Set(${value.size}) ` + list('{', [...bounded([...value], inner), ...fields], '}')
   if (value instanceof ArrayBuffer) return `ArrayBuffer { byteLength: ${value.byteLength} }`
@@ -84,17 +99,26 @@ function inspectFunction(value) {
 
 // The error, its stack, its own fields, `cause` and, of an AggregateError, `errors`.
 function describeError(error, parents, depth) {
-  const head = String(error)
-  const stack = sourceStack(typeof error.stack === 'string' ? error.stack : '')
-  // A stack in Node begins with the error's name and message; in QuickJS it doesn't.
-  let text = stack.startsWith(head) ? stack : `${head}\n${stack}`.trimEnd()
+  // The stack begins with the name and message that the error had when it was created, which may have changed.
+  const frames = String(error.stack).match(/^ {4}at .*/gm) ?? []
+  let text = [String(error), ...frames].join('\n')
   const within = [...parents, error]
-  const fields = Object.entries(error).filter(([key, value]) => !['cause', 'errors', 'stack', 'name', 'message'].includes(key) && typeof value !== 'function')
+  const fields = Object.entries(error).filter(
+    ([key, value]) => !['cause', 'errors', 'stack', 'name', 'message'].includes(key) && typeof value !== 'function',
+  )
   if (fields.length > 0) {
-    text += ` ${list('{', fields.map(([key, value]) => `${property(key)}: ${inspectAt(value, within, depth + 1)}`), '}')}`
+    text += ` ${list(
+      '{',
+      fields.map(([key, value]) => `${property(key)}: ${inspectAt(value, within, depth + 1)}`),
+      '}',
+    )}`
   }
-  for (const [label, causes] of [['[cause]', 'cause' in error ? [error.cause] : []], ['[errors]', Array.isArray(error.errors) ? error.errors : []]]) {
-    for (const cause of causes.slice(0, MAX_ITEMS)) text += `\n  ${label}: ${indent(inspectAt(cause, within, depth + 1))}`
+  for (const [label, causes] of [
+    ['[cause]', 'cause' in error ? [error.cause] : []],
+    ['[errors]', Array.isArray(error.errors) ? error.errors : []],
+  ]) {
+    for (const cause of causes.slice(0, MAX_ITEMS))
+      text += `\n  ${label}: ${indent(inspectAt(cause, within, depth + 1))}`
   }
   return text
 }

@@ -4,8 +4,8 @@
 // index of the source, and the line there.
 const FIELDS = 4
 
-/** A position in the handler's bundle. The engine names evaluated code `<input>`. */
-const POSITION = /<input>:(\d+):(\d+)/
+/** The engine's file name for evaluated code, such as the handler's bundle. */
+const BUNDLE = '<input>'
 
 let table
 
@@ -14,18 +14,19 @@ export function useSources(sources) {
   table = sources
 }
 
-/** A stack with positions such as `handler.js:12`, without the frames of the runtime and of generated code. */
-export function sourceStack(stack) {
-  if (table === undefined) return stack.trimEnd()
-  if (typeof table.lines === 'string') table.lines = new Int32Array(Uint8Array.fromBase64(table.lines).buffer)
-  return stack.trimEnd().split('\n').flatMap(sourceFrame).join('\n')
-}
-
-function sourceFrame(frame) {
-  if (!frame.startsWith('    at ')) return frame
-  const [bundled, line, column] = POSITION.exec(frame) ?? []
-  const source = bundled && find(table, Number(line), Number(column))
-  return source === undefined ? [] : frame.replace(bundled, () => source)
+/**
+ * An `Error.prepareStackTrace` that writes stacks as Node does: the error, then positions such as `handler.js:12`. It
+ * leaves out the frames of the runtime and of generated code.
+ */
+export function prepareStackTrace(error, sites) {
+  let stack = Error.prototype.toString.call(error)
+  for (const site of sites) {
+    if (table === undefined || site.getFileName() !== BUNDLE) continue
+    if (typeof table.lines === 'string') table.lines = new Int32Array(Uint8Array.fromBase64(table.lines).buffer)
+    const position = find(table, site.getLineNumber(), site.getColumnNumber())
+    if (position !== undefined) stack += `\n    at ${site.getFunctionName() || '<anonymous>'} (${position})`
+  }
+  return stack
 }
 
 function find({ names, lines }, line, column) {

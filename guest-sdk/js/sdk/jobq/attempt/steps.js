@@ -44,7 +44,8 @@ export class Steps {
   owner() {
     const step = this.#current.getStore()
     if (this.#running.has(step)) return step.name
-    if (step !== undefined) throw invalid(step.name, 'enqueued a job after it had ended; await everything that the step starts')
+    if (step !== undefined)
+      throw invalid(step.name, 'enqueued a job after it had ended; await everything that the step starts')
     const [running] = this.#running
     if (running === undefined) return null
     // An event listener runs in the context of its emitter, so this may well be the step's own code.
@@ -77,7 +78,11 @@ export class Steps {
     const step = { name, parent: this.current(), isSleeping: false }
     this.#unawaited.add(step)
     const promise = this.#current.run(step, () => this.#run(step, work, mayRepeat))
-    return strictPromise(promise, () => notAwaited(name), () => this.#unawaited.delete(step))
+    return strictPromise(
+      promise,
+      () => notAwaited(name),
+      () => this.#unawaited.delete(step),
+    )
   }
 
   async #run(step, work, mayRepeat) {

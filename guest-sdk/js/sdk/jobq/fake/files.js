@@ -22,7 +22,9 @@ export function fakeDirectory(files) {
 function openDirectory(files, prefix) {
   const inside = Object.keys(files).filter((path) => path.startsWith(prefix))
   if (inside.length === 0) throw failed('no-entry')
-  const entries = [...new Set(inside.map((path) => path.slice(prefix.length).split('/', 1)[0]))].map((name) => ({ name }))
+  const entries = [...new Set(inside.map((path) => path.slice(prefix.length).split('/', 1)[0]))].map((name) => ({
+    name,
+  }))
   return handle({ readDirectory: () => handle({ readDirectoryEntry: () => entries.shift() ?? null }) })
 }
 

@@ -68,7 +68,9 @@ export class FakeHost {
     const effects = {
       write: (level, message) => void lines.push(`${level}: ${message}`),
       progress: (percent, message) => void shown.push([percent, message]),
-      ...Object.fromEntries(['begin', 'finish', 'forget', 'sleep', 'enqueueIn'].map((name) => [name, store[name].bind(store)])),
+      ...Object.fromEntries(
+        ['begin', 'finish', 'forget', 'sleep', 'enqueueIn'].map((name) => [name, store[name].bind(store)]),
+      ),
     }
     const root = fakeDirectory(files)
     return {

@@ -24,7 +24,12 @@ export class FakeHttp {
     const sent = new Request(input, init)
     sent.signal.throwIfAborted()
     const { method, url } = sent
-    const request = { method, url, headers: Object.fromEntries(sent.headers), body: sent.body ? await sent.text() : undefined }
+    const request = {
+      method,
+      url,
+      headers: Object.fromEntries(sent.headers),
+      body: sent.body ? await sent.text() : undefined,
+    }
     this.requests.push(request)
     const { error, respond, response: recorded = {} } = this.#take(request)
     if (error !== undefined) {
@@ -42,7 +47,9 @@ export class FakeHttp {
     if (index >= 0) return this.#exchanges[index].respond ? this.#exchanges[index] : this.#exchanges.splice(index, 1)[0]
     const left = this.#exchanges.map(({ method = 'GET', url }) => `\n  ${method} ${url}`).join('') || ' none'
     const { method, url, body } = request
-    throw (this.unexpected ??= new Error(`no response is left for ${method} ${url} with the body ${body}; left:${left}`))
+    throw (this.unexpected ??= new Error(
+      `no response is left for ${method} ${url} with the body ${body}; left:${left}`,
+    ))
   }
 }
 

@@ -28,7 +28,8 @@ export class FakeStore {
 
   begin(name) {
     const bytes = Buffer.byteLength(name)
-    if (bytes === 0 || bytes > MAX_NAME_BYTES) throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
+    if (bytes === 0 || bytes > MAX_NAME_BYTES)
+      throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
     if (this.#begun.has(name)) throw stepError('duplicate')
     this.#begun.set(name, [])
     const { value, interrupted } = this.steps[name] ?? { interrupted: 0 }
@@ -42,7 +43,8 @@ export class FakeStore {
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
     this.steps[name] = { value: JSON.parse(Buffer.from(value)), interrupted: 0 }
     this.followUps.push(...this.#begun.get(name))
-    if (this.#options.crashAfter === name) this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
+    if (this.#options.crashAfter === name)
+      this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
   }
 
   forget(name) {
@@ -59,7 +61,12 @@ export class FakeStore {
 
   enqueueIn(step, { jobType, payload, priority, delayMs, maxAttempts, uniqueKey }, json) {
     const others = Object.entries(JSON.parse(json)).map(([name, value]) => [camelCase(name), value])
-    const fields = Object.entries({ in: delayMs === null ? null : Number(delayMs), priority, maxAttempts, key: uniqueKey })
+    const fields = Object.entries({
+      in: delayMs === null ? null : Number(delayMs),
+      priority,
+      maxAttempts,
+      key: uniqueKey,
+    })
     const options = Object.fromEntries([...fields, ...others].filter(([, value]) => value !== null))
     const job = { type: jobType, payload: JSON.parse(payload), ...options }
     if (step === null) this.#ofAttempt.add(job)

@@ -18,7 +18,9 @@ const LEVELS = {
 }
 
 const unsupported = (what) =>
-  new RangeError(`localeCompare and Intl.Collator don't support ${what} in a handler: compare with < and >, or use a package`)
+  new RangeError(
+    `localeCompare and Intl.Collator don't support ${what} in a handler: compare with < and >, or use a package`,
+  )
 
 export class Collator {
   constructor(locales, { numeric = false, sensitivity = 'variant', ...options } = {}) {
@@ -53,7 +55,8 @@ function sortKey(text, numeric) {
 
 function characterWeight(character) {
   const rank = CHARACTERS.indexOf(character)
-  if (rank < 0) throw unsupported(`the character U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`)
+  if (rank < 0)
+    throw unsupported(`the character U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`)
   return String.fromCharCode(rank)
 }
 

@@ -18,9 +18,12 @@ export function installIntl(available) {
   for (const name of FORMATTERS) intl[name] = guard(intl[name] ?? function () {})
   for (const name of ['Locale', 'getCanonicalLocales']) intl[name] ??= guard(function () {})
   for (const name of UNSUPPORTED) {
-    intl[name] = guarded(function () {}, () => {
-      throw new RangeError(`Intl.${name} is not available in a handler: use a package that implements it`)
-    })
+    intl[name] = guarded(
+      function () {},
+      () => {
+        throw new RangeError(`Intl.${name} is not available in a handler: use a package that implements it`)
+      },
+    )
   }
   intl.Collator = guarded(Collator, () => {})
 
@@ -67,7 +70,9 @@ function checkLocale(available, locales, options) {
   const tag = String([locales ?? []].flat()[0] ?? 'en-US')
   const [base] = tag.split(/-[a-z]-/i, 1)
   if (!available.includes(base.toLowerCase())) {
-    fail(`Intl and toLocaleString need the data of the locale ${base}: list it in package.json as "jobq": { "locales": ["${base}"] }`)
+    fail(
+      `Intl and toLocaleString have no data for ${base}: list it in package.json as "jobq": { "locales": ["${base}"] }`,
+    )
   }
   const calendar = options?.calendar ?? /-ca-([a-z0-9]+)/i.exec(tag)?.[1] ?? 'gregory'
   if (calendar !== 'gregory' && calendar !== 'iso8601') fail(`the calendar ${calendar} is not available in a handler`)

@@ -2,9 +2,6 @@
 
 import * as buffer from 'buffer/index.js'
 import events from 'events/events.js'
-import path from 'path-browserify'
-import stream from 'readable-stream/lib/ours/browser.js'
-import stringDecoder from 'string_decoder/lib/string_decoder.js'
 import * as webStreams from 'web-streams-polyfill'
 import { clearImmediate, clearTimeout, setImmediate, setInterval, setTimeout } from '../runtime/timers.js'
 import * as asyncHooks from './async-hooks.js'
@@ -14,17 +11,16 @@ import { process } from './process.js'
 import * as timerPromises from './timer-promises.js'
 import * as util from './util.js'
 
+/** Libraries test for the members of these modules and have fallbacks, which a placeholder would disable. */
+const FEATURE_TESTED = ['buffer', 'events', 'process']
+
 const MODULES = {
   async_hooks: { ...asyncHooks },
   buffer: { ...buffer, atob, btoa, Blob, File },
   crypto: { ...crypto },
   events,
-  path,
   process,
-  stream,
-  'stream/promises': { ...stream.promises },
   'stream/web': { ...webStreams, TextDecoderStream, TextEncoderStream },
-  string_decoder: stringDecoder,
   timers: { clearImmediate, clearInterval: clearTimeout, clearTimeout, setImmediate, setInterval, setTimeout },
   'timers/promises': { ...timerPromises },
   url: { URL, URLSearchParams },
@@ -34,8 +30,7 @@ const MODULES = {
 /** Returns a module. Those of Node's `members` that it lacks can be imported, but throw when they are used. */
 export function builtin(name, members) {
   const module = (MODULES[name] ??= {})
-  // This module is also a global, whose members libraries test to find out where they run.
-  if (module === process) return module
+  if (FEATURE_TESTED.includes(name)) return module
   for (const member of members) {
     if (!(member in module)) module[member] = placeholder(`${name}.${member}`)
   }
@@ -46,7 +41,8 @@ function placeholder(name) {
   function refuse() {
     throw new Error(unavailable(name))
   }
-  // A class can extend it and `promisify` can wrap it, as libraries do when they load. Its members are placeholders too.
+  // A class can extend it and `promisify` can wrap it, as libraries do when they load. Its members are placeholders
+  // too.
   return new Proxy(refuse, {
     get(target, key) {
       if (key === Symbol.toPrimitive) return refuse

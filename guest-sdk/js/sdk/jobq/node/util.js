@@ -6,7 +6,9 @@ import * as timerPromises from './timer-promises.js'
 export { TextDecoder, TextEncoder } from '../web/encoding.js'
 
 export const format = (...values) => formatValues(values)
-export const inspect = Object.assign((value) => inspectValue(value), { custom: Symbol.for('nodejs.util.inspect.custom') })
+export const inspect = Object.assign((value) => inspectValue(value), {
+  custom: Symbol.for('nodejs.util.inspect.custom'),
+})
 
 export function inherits(subclass, superclass) {
   subclass.super_ = superclass

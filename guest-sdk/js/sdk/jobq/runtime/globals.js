@@ -1,9 +1,11 @@
-// Installs the globals that QuickJS lacks. Polyfills detect each other through globals, so the order of imports matters.
+// Installs the globals that QuickJS lacks. Polyfills detect each other through globals, so the order of imports
+// matters.
 
 import './native-promises.js'
 import { defineGlobals } from './base-globals.js'
 import '#intl'
 import { URL, URLSearchParams } from 'whatwg-url-minimum'
+import { prepareStackTrace } from '../attempt/source-map.js'
 import { Buffer } from '../node/buffer.js'
 import { Blob, File, FormData } from '../web/blob.js'
 import { crypto } from '../web/crypto.js'
@@ -30,3 +32,4 @@ defineGlobals({
   URLSearchParams,
 })
 Math.random = random
+Error.prepareStackTrace = prepareStackTrace

@@ -20,7 +20,17 @@ import { unhandledRejections } from './promise.js'
 
 const { runGc } = globalThis.__cqjs
 
-const host = { ...context, write, enqueueIn, begin, finish, forget, getEnvironment, getDirectories, sleep: sleepWhenIdle }
+const host = {
+  ...context,
+  write,
+  enqueueIn,
+  begin,
+  finish,
+  forget,
+  getEnvironment,
+  getDirectories,
+  sleep: sleepWhenIdle,
+}
 const steps = new Steps(host)
 const ctx = createContext(host, steps)
 
@@ -56,7 +66,8 @@ function runHandler(payload) {
     process.emit('exit', 0)
   }
   if (uncaught !== undefined) throw uncaught.error
-  if (isPending) throw retry("the handler's promise can never settle: no timer or request that it could wait for is pending")
+  if (isPending)
+    throw retry("the handler's promise can never settle: no timer or request that it could wait for is pending")
   steps.checkFinished()
   return result
 }

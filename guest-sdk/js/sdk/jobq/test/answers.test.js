@@ -38,7 +38,9 @@ test('the text of an error is bounded', () => {
 })
 
 test('an error decides even as the cause of another', () => {
-  const answer = thrownAnswer(new Error('not charged', { cause: new HttpError('denied', 'GET https://a.example: not granted') }))
+  const answer = thrownAnswer(
+    new Error('not charged', { cause: new HttpError('denied', 'GET https://a.example: not granted') }),
+  )
   assert.equal(answer.tag, 'fatal')
   assert.match(answer.val, /^Error: not charged\n[^]*\[cause\]: HttpError: GET https:\/\/a\.example: not granted/)
   const circle = new Error('round')
@@ -50,7 +52,10 @@ test('a delay is a number of milliseconds or a text with units', () => {
   assert.deepEqual(snooze(1.5), snooze(2))
   assert.deepEqual(snooze(-1), snooze(0))
   assert.deepEqual(retryAfter('busy', '1h30m'), retryAfter('busy', 5_400_000))
-  assert.deepEqual([snooze('250ms'), snooze('1.5s'), snooze('1d'), snooze('2w')].map(({ val }) => val), [250, 1500, 86_400_000, 1_209_600_000])
+  assert.deepEqual(
+    [snooze('250ms'), snooze('1.5s'), snooze('1d'), snooze('2w')].map(({ val }) => val),
+    [250, 1500, 86_400_000, 1_209_600_000],
+  )
   for (const wrong of [Number.NaN, Number.POSITIVE_INFINITY, '5', 'soon', '', null, undefined]) {
     assert.throws(() => snooze(wrong), /a delay must be/, String(wrong))
   }
@@ -65,7 +70,8 @@ test('a payload that is not an object is fatal', () => {
     }
   }
   assert.match(thrown('{').val, /^bad payload: /)
-  for (const payload of ['1', 'null', '[]']) assert.deepEqual(thrown(payload), fatal('bad payload: it is not an object'))
+  for (const payload of ['1', 'null', '[]'])
+    assert.deepEqual(thrown(payload), fatal('bad payload: it is not an object'))
 })
 
 test('a result is JSON, and one that cannot be is fatal', () => {

@@ -4,7 +4,10 @@ import { attempt, fake } from '../testing.js'
 
 test('the attempt has its times, limits and environment', () => {
   const ctx = fake({ enqueuedAt: new Date(1000), timeoutMs: 5000, env: { TOKEN: 'abc' }, fuelLimit: undefined })
-  assert.deepEqual([ctx.enqueuedAt, ctx.timeoutMs, ctx.memoryLimit, ctx.fuelLimit, ctx.env.TOKEN], [new Date(1000), 5000, 134_217_728, undefined, 'abc'])
+  assert.deepEqual(
+    [ctx.enqueuedAt, ctx.timeoutMs, ctx.memoryLimit, ctx.fuelLimit, ctx.env.TOKEN],
+    [new Date(1000), 5000, 134_217_728, undefined, 'abc'],
+  )
   assert.ok(ctx.startedAt instanceof Date && ctx.scheduledAt instanceof Date)
 })
 
@@ -32,7 +35,10 @@ test('an invalid follow-up job is refused', () => {
 test('progress is bounded', () => {
   const ctx = fake()
   for (const percent of [-5, 50.4, 400, Number.NaN]) ctx.progress(percent, 'at work')
-  assert.deepEqual(ctx.shown.map(([percent]) => percent), [0, 50, 100, 0])
+  assert.deepEqual(
+    ctx.shown.map(([percent]) => percent),
+    [0, 50, 100, 0],
+  )
 })
 
 test('files are read, written and listed', () => {
@@ -41,8 +47,17 @@ test('files are read, written and listed', () => {
   assert.deepEqual(ctx.readFile('/data/in/a.txt'), new Uint8Array([0xc3, 0xa9]))
   ctx.writeFile('/data/out.txt', new Uint8Array([104, 105]))
   assert.equal(ctx.files['/data/out.txt'], 'hi')
-  assert.deepEqual([ctx.readDir('/data'), ctx.readDir('/data/in')], [['in', 'out.txt'], ['a.txt', 'b']])
-  assert.throws(() => ctx.readFile('/data/none'), { code: 'ENOENT', message: "ENOENT: no such file or directory, open '/data/none'" })
+  assert.deepEqual(
+    [ctx.readDir('/data'), ctx.readDir('/data/in')],
+    [
+      ['in', 'out.txt'],
+      ['a.txt', 'b'],
+    ],
+  )
+  assert.throws(() => ctx.readFile('/data/none'), {
+    code: 'ENOENT',
+    message: "ENOENT: no such file or directory, open '/data/none'",
+  })
   assert.throws(() => ctx.readDir('/none'), { code: 'ENOENT' })
   assert.throws(() => ctx.readFile('/data/in/a.txt', 'latin1'), /utf8, not latin1/)
 })

@@ -7,7 +7,8 @@ import { attempt, fake } from '../testing.js'
 
 const url = 'https://api.example/orders?token=secret'
 
-const outcome = (exchange) => attempt(() => ensureOk(fetch(url)).then(() => 'ok'), {}, fake({ http: [{ url, ...exchange }] }))
+const outcome = (exchange) =>
+  attempt(() => ensureOk(fetch(url)).then(() => 'ok'), {}, fake({ http: [{ url, ...exchange }] }))
 
 test('a temporary status is a retry and any other is fatal', async () => {
   const expected = { completed: [200, 204], retry: [408, 425, 429, 500, 503], fatal: [304, 400, 401, 404] }
@@ -47,7 +48,10 @@ test('each recorded exchange answers one matching request', async (t) => {
   const post = async () => (await fetch(url, { method: 'POST', body: '{"n": 2}' })).json()
   assert.deepEqual(await attempt(post, {}, ctx), { tag: 'completed', val: 4 })
   assert.equal(ctx.unusedResponses(), 1)
-  await assert.rejects(attempt(() => post().catch(() => 'ignored'), {}, ctx), /no response is left for POST/)
+  await assert.rejects(
+    attempt(() => post().catch(() => 'ignored'), {}, ctx),
+    /no response is left for POST/,
+  )
 })
 
 test('ctx.http names its replacement', async () => {

@@ -32,7 +32,10 @@ test('a value is the same in the first attempt and later', async () => {
 })
 
 test('an interrupted step runs again, unless it may run only once', async () => {
-  for (const [method, tag] of [['step', 'completed'], ['stepOnce', 'fatal']]) {
+  for (const [method, tag] of [
+    ['step', 'completed'],
+    ['stepOnce', 'fatal'],
+  ]) {
     const charge = (ctx) => ctx[method]('charge', () => 'charged')
     const first = fake({ crashIn: 'charge' })
     assert.equal((await run(charge, first)).tag, 'crashed')
@@ -94,7 +97,12 @@ test('a sleep snoozes until its stored end', async () => {
 
 test('a sleep cannot be swallowed, and nothing after it is recorded', async () => {
   const ctx = fake({ http: () => ({}) })
-  const effects = [() => ctx.sleep('nap', '1d'), () => ctx.enqueue('a'), () => ctx.log.info('a'), () => fetch('https://a.example')]
+  const effects = [
+    () => ctx.sleep('nap', '1d'),
+    () => ctx.enqueue('a'),
+    () => ctx.log.info('a'),
+    () => fetch('https://a.example'),
+  ]
   const { tag } = await run(() => Promise.allSettled(effects.map(async (effect) => effect())), ctx)
   assert.deepEqual([tag, ctx.followUps, ctx.lines, ctx.requests], ['snooze', [], [], []])
 })
@@ -102,6 +110,9 @@ test('a sleep cannot be swallowed, and nothing after it is recorded', async () =
 test('a step that is running when a sleep begins still finishes', async () => {
   const ctx = fake()
   const slow = () => setImmediate().then(() => ctx.enqueue('mail'))
-  assert.equal((await run(async () => Promise.all([ctx.step('slow', slow), ctx.sleep('nap', '1d')]), ctx)).tag, 'snooze')
+  assert.equal(
+    (await run(async () => Promise.all([ctx.step('slow', slow), ctx.sleep('nap', '1d')]), ctx)).tag,
+    'snooze',
+  )
   assert.deepEqual(types(ctx), ['mail'])
 })

@@ -19,9 +19,11 @@ export async function buildEngine({ locales }) {
   const { componentize } = await import('componentize-qjs')
   const jsSource = await bundleRuntime(locales)
   // `sync` avoids the asynchronous component ABI, which jobq doesn't enable.
-  const { component } = await componentize({ witPath: 'wit', world: 'js-handler', jsSource, sync: true }).catch((error) => {
-    throw new BuildError(`the engine could not be built: ${error.message}`)
-  })
+  const { component } = await componentize({ witPath: 'wit', world: 'js-handler', jsSource, sync: true }).catch(
+    (error) => {
+      throw new BuildError(`the engine could not be built: ${error.message}`)
+    },
+  )
   rmSync(STAMP, { force: true })
   writeFileSync(ENGINE, component)
   writeFileSync(STAMP, expected)
@@ -44,9 +46,6 @@ async function bundleRuntime(locales) {
       'formdata-node': './jobq/node_modules/formdata-node/lib/form-data.js',
     },
     plugins: [
-      // readable-stream would otherwise bring polyfills of its own.
-      virtualModule('abort-controller', 'module.exports = globalThis'),
-      virtualModule('process/', 'module.exports = globalThis.process'),
       virtualModule('#intl', intlModule(locales), resolve('jobq/intl')),
       plainSpacesInDates,
       virtualModule('#status-codes', `export default ${JSON.stringify(STATUS_CODES)}`),

@@ -7,6 +7,14 @@ import { BUILTINS, unavailable } from '../node/availability.js'
 import { bundle } from './bundle.js'
 import { lines } from './mappings.js'
 
+/** Modules that are only bundled if they are imported, because a larger engine makes every attempt slower. */
+const ON_DEMAND = {
+  path: "require('path-browserify')",
+  stream: "require('readable-stream')",
+  'stream/promises': "{ ...require('readable-stream').promises }",
+  string_decoder: "require('string_decoder/lib/string_decoder.js')",
+}
+
 /** Returns a script that evaluates to `{ load, sources }`: a function that runs the bundle, and its line table. */
 export async function bundleHandler(entry) {
   const files = await bundle({
@@ -39,7 +47,9 @@ const sharedSdk = {
   name: 'shared-sdk',
   setup(esbuild) {
     const contents = `export const { ${Object.keys(sdk)} } = require('jobq:runtime').sdk`
-    esbuild.onLoad({ filter: /jobq[\\/]index\.js$/ }, ({ path }) => (path === resolve('jobq/index.js') ? { contents } : null))
+    esbuild.onLoad({ filter: /jobq[\\/]index\.js$/ }, ({ path }) =>
+      path === resolve('jobq/index.js') ? { contents } : null,
+    )
   },
 }
 
@@ -61,9 +71,12 @@ const nodeBuiltins = {
       }
       return { path: name, namespace: 'node' }
     })
+    // The trailing slash asks for the npm package, whose `nextTick` is only a timer.
+    esbuild.onResolve({ filter: /^process\/$/ }, () => ({ path: 'process', namespace: 'node' }))
     esbuild.onLoad({ filter: /./, namespace: 'node' }, ({ path }) => {
-      const members = Object.keys(createRequire(import.meta.url)(`node:${path}`))
-      return { contents: `module.exports = require('jobq:runtime').builtin('${path}', ${JSON.stringify(members)})` }
+      if (path in ON_DEMAND) return { contents: `module.exports = ${ON_DEMAND[path]}`, resolveDir: resolve('jobq') }
+      const members = JSON.stringify(Object.keys(createRequire(import.meta.url)(`node:${path}`)))
+      return { contents: `module.exports = require('jobq:runtime').builtin('${path}', ${members})` }
     })
   },
 }

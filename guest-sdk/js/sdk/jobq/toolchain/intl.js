@@ -34,7 +34,10 @@ export const plainSpacesInDates = {
 const polyfillImports = (locales) => [
   '@formatjs/intl-getcanonicallocales/polyfill-force.js',
   '@formatjs/intl-locale/polyfill-force.js',
-  ...POLYFILLS.flatMap((name) => [`@formatjs/intl-${name}/polyfill-force.js`, ...locales.map((tag) => dataFile(name, tag))]),
+  ...POLYFILLS.flatMap((name) => [
+    `@formatjs/intl-${name}/polyfill-force.js`,
+    ...locales.map((tag) => dataFile(name, tag)),
+  ]),
   '@formatjs/intl-datetimeformat/add-all-tz.js',
 ]
 
@@ -43,7 +46,8 @@ function dataFile(polyfill, tag) {
   const found = [[language, script, region], [language, region], [language, script], [language]]
     .map((subtags) => `@formatjs/intl-${polyfill}/locale-data/${subtags.join('-')}.js`)
     .find((path) => existsSync(`jobq/intl/node_modules/${path}`))
-  if (found === undefined) throw new BuildError(`there is no data for the locale ${tag}: remove it from \`jobq.locales\``)
+  if (found === undefined)
+    throw new BuildError(`there is no data for the locale ${tag}: remove it from \`jobq.locales\``)
   return found
 }
 

@@ -12,7 +12,8 @@ export function lines(mappings) {
       column += columns
       source += sources ?? 0
       sourceLine += sourceLines ?? 0
-      if (sources !== undefined && last !== `${source}:${sourceLine}`) found.push(index + 1, column + 1, source, sourceLine + 1)
+      if (sources !== undefined && last !== `${source}:${sourceLine}`)
+        found.push(index + 1, column + 1, source, sourceLine + 1)
       last = `${source}:${sourceLine}`
     }
   }
@@ -21,7 +22,9 @@ export function lines(mappings) {
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
-/** The numbers of a segment: groups of five bits, lowest first; bit 5 says that more follow, the last bit is the sign. */
+/**
+ * The numbers of a segment: groups of five bits, lowest first; bit 5 says that more follow, the last bit is the sign.
+ */
 function numbers(segment) {
   const found = []
   let [value, shift] = [0, 0]

@@ -1,4 +1,5 @@
-// Loads the handler into the engine and stores the resulting memory in the component, so that attempts start from there.
+// Loads the handler into the engine and stores the resulting memory in the component, so that attempts start from
+// there.
 //
 // componentize-qjs can do this too, but it compiles QuickJS to machine code on every run, which takes seconds. Node
 // starts the same code in milliseconds. There is no host at build time, which also reveals top-level code whose result
@@ -8,6 +9,10 @@ import { BuildError } from './build-error.js'
 import { HostCall, instantiate, SECTION } from './core-instances.js'
 import { withMemory } from './memory-image.js'
 import { rewriteSections, sections } from './wasm-binary.js'
+
+/** The allocator's smallest block, and how many adjacent ones show that the small holes are gone. */
+const MIN_BLOCK_BYTES = 16
+const CONTIGUOUS_BLOCKS = 1024
 
 const REASONS = {
   'get-environment': 'reads the environment',
@@ -26,21 +31,36 @@ export function snapshot(engine, script) {
   const { image, deferredBecause } = load(instantiate(quickjs), script)
   const component = rewriteSections(engine, ({ content }) => {
     if (content.byteOffset !== quickjs.byteOffset) return content
-    return rewriteSections(content, (inner) => (inner.id === SECTION.coreModule ? withMemory(inner.content, image) : inner.content))
+    return rewriteSections(content, (inner) =>
+      inner.id === SECTION.coreModule ? withMemory(inner.content, image) : inner.content,
+    )
   })
   return { component, deferredBecause }
 }
 
 function load(exports, script) {
-  const { memory } = exports.get('compile')
+  const { memory, realloc } = exports.get('compile')
   invoke(exports.get('compile'), script)
   const compiled = Buffer.from(memory.buffer.slice(0))
   try {
     invoke(exports.get('preload'))
+    fillSmallHoles(realloc)
     return { image: Buffer.from(memory.buffer) }
   } catch (error) {
     if (!(error instanceof HostCall)) throw error
     return { image: compiled, deferredBecause: REASONS[error.message] ?? 'performs I/O' }
+  }
+}
+
+/**
+ * Allocates until the allocator hands out contiguous memory. An attempt's first objects then share a few pages instead
+ * of being scattered over the heap, and the host has fewer pages to reset afterwards.
+ */
+function fillSmallHoles(realloc) {
+  for (let previous = 0, run = 0; run < CONTIGUOUS_BLOCKS;) {
+    const address = realloc(0, 0, 1, 1)
+    run = address > previous && address - previous <= MIN_BLOCK_BYTES ? run + 1 : 0
+    previous = address
   }
 }
 
@@ -57,7 +77,9 @@ function invoke({ call, memory, realloc, postReturn }, text) {
   const bytes = Buffer.from(memory.buffer)
   if (bytes[result] !== 0) {
     const start = bytes.readUInt32LE(result + 4)
-    throw new BuildError(`the handler failed to load: ${bytes.toString('utf8', start, start + bytes.readUInt32LE(result + 8))}`)
+    throw new BuildError(
+      `the handler failed to load: ${bytes.toString('utf8', start, start + bytes.readUInt32LE(result + 8))}`,
+    )
   }
   postReturn(result)
 }

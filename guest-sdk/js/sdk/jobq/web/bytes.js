@@ -6,7 +6,9 @@ export const isBufferSource = (value) => value instanceof ArrayBuffer || ArrayBu
 /** A Uint8Array over the same memory as an ArrayBuffer or a view. */
 export function asBytes(source) {
   if (!isBufferSource(source)) throw new TypeError('expected an ArrayBuffer, a typed array or a DataView')
-  return ArrayBuffer.isView(source) ? new Uint8Array(source.buffer, source.byteOffset, source.byteLength) : new Uint8Array(source)
+  return ArrayBuffer.isView(source)
+    ? new Uint8Array(source.buffer, source.byteOffset, source.byteLength)
+    : new Uint8Array(source)
 }
 
 /** Copies chunks into one new array. */

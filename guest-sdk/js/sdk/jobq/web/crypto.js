@@ -9,7 +9,8 @@ const MAX_RANDOM_BYTES = 65_536
 export const crypto = {
   subtle,
   getRandomValues(array) {
-    if (array.byteLength > MAX_RANDOM_BYTES) throw new DOMException(`at most ${MAX_RANDOM_BYTES} bytes at once`, 'QuotaExceededError')
+    if (array.byteLength > MAX_RANDOM_BYTES)
+      throw new DOMException(`at most ${MAX_RANDOM_BYTES} bytes at once`, 'QuotaExceededError')
     asBytes(array).set(getRandomBytes(BigInt(array.byteLength)))
     return array
   },

@@ -39,7 +39,8 @@ function clone(value, seen) {
   if (value instanceof Error) {
     const copy = keep(Object.create((ERRORS[value.name] ?? Error).prototype))
     for (const key of ['message', 'stack', 'cause']) {
-      if (Object.hasOwn(value, key)) Object.defineProperty(copy, key, { value: clone(value[key], seen), configurable: true, writable: true })
+      if (Object.hasOwn(value, key))
+        Object.defineProperty(copy, key, { value: clone(value[key], seen), configurable: true, writable: true })
     }
     return copy
   }

@@ -8,7 +8,11 @@ const SLICE = 16 << 10
 
 /** The codings of a `Content-Encoding` header, in the order in which they must be removed. */
 export function contentCodings(header) {
-  const codings = header?.toLowerCase().split(',').map((coding) => coding.trim()) ?? []
+  const codings =
+    header
+      ?.toLowerCase()
+      .split(',')
+      .map((coding) => coding.trim()) ?? []
   // As in Node, a body with an unknown coding is returned as it is.
   return codings.every((coding) => ['gzip', 'x-gzip', 'deflate', 'br'].includes(coding)) ? codings.reverse() : []
 }
@@ -35,7 +39,8 @@ async function* decompress(request, encoded, coding) {
   let isEmpty = true
   for await (const chunk of encoded) {
     isEmpty = false
-    for (let offset = 0; offset < chunk.length; offset += SLICE) yield* push(chunk.subarray(offset, offset + SLICE), false)
+    for (let offset = 0; offset < chunk.length; offset += SLICE)
+      yield* push(chunk.subarray(offset, offset + SLICE), false)
   }
   if (!isEmpty) yield* push(new Uint8Array(), true)
 }

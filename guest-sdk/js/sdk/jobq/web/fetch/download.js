@@ -4,7 +4,9 @@ import { httpErrorCode } from 'wasi:http/types@0.2.12'
 import { Watcher } from '../../runtime/io.js'
 import { isCongested } from './connection-slots.js'
 
-/** The bytes that are read ahead of the consumer, so that a small response frees its connection even if it is ignored. */
+/**
+ * The bytes that are read ahead of the consumer, so that a small response frees its connection even if it is ignored.
+ */
 const READ_AHEAD = 256 << 10
 
 const CHUNK = 256n << 10n
@@ -43,7 +45,11 @@ export class Download {
     if (this.#stream === undefined || this.#watcher !== undefined) return
     if (this.#bufferedBytes >= READ_AHEAD && !isCongested()) return
     // As in Node, the attempt doesn't wait for a body that nobody reads.
-    this.#watcher = new Watcher(this.#stream, () => this.#read(), () => this.#isWanted || isCongested())
+    this.#watcher = new Watcher(
+      this.#stream,
+      () => this.#read(),
+      () => this.#isWanted || isCongested(),
+    )
   }
 
   /** Fails the stream. */

@@ -8,12 +8,18 @@ const ERROR_CODES = {
     'denied',
     'denied: add the origin to `http` under `[jobs.TYPE]` in jobq.toml. An attempt is also limited to 1,000 requests',
   ],
-  'destination-IP-prohibited': ['denied', 'denied: the address is private; add it to `http` under `[jobs.TYPE]` in jobq.toml'],
+  'destination-IP-prohibited': [
+    'denied',
+    'denied: the address is private; add it to `http` under `[jobs.TYPE]` in jobq.toml',
+  ],
   'HTTP-request-URI-invalid': ['invalid', 'the URL is invalid'],
   'HTTP-request-method-invalid': ['invalid', 'the method is invalid'],
   'HTTP-request-header-section-size': ['invalid', 'the headers exceed 64 KiB or 200 lines'],
-  'HTTP-request-body-size': ['too-large', 'the request body exceeds its Content-Length or the limit of 256 MiB'],
-  'HTTP-response-body-size': ['too-large', 'the response is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml'],
+  'HTTP-request-body-size': ['too-large', 'the request body differs from its Content-Length or exceeds 256 MiB'],
+  'HTTP-response-body-size': [
+    'too-large',
+    'the response is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml',
+  ],
   'DNS-error': ['connect', 'the name could not be resolved', 'ENOTFOUND'],
   'DNS-timeout': ['connect', 'resolving the name timed out', 'EAI_AGAIN'],
   'connection-refused': ['connect', 'the connection was refused', 'ECONNREFUSED'],
@@ -35,7 +41,9 @@ export const requestError = ({ method, url }, kind, why, code) =>
 /** The HttpError for an `error-code` of wasi:http. */
 export const hostError = (request, { tag }) => requestError(request, ...(ERROR_CODES[tag] ?? ['broken', tag]))
 
-/** What `fetch` rejects with. Libraries recognize a network error by Node's message, so the details are in the cause. */
+/**
+ * What `fetch` rejects with. Libraries recognize a network error by Node's message, so the details are in the cause.
+ */
 export const fetchFailed = (cause) => new TypeError('fetch failed', { cause })
 
 /** What reading a body rejects with. */

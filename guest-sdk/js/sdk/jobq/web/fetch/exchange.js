@@ -25,7 +25,8 @@ const CONNECTION_HEADERS = new Set([
  * Sends `{ method, url, headers, body, signal }`. Resolves to `{ status, headers, stream }` when the head of the
  * response has arrived.
  */
-export const exchange = (request) => new Promise((resolve, reject) => acquireSlot(new Exchange(request, resolve, reject)))
+export const exchange = (request) =>
+  new Promise((resolve, reject) => acquireSlot(new Exchange(request, resolve, reject)))
 
 class Exchange {
   #request
@@ -112,7 +113,9 @@ function outgoingRequest(request) {
   const entries = [...headers].filter(([name]) => !CONNECTION_HEADERS.has(name))
   let outgoing
   try {
-    outgoing = new OutgoingRequest(Fields.fromList(entries.map(([name, value]) => [name, Uint8Array.fromBase64(btoa(value))])))
+    outgoing = new OutgoingRequest(
+      Fields.fromList(entries.map(([name, value]) => [name, Uint8Array.fromBase64(btoa(value))])),
+    )
     outgoing.setMethod({ tag: 'other', val: method })
     outgoing.setScheme({ tag: url.protocol === 'https:' ? 'HTTPS' : 'HTTP' })
     outgoing.setAuthority(url.host)

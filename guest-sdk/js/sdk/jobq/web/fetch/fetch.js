@@ -25,7 +25,9 @@ export async function fetch(input, init) {
   for (let redirects = 0; ; redirects++) {
     request.signal.throwIfAborted()
     if (!['http:', 'https:'].includes(request.url.protocol)) {
-      throw fetchFailed(requestError(request, 'invalid', `only http and https are supported, not ${request.url.protocol}`))
+      throw fetchFailed(
+        requestError(request, 'invalid', `only http and https are supported, not ${request.url.protocol}`),
+      )
     }
     const { status, headers: fields, stream } = await exchange(request)
     const headers = new Headers(fields)
@@ -71,11 +73,16 @@ function toResponse(request, status, headers, stream, redirected) {
     discard(stream)
   } else {
     const codings = contentCodings(headers.get('content-encoding'))
-    const length = codings.length === 0 && /^\d+$/.test(headers.get('content-length')) ? headers.get('content-length') : undefined
+    const length =
+      codings.length === 0 && /^\d+$/.test(headers.get('content-length')) ? headers.get('content-length') : undefined
     body = new Body(decodeContent(request, stream, codings), length && Number(length))
   }
   const [url] = request.url.href.split('#', 1)
-  const response = createResponse({ status, statusText: STATUS_TEXTS[status] ?? '', type: 'basic', url, redirected }, headers, body)
+  const response = createResponse(
+    { status, statusText: STATUS_TEXTS[status] ?? '', type: 'basic', url, redirected },
+    headers,
+    body,
+  )
   requestMethods.set(response, request.method)
   return response
 }

@@ -55,6 +55,11 @@ export class Message {
   }
 
   #mediaType() {
-    return this.#headers.get('content-type')?.toLowerCase().replace(/\s*;\s*/g, ';') ?? ''
+    return (
+      this.#headers
+        .get('content-type')
+        ?.toLowerCase()
+        .replace(/\s*;\s*/g, ';') ?? ''
+    )
   }
 }

@@ -39,7 +39,7 @@ export class Upload {
 
   async #write(chunk) {
     if (!(chunk instanceof Uint8Array)) throw new TypeError('a chunk of a request body must be a Uint8Array')
-    for (let offset = 0; offset < chunk.length && this.#stream !== undefined; ) {
+    for (let offset = 0; offset < chunk.length && this.#stream !== undefined;) {
       const written = this.#tryWrite(chunk.subarray(offset))
       offset += written
       if (written === 0 && this.#stream !== undefined) await this.#writable()
