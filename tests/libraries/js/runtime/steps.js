@@ -15,6 +15,16 @@ export async function unawaited_step(_, ctx) {
   return ctx.step('charge', () => ({ id: 1 })).id
 }
 
+export function step_as_condition(_, ctx) {
+  return ctx.step('paid', () => false) ? 'ship' : 'wait'
+}
+
+export function steps_in_for_each(_, ctx) {
+  const values = []
+  ;[1, 2].forEach(async (n) => values.push(await ctx.stepN('double', n, () => n * 2)))
+  return values
+}
+
 export function unawaited_sleep(_, ctx) {
   try {
     ctx.sleep('grace', '30d')

@@ -7,6 +7,9 @@ const FIELDS = 4
 /** The engine's file name for evaluated code, such as the handler's bundle. */
 const BUNDLE = '<input>'
 
+/** esbuild turns an async function into a wrapper that passes its body, an anonymous generator, to this helper. */
+const ASYNC_HELPER = '__async'
+
 let table
 
 /** Sets the table: `names` of the sources, and `lines` in Base64, which is decoded on first use. */
@@ -19,17 +22,28 @@ export function useSources(sources) {
  * leaves out the frames of the runtime and of generated code.
  */
 export function prepareStackTrace(error, sites) {
-  let stack = Error.prototype.toString.call(error)
+  const frames = []
+  let isAsyncWrapper = false
   for (const site of sites) {
     if (table === undefined || site.getFileName() !== BUNDLE) continue
-    if (typeof table.lines === 'string') table.lines = new Int32Array(Uint8Array.fromBase64(table.lines).buffer)
-    const position = find(table, site.getLineNumber(), site.getColumnNumber())
-    if (position !== undefined) stack += `\n    at ${site.getFunctionName() || '<anonymous>'} (${position})`
+    const name = site.getFunctionName() || '<anonymous>'
+    const position = find(site.getLineNumber(), site.getColumnNumber())
+    if (position === undefined) {
+      isAsyncWrapper ||= name === ASYNC_HELPER && frames.length > 0
+    } else if (isAsyncWrapper) {
+      frames.at(-1).name = name
+      isAsyncWrapper = false
+    } else {
+      frames.push({ name, position })
+    }
   }
-  return stack
+  const lines = frames.map(({ name, position }) => `    at ${name} (${position})`)
+  return [Error.prototype.toString.call(error), ...lines].join('\n')
 }
 
-function find({ names, lines }, line, column) {
+function find(line, column) {
+  if (typeof table.lines === 'string') table.lines = new Int32Array(Uint8Array.fromBase64(table.lines).buffer)
+  const { names, lines } = table
   let low = 0
   let high = lines.length / FIELDS
   while (low < high) {

@@ -56,7 +56,11 @@ export class FakeHost {
 
   async #call(handle, payload) {
     const returned = handle(parsePayload(JSON.stringify(payload)), this.context)
-    if (typeof returned?.then !== 'function') this.#steps.checkAwaited()
+    if (typeof returned?.then !== 'function') {
+      // An `await` attaches its handler in a microtask.
+      await setImmediate()
+      this.#steps.checkAwaited()
+    }
     const json = serializeResult(await returned)
     return { tag: 'completed', val: json === '' ? undefined : JSON.parse(json) }
   }

@@ -33,3 +33,5 @@ defineGlobals({
 })
 Math.random = random
 Error.prepareStackTrace = prepareStackTrace
+// Twice Node's limit, because the frames that are left out count too.
+Error.stackTraceLimit = 20

@@ -50,14 +50,13 @@ function sleepWhenIdle(name, duration) {
 /** Runs the handler and all the work that it starts. Returns its result. */
 function runHandler(payload) {
   let result = (handle ?? loadApplication())(payload, ctx)
-  let isPending = typeof result?.then === 'function'
-  if (isPending) {
+  const isAsync = typeof result?.then === 'function'
+  let isPending = isAsync
+  if (isAsync) {
     result.then((value) => {
       result = value
       isPending = false
     }, reportError)
-  } else {
-    steps.checkAwaited()
   }
   runEventLoop()
   if (hasListeners && uncaught === undefined) {
@@ -68,6 +67,7 @@ function runHandler(payload) {
   if (uncaught !== undefined) throw uncaught.error
   if (isPending)
     throw retry("the handler's promise can never settle: no timer or request that it could wait for is pending")
+  if (!isAsync) steps.checkAwaited()
   steps.checkFinished()
   return result
 }
