@@ -3,7 +3,7 @@
 import inspect
 import json
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Generator
 from contextvars import ContextVar
 from datetime import datetime, timezone
 from functools import cached_property
@@ -19,6 +19,13 @@ T = TypeVar("T")
 
 # The step whose work is running, which owns the jobs that are enqueued. A task inherits it from its creator.
 current_step: ContextVar[str | None] = ContextVar("current_step", default=None)
+
+
+class Elapsed:
+    """What a sleep returns. With None, `await ctx.sleep(...)` would fail, but only after the time had passed."""
+
+    def __await__(self) -> Generator[None, None, None]:
+        yield from ()
 
 
 class Context(ABC):
@@ -82,7 +89,7 @@ class Context(ABC):
         The payload is serialized at once, and defaults to `{}`. Returns the id of the job. Raises TypeError or
         ValueError if an argument is invalid, and Refused if the host doesn't accept the job.
         """
-        return self._enqueue(current_step.get(), FollowUp.of(type, payload, options))
+        return self._enqueue(current_step.get(), FollowUp.of(type, payload, options, self._now()))
 
     @cached_property
     def http(self) -> Client:
@@ -127,16 +134,18 @@ class Context(ABC):
         """Deletes what a step has stored, so that it runs again, in this attempt or a later one."""
         self._forget(name)
 
-    def sleep(self, name: str, time: duration.Duration) -> None:
+    def sleep(self, name: str, time: duration.Duration) -> Awaitable[None]:
         """Waits without occupying a slot: returns if the time is over, and otherwise snoozes until then.
 
         The time is text such as `"1d"` or `"1h 30m"`, seconds, or a timedelta. It counts from the first attempt that gets here,
         whose step stores the instant. The attempt ends and isn't counted, and the next one starts from the top: put what comes
         before in steps, including any follow-up jobs.
 
-        The host ends the attempt without returning, so `except` and `finally` clauses don't run.
+        The host ends the attempt without returning, so `except` and `finally` clauses don't run, and steps that are
+        running in other tasks are interrupted. The call itself sleeps; awaiting its result is optional.
         """
         self._sleep(name, duration.milliseconds(duration.seconds(time)))
+        return Elapsed()
 
     def _step(self, name: str, work: Callable[[], Any], once: bool) -> Any:
         if inspect.iscoroutinefunction(work):
@@ -168,10 +177,14 @@ class Context(ABC):
         return started.value
 
     def _store(self, name: str, value: Any) -> bytes:
-        if inspect.iscoroutine(value):
-            value.close()
+        if inspect.isawaitable(value):
+            if inspect.iscoroutine(value):
+                value.close()
             # A later attempt doesn't call the function, so it couldn't tell that the caller awaits the step.
-            raise Fatal(f"step `{name}` returned a coroutine; pass an `async def` function, not a lambda, and await it")
+            raise Fatal(
+                f"step `{name}` returned something that must be awaited; pass an `async def` function that awaits it, "
+                "not a lambda, and await the step"
+            )
         try:
             stored = to_json(value, f"the value of step `{name}`").encode()
         except TypeError as error:
@@ -183,6 +196,9 @@ class Context(ABC):
     def _check_steps_were_awaited(self) -> None:
         if self._unawaited:
             raise Fatal(f"step `{self._unawaited[0]}` didn't run, because it is async and wasn't awaited")
+
+    @abstractmethod
+    def _now(self) -> datetime: ...
 
     @abstractmethod
     def _enqueue(self, step: str | None, job: FollowUp) -> str: ...

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, TypedDict
 
 from .duration import Duration, milliseconds, seconds
@@ -21,6 +22,8 @@ class JobOptions(TypedDict, total=False):
 
     in_: Duration
     """Start this long after the job is committed."""
+    at: datetime
+    """Start at this time, in place of `in_`. It becomes a delay at the call. A time without a zone is local."""
     priority: int
     """Higher runs first."""
     max_attempts: int
@@ -62,12 +65,16 @@ class FollowUp:
     options: dict[str, Any]
 
     @classmethod
-    def of(cls, type: str, payload: Any, options: Mapping[str, Any]) -> "FollowUp":
+    def of(cls, type: str, payload: Any, options: Mapping[str, Any], now: datetime) -> "FollowUp":
         """Raises TypeError or ValueError if an argument is invalid."""
         if not isinstance(type, str):
             raise TypeError(f"expected enqueue(type, payload, **options) with the name of a job type, got {type!r}")
         payload_json = to_json({} if payload is None else payload, "the payload of a follow-up job")
         given = {name: value for name, value in options.items() if value is not None}
+        if "at" in given:
+            if "in_" in given:
+                raise TypeError("the options `in_` and `at` exclude each other")
+            given["in_"] = seconds_until(given.pop("at"), now)
         return cls(type, payload_json, {name.rstrip("_"): encode(name, value) for name, value in given.items()})
 
     @property
@@ -75,10 +82,14 @@ class FollowUp:
         return json.loads(self.payload_json)
 
 
+def seconds_until(at: object, now: datetime) -> float:
+    if not isinstance(at, datetime):
+        raise TypeError(f"the option `at` must be a datetime, not {at!r}")
+    return max(at.timestamp() - now.timestamp(), 0)
+
+
 def encode(name: str, value: Any) -> Any:
     match name:
-        case "at":
-            raise TypeError("a follow-up job has no option `at`; pass the delay as `in_`")
         case _ if name not in JobOptions.__optional_keys__:
             raise TypeError(f"a follow-up job has no option `{name}`")
         case "in_":

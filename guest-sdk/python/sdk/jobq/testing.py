@@ -151,6 +151,9 @@ class FakeContext(Context):
         self._check_awake()
         self.shown.append((percent, message))
 
+    def _now(self) -> datetime:
+        return self.now
+
     def _enqueue(self, step: str | None, job: FollowUp) -> str:
         self._check_awake()
         if step not in self._uncommitted:

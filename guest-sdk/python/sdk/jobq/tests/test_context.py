@@ -103,8 +103,20 @@ class StepTest(unittest.TestCase):
         self.assertEqual([FakeContext(steps=store).run(handle, value) for value in (1, 2)], [1, 1])
 
     def test_a_lambda_cannot_be_an_async_step(self):
-        with self.assertRaisesRegex(Fatal, "pass an `async def` function"):
-            FakeContext().step("wait", lambda: asyncio.sleep(0))
+        for work in (lambda: asyncio.sleep(0), lambda: asyncio.create_task(asyncio.sleep(0))):
+
+            async def handle(work, ctx):
+                await ctx.step("wait", work)
+
+            with self.assertRaisesRegex(Fatal, "pass an `async def` function"):
+                FakeContext().run(handle, work)
+
+    def test_a_sleep_can_be_awaited(self):
+        async def handle(_, ctx):
+            await ctx.sleep("first", 0)
+            return await asyncio.gather(ctx.sleep("second", 0))
+
+        self.assertEqual(FakeContext().run(handle, None), [None])
 
 
 class EnqueueTest(unittest.TestCase):
@@ -115,6 +127,12 @@ class EnqueueTest(unittest.TestCase):
         self.assertEqual(ctx.follow_ups[0].payload, {"to": "a"})
         self.assertEqual(ctx.follow_ups[0].options, {"in": 1500, "timeout": "600000ms", "after": ["7"]})
 
+    def test_a_start_time_becomes_a_delay(self):
+        ctx = FakeContext()
+        for hours in (2, -2):
+            ctx.enqueue("mail", at=ctx.now + datetime.timedelta(hours=hours))
+        self.assertEqual([job.options for job in ctx.follow_ups], [{"in": 7_200_000}, {"in": 0}])
+
     def test_invalid_arguments_are_refused(self):
         ctx = FakeContext()
         for arguments, options, error in (
@@ -124,7 +142,8 @@ class EnqueueTest(unittest.TestCase):
             (("mail",), {"priority": 2**31}, "priority"),
             (("mail",), {"timeout": "soon"}, "duration"),
             (("mail",), {"delay": 1}, "no option `delay`"),
-            (("mail",), {"at": datetime.datetime.now()}, "`in_`"),
+            (("mail",), {"at": "tomorrow"}, "must be a datetime"),
+            (("mail",), {"at": ctx.now, "in_": 0}, "exclude each other"),
         ):
             with self.assertRaisesRegex((TypeError, ValueError), error):
                 ctx.enqueue(*arguments, **options)
