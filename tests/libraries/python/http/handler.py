@@ -198,3 +198,7 @@ def tls_without_http(job):
 
 def raw_tcp_without_grant(job):
     smtplib.SMTP(*address(job.probe_plain))
+
+
+def chunked_get(job):
+    requests.get(f"{job.probe}/upload", data=iter([b"the host would drop this"]))

@@ -2,6 +2,7 @@
 
 import asyncio
 import atexit
+import contextvars
 import functools
 import os
 from pathlib import Path
@@ -52,6 +53,7 @@ def project_files(directory, _):
         [glob.glob("data/*"), list(os.walk("data")), [path.name for path in HERE.rglob("menu.*")]],
         [os.path.getsize("data/../data/menu.txt"), Path("data").resolve() == HERE / "data", os.path.exists("none")],
         [error_of(open, "none"), error_of(open, "data"), error_of(os.listdir, "handler.py")],
+        [error_of(os.path.exists, None), "handler.py" in os.listdir()],
     ]
 
 
@@ -121,11 +123,62 @@ def key_derivation(*_):
     return [hashlib.pbkdf2_hmac(name, b"pw", b"salt", 9, size).hex() for name, size in (("sha256", None), ("sha1", 50))]
 
 
+def date_formats(*_):
+    from datetime import datetime
+
+    moment = datetime(2026, 3, 5, 19, 8)
+    return [moment.strftime(each) for each in ("%-d %B at %l:%M%P", "%^a %k %-l 100%%l", "%Z", "")]
+
+
+def unknown_date_format(*_):
+    import time
+
+    return time.strftime("%Y %Q")
+
+
+def other_locale(*_):
+    import locale
+
+    locale.setlocale(locale.LC_ALL, "")
+    locale.setlocale(locale.LC_ALL, locale.setlocale(locale.LC_ALL))
+    locale.setlocale(locale.LC_ALL, "de_DE.UTF-8")
+
+
+def log_configuration(directory, _):
+    import logging
+
+    logging.getLogger("report").warning("%d", "not a number")
+    logging.basicConfig(filename=directory / "log", format="%(funcName)s %(threadName)s %(message)s")
+    logging.warning("written")
+    return (directory / "log").read_text()
+
+
+def timed_waits(*_):
+    import queue
+    import threading
+    import time
+
+    start = time.monotonic()
+    return [threading.Event().wait(0.1), time.monotonic() - start >= 0.1, error_of(queue.Queue().get, True, 0.01)]
+
+
+def waiting_task(*_):
+    import queue
+    from concurrent.futures import ThreadPoolExecutor
+
+    items = queue.Queue()
+    with ThreadPoolExecutor() as pool:
+        pool.submit(items.get)
+        items.put("never processed")
+
+
 def thread_pool(*_):
     from concurrent.futures import ThreadPoolExecutor
 
-    started = []
+    started, variable = [], contextvars.ContextVar("variable")
     with ThreadPoolExecutor(1, initializer=started.append, initargs=["once"]) as pool:
+        pool.submit(variable.set, "leaked").result()
+        started.append(variable.get(None))
         failure = pool.submit(int, "x").exception()
         return [list(pool.map(abs, [-1, -2])), type(failure).__name__, started, asyncio.run(asyncio.to_thread(abs, -3))]
 
@@ -169,6 +222,26 @@ async def forgotten_task(*_):
 
 async def forgotten_step(_, ctx):
     ctx.step("mail", functools.partial(asyncio.sleep, 0))
+
+
+async def forgotten_await(*_):
+    asyncio.sleep(0)
+
+
+def forgotten_await_in_step(_, ctx):
+    def work():
+        asyncio.sleep(0)
+
+    ctx.step("mail", work)
+    raise Fatal("the step was stored")
+
+
+async def forgotten_gather(*_):
+    asyncio.gather(asyncio.to_thread(int, "x"))
+
+
+async def forgotten_executor(*_):
+    asyncio.get_running_loop().run_in_executor(None, int, "x")
 
 
 async def task_group(*_):

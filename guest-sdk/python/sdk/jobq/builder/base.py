@@ -30,7 +30,7 @@ class Base:
         self.component = directory / "interpreter.wasm"
         self.standard_library = directory / "stdlib.archive"
         self._machine_code = directory / "interpreter.cwasm"
-        cache.ensure(directory, self.key, self._build)
+        cache.ensure(directory, self.key, self._build, [self.component, self.standard_library])
 
     def start(self) -> guest.Guest:
         return guest.Guest(self.component, self._machine_code)

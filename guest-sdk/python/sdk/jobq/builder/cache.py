@@ -3,6 +3,7 @@
 import fcntl
 import hashlib
 import shutil
+import zlib
 from collections.abc import Callable
 from pathlib import Path
 
@@ -11,15 +12,22 @@ def digest(*inputs: bytes) -> str:
     return hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in inputs)).hexdigest()[:16]
 
 
-def ensure(directory: Path, key: str, fill: Callable[[Path], None]) -> None:
-    """Empties `directory` and calls `fill`, unless that has already succeeded for `key`. Concurrent builds wait."""
+def ensure(directory: Path, key: str, fill: Callable[[Path], None], outputs: list[Path]) -> None:
+    """Empties `directory` and calls `fill`, unless that has succeeded for `key` and its `outputs` are intact.
+
+    Concurrent builds wait for each other.
+    """
+
+    def fingerprint() -> bytes:
+        return repr([key, *(zlib.crc32(output.read_bytes()) for output in outputs)]).encode()
+
     directory.parent.mkdir(parents=True, exist_ok=True)
     stamp = directory / "key"
     with directory.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if stamp.exists() and stamp.read_text() == key:
+        if all(path.is_file() for path in (stamp, *outputs)) and stamp.read_bytes() == fingerprint():
             return
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir()
         fill(directory)
-        stamp.write_text(key)
+        stamp.write_bytes(fingerprint())

@@ -14,6 +14,9 @@ from .project_files import project_files, sdk_files
 
 GUEST_DIRECTORY = "/jobq/app"
 
+# The number of left-out files that a build names.
+MAX_LISTED = 8
+
 
 def build(project: Path, name: str) -> None:
     """Writes NAME.wasm in `project`, or raises BuildError and leaves it as it is."""
@@ -21,13 +24,15 @@ def build(project: Path, name: str) -> None:
         raise BuildError("there is no handler.py in this directory")
     base = Base(project / "wit/handler.wit")
     dependencies = Dependencies(project, base)
-    files = project_files(project)
+    files, left_out = project_files(project)
     archives = [base.standard_library.read_bytes(), dependencies.archive, pack(project, files, base)]
 
     def start() -> Guest:
         guest = base.start()
         guest.mount(archives)
         guest.execute(f"from jobq.runtime import setup\nsetup.before_the_project({dependencies.native_modules!r})")
+        if shadowed := guest.execute("result = setup.shadowed_files()"):
+            raise BuildError(f"{shadowed[0]} has the name of a standard module that the SDK uses; rename it")
         return guest
 
     if dependencies.native_modules:
@@ -40,6 +45,10 @@ def build(project: Path, name: str) -> None:
     partial.replace(project / f"{name}.wasm")
     (project / ".jobq/embedded.txt").write_text("".join(f"{file.relative_to(project)}\n" for file in files))
     print(f"embedded {len(files)} files of the project, listed in .jobq/embedded.txt", file=sys.stderr)
+    if left_out:
+        names = [path.relative_to(project).as_posix() for path in left_out]
+        listed = ", ".join(names[:MAX_LISTED]) + ", ..." * (len(names) > MAX_LISTED)
+        print(f"note: the handler won't see these private or ignored files: {listed}", file=sys.stderr)
 
 
 def pack(project: Path, files: list[Path], base: Base) -> bytes:

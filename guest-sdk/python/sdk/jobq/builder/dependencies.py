@@ -23,10 +23,12 @@ class Dependencies:
         directory = project / ".jobq/dependencies"
         # A local package can change without a change to pyproject.toml.
         inputs = (self._settings, base.key, sys.version, has_local_package(self._settings) and time.time_ns())
-        cache.ensure(directory, cache.digest(repr(inputs).encode(), Path(__file__).read_bytes()), self._install)
-        self.archive = (directory / "archive").read_bytes()
+        key = cache.digest(repr(inputs).encode(), Path(__file__).read_bytes())
+        self._archive_file, self._native_modules_file = directory / "archive", directory / "native-modules.json"
+        cache.ensure(directory, key, self._install, [self._archive_file, self._native_modules_file])
+        self.archive = self._archive_file.read_bytes()
         # The names of the distributions, by the names of their extension modules.
-        self.native_modules: dict[str, str] = json.loads((directory / "native-modules.json").read_text())
+        self.native_modules: dict[str, str] = json.loads(self._native_modules_file.read_text())
 
     def _install(self, directory: Path) -> None:
         files, native_modules = {}, {}
@@ -40,8 +42,8 @@ class Dependencies:
             native_modules = find_native_modules(directory / "guest")
         if packages := sorted(set(native_modules.values())):
             print(f"note: the native code of these packages is left out: {', '.join(packages)}", file=sys.stderr)
-        (directory / "archive").write_bytes(archive.pack(files))
-        (directory / "native-modules.json").write_text(json.dumps(native_modules))
+        self._archive_file.write_bytes(archive.pack(files))
+        self._native_modules_file.write_text(json.dumps(native_modules))
 
     def _run_uv(self, target: Path, options: list[str]) -> None:
         command = ["uv", "pip", "install", "--quiet", "--system-certs", "--python", sys.executable]

@@ -13,7 +13,7 @@ from ..answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..payload import payload_reader
-from . import environment, event_loop, logs, shutdown, threads
+from . import environment, event_loop, logs, lost_work, shutdown
 from .host_context import HostContext
 from .imports import assumptions, generators
 
@@ -55,7 +55,7 @@ def call_handler(job: types.Job) -> str:
     generators.seed()
     environment.load()
     if reason := assumptions.first_broken():
-        assumptions.unload_modules()
+        assumptions.undo_imports()
         handler = Handler()
         logging.getLogger("handler").debug("all modules were imported again, because one depends on %s", reason)
     else:
@@ -65,7 +65,7 @@ def call_handler(job: types.Job) -> str:
     if not isinstance(result, dict) and inspect.isawaitable(result):
         result = event_loop.run(result)
     ctx._check_steps_were_awaited()
-    threads.check_none_was_needed()
+    lost_work.check()
     return "" if result is None else result_text(result)
 
 

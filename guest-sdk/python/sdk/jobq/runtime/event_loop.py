@@ -19,27 +19,28 @@ class Supervisor:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._running: set[asyncio.Task[Any]] = set()
         self._failed: list[asyncio.Task[Any]] = []
-        self._callback_errors: list[BaseException] = []
+        # From callbacks, and from futures that were discarded with an exception, such as that of `asyncio.gather`.
+        self._unhandled: list[Exception] = []
         loop.set_task_factory(self._create_task)
         loop.set_exception_handler(self._on_exception)
 
     async def join(self) -> None:
-        """Waits for all tasks. Raises the first exception that nobody has retrieved."""
+        """Waits until all tasks have ended, or one has failed unnoticed."""
         while self._running:
             _, pending = await asyncio.wait(self._running, timeout=REPORT_AFTER)
-            self._raise_unhandled()
+            self.raise_unhandled()
             if pending:
                 names = ", ".join(sorted({getattr(task.get_coro(), "__qualname__", "?") for task in pending}))
                 logging.getLogger("handler").info("the handler has returned; waiting for its tasks: %s", names)
                 await asyncio.wait(pending, return_when=asyncio.FIRST_EXCEPTION)
-        self._raise_unhandled()
 
-    def _raise_unhandled(self) -> None:
+    def raise_unhandled(self) -> None:
+        """Raises the first exception that nobody has retrieved."""
         for task in self._failed:
             if is_unretrieved(task):
                 task.result()
-        if self._callback_errors:
-            raise self._callback_errors[0]
+        if self._unhandled:
+            raise self._unhandled[0]
 
     def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Coroutine, **options: Any) -> asyncio.Task[Any]:
         task = asyncio.Task(coroutine, loop=loop, **options)
@@ -53,8 +54,8 @@ class Supervisor:
             self._failed.append(task)
 
     def _on_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        if "handle" in context and "exception" in context:
-            self._callback_errors.append(context["exception"])
+        if ("handle" in context or "future" in context) and isinstance(context.get("exception"), Exception):
+            self._unhandled.append(context["exception"])
         else:
             loop.default_exception_handler(context)
 
@@ -66,9 +67,15 @@ def is_unretrieved(task: asyncio.Task[Any]) -> bool:
 
 def run(handling: Awaitable[Any]) -> Any:
     async def main() -> Any:
-        supervisor = Supervisor(asyncio.get_running_loop())
         result = await handling
         await supervisor.join()
         return result
 
-    return asyncio.run(main())
+    with asyncio.Runner() as runner:
+        loop = runner.get_loop()
+        supervisor = Supervisor(loop)
+        # Not `create_task`, or the supervisor would wait for this task too.
+        result = loop.run_until_complete(asyncio.Task(main(), loop=loop))
+    # Only now, because the last callbacks run while the loop shuts down.
+    supervisor.raise_unhandled()
+    return result

@@ -1,6 +1,6 @@
 """The `Context` of an attempt that runs in the host."""
 
-from datetime import datetime
+from datetime import datetime, timezone
 
 from componentize_py_types import Err
 from wit_world.imports import context, http, queue
@@ -14,7 +14,7 @@ from ..context import instant
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..follow_up import FollowUp
-from . import threads
+from . import lost_work
 from .shutdown import flush_output
 
 
@@ -54,6 +54,9 @@ class HostContext(jobq.Context):
     def progress(self, percent: float, message: str = "") -> None:
         context.progress(round(min(max(percent, 0), 100)), unicode(str(message)))
 
+    def _now(self) -> datetime:
+        return datetime.now(timezone.utc)
+
     def _enqueue(self, step: str | None, job: FollowUp) -> str:
         options = dict(job.options)
         delay_ms, key = options.pop("in", None), options.pop("key", None)
@@ -88,7 +91,7 @@ class HostContext(jobq.Context):
         return steps.Started(started.value, started.interrupted)
 
     def _finish(self, name: str, value: bytes) -> None:
-        threads.check_none_was_needed()
+        lost_work.check()
         try:
             host_steps.finish(unicode(name), value)
         except Err as error:

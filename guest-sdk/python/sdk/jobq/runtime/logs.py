@@ -1,5 +1,6 @@
 """Sends the records of `logging` to the log of the attempt."""
 
+import functools
 import logging
 
 from wit_world.imports import log
@@ -16,7 +17,10 @@ class HostLog(logging.Handler):
         return True
 
     def emit(self, record: logging.LogRecord) -> None:
-        log.write(level_of(record.levelno), unicode(self.format(record)))
+        try:
+            log.write(level_of(record.levelno), unicode(self.format(record)))
+        except Exception:
+            self.handleError(record)
 
 
 class LogFormatter(logging.Formatter):
@@ -43,12 +47,32 @@ def host_handler() -> HostLog:
 
 def start() -> None:
     """Call this after the handler is imported, so that its own configuration takes precedence."""
-    # What the host doesn't take needn't be looked up for every record: the caller, the thread, the process.
-    logging._srcfile = None
-    for what in ("logThreads", "logProcesses", "logMultiprocessing", "logAsyncioTasks"):
-        setattr(logging, what, False)
     # Libraries log URLs and headers at DEBUG, tokens included. httpx does so at INFO.
     logging.basicConfig(level=logging.INFO, handlers=[host_handler()])
     for name, default in (("handler", logging.DEBUG), ("httpx", logging.WARNING)):
         logger = logging.getLogger(name)
         logger.setLevel(logger.level or default)
+
+
+def collect_origin(enabled: bool) -> None:
+    """Sets whether records have their caller, thread and process, which take a tenth of a small attempt to look up."""
+    logging._srcfile = logging.addLevelName.__code__.co_filename if enabled else None
+    logging.logThreads = logging.logProcesses = logging.logMultiprocessing = logging.logAsyncioTasks = enabled
+
+
+def install() -> None:
+    configure, register = logging.basicConfig, logging._addHandlerRef
+
+    @functools.wraps(configure)
+    def replace_host_handler(**options) -> None:
+        """`basicConfig` does nothing if there is a handler, and natively there would be none."""
+        logging.root.handlers[:] = [handler for handler in logging.root.handlers if not isinstance(handler, HostLog)]
+        configure(**options)
+
+    def on_new_handler(handler: logging.Handler) -> None:
+        if not isinstance(handler, HostLog | logging.NullHandler):
+            collect_origin(True)
+        register(handler)
+
+    collect_origin(False)
+    logging.basicConfig, logging._addHandlerRef = replace_host_handler, on_new_handler

@@ -7,6 +7,8 @@ from datetime import datetime
 
 import jobq_interpreter
 
+from .files.archive import PROJECT, files
+
 
 def before_the_project(native_modules: dict[str, str]) -> None:
     from . import environment
@@ -17,11 +19,14 @@ def before_the_project(native_modules: dict[str, str]) -> None:
     readiness.install()
     sys.modules["_ssl"] = tls
 
-    from . import attempt, key_derivation, shutdown, threads
+    from . import attempt, c_library, key_derivation, logs, lost_work, shutdown, threads
     from .imports import assumptions, native
 
     shrink_buffers()
+    c_library.install()
     key_derivation.install()
+    logs.install()
+    lost_work.install()
     shutdown.install()
     threads.install()
     native.install(native_modules)
@@ -30,6 +35,16 @@ def before_the_project(native_modules: dict[str, str]) -> None:
     datetime.strptime("2026", "%Y")
     "é".encode("idna")
     assumptions.runtime_modules.update(sys.modules)
+    # Not earlier, or a module of the project could take the place of a standard one in the SDK.
+    sys.path.remove(PROJECT)
+    sys.path.insert(0, PROJECT)
+
+
+def shadowed_files() -> list[str]:
+    """The modules of the project that can't be imported, because the SDK has loaded another of the same name."""
+    names = sorted(sys.modules.keys() & sys.stdlib_module_names)
+    candidates = (f"{name}{suffix}" for name in names for suffix in (".py", "/__init__.py"))
+    return [path for path in candidates if f"{PROJECT}/{path}" in files]
 
 
 def shrink_buffers() -> None:

@@ -7,12 +7,13 @@ from types import NoneType
 
 from .files import unclosed
 from .logs import HostLog
-from .net import connection
+from .net import connection, sockets
 
 
 def run() -> None:
     atexit._run_exitfuncs()
     flush_output()
+    sockets.test_ports()
     unclosed.finalize()
 
 

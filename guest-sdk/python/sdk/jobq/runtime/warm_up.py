@@ -13,7 +13,7 @@ from wit_world.imports import log
 
 from ..context import Context
 from ..payload import payload_reader
-from . import attempt, logs
+from . import attempt, logs, lost_work
 from .imports import assumptions
 
 ROUNDS = 50
@@ -42,6 +42,7 @@ def run() -> None:
     with (
         replaced(attempt, "preloaded", SimpleNamespace(handle=handle, read_payload=payload_reader(handle))),
         replaced(assumptions, "first_broken", lambda: None),
+        replaced(lost_work, "reasons", []),
         replaced(atexit, "_run_exitfuncs", lambda: None),
         replaced(log, "write", lambda level, message: None),
     ):

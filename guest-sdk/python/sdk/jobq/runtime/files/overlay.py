@@ -41,8 +41,6 @@ before_host_read = None
 
 def locate(path, dir_fd=None) -> str | None:
     """Returns the normalized path if it is in the embedded tree, and None if it is the host's."""
-    if path is None:
-        path = "."
     if isinstance(path, int) or not (path := os.fsdecode(path)):
         return None
     if not path.startswith("/"):
@@ -60,10 +58,11 @@ def error_for(location: str, path) -> OSError:
     return OSError(code, NOT_EMBEDDED if unlisted else os.strerror(code), os.fspath(path))
 
 
-def reader(host_function, embedded_function):
+def reader(host_function, embedded_function, default_path=None):
     def call(path=None, *args, **options):
+        path = default_path if path is None else path
         if location := locate(path, options.get("dir_fd")):
-            return embedded_function(location, "." if path is None else path)
+            return embedded_function(location, path)
         if before_host_read:
             before_host_read(path)
         return host_function(path, *args, **options)
@@ -250,8 +249,8 @@ def install() -> None:
         os.open: open_descriptor,
         os.stat: reader(os.stat, status),
         os.lstat: reader(os.lstat, status),
-        os.listdir: reader(os.listdir, list_directory),
-        os.scandir: reader(os.scandir, Entries),
+        os.listdir: reader(os.listdir, list_directory, "."),
+        os.scandir: reader(os.scandir, Entries, "."),
         os.readlink: reader(os.readlink, read_link),
         os.access: access(os.access),
         os.chdir: change_directory,
@@ -263,7 +262,7 @@ def install() -> None:
         # Like a built-in function, a staticmethod isn't bound when it is stored in a class.
         replace(original, staticmethod(functools.wraps(original)(function)))
     SourcelessFileLoader.get_data = read_bytecode
-    sys.path[:] = [PROJECT, STANDARD_LIBRARY, DEPENDENCIES]
+    sys.path[:] = [STANDARD_LIBRARY, PROJECT, DEPENDENCIES]
     sys.path_importer_cache.clear()
     sys.dont_write_bytecode = True
 

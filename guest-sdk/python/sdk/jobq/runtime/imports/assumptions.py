@@ -3,8 +3,13 @@
 If an attempt's surroundings differ, the libraries are discarded and imported again.
 """
 
+import atexit
+import logging
 import os
 import sys
+import weakref
+
+from .. import environment
 
 # The values of the variables that were read, or None for those that weren't set.
 variables: dict[str, str | None] = {}
@@ -29,7 +34,15 @@ def first_broken() -> str | None:
     return None
 
 
-def unload_modules() -> None:
+def undo_imports() -> None:
+    """Unloads the modules, and removes what they would otherwise register twice or find left over."""
+    environment.reset()
+    environment.load()
+    atexit._clear()
+    weakref.finalize._registered_with_atexit = False
+    for logger in (logging.root, *logging.root.manager.loggerDict.values()):
+        if isinstance(logger, logging.Logger):
+            logger.handlers.clear()
     for name in sys.modules.keys() - runtime_modules:
         module = sys.modules.pop(name)
         parent, _, attribute = name.rpartition(".")

@@ -30,19 +30,22 @@ class RecordingEnvironment(dict):
     """The storage behind `os.environ`."""
 
     def __getitem__(self, key: bytes) -> bytes:
-        value = self.get(key)
-        assumptions.variables.setdefault(os.fsdecode(key), value and os.fsdecode(value))
-        emit("use", "the environment")
+        self._record(key)
         return super().__getitem__(key)
 
     def __setitem__(self, key: bytes, value: bytes) -> None:
-        emit("use", "the environment")
+        self._record(key)
         super().__setitem__(key, value)
 
     def __iter__(self) -> Iterator[bytes]:
         assumptions.variable_count = len(self)
         emit("use", "the environment")
         return super().__iter__()
+
+    def _record(self, key: bytes) -> None:
+        value = self.get(key)
+        assumptions.variables.setdefault(os.fsdecode(key), None if value is None else os.fsdecode(value))
+        emit("use", "the environment")
 
 
 def treat_as_missing(path) -> None:

@@ -124,5 +124,5 @@ def outgoing_request(scheme: str, authority: str, request: Request) -> types.Out
         outgoing.set_path_with_query(request.target)
     except Err:
         with outgoing:
-            raise unsupported("its URL is malformed") from None
+            raise unsupported("its URL is malformed; escape special characters with urllib.parse.quote") from None
     return outgoing

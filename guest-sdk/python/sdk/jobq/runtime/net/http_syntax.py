@@ -59,6 +59,8 @@ class Request:
             raise unsupported("the host doesn't support protocol upgrades, such as to WebSocket")
         if self.header("transfer-encoding") not in ("", "chunked"):
             raise unsupported("the only supported Transfer-Encoding is `chunked`")
+        if self.header("transfer-encoding") and self.method in ("GET", "HEAD"):
+            raise unsupported(f"the body of a {self.method} request needs a Content-Length; pass it as bytes")
         if not (self.header("content-length") or "0").isdecimal():
             raise unsupported("its Content-Length is not a number")
 

@@ -9,6 +9,9 @@ from . import endpoint, tcp
 from .connection import release_closed
 from .endpoint import Endpoint, endpoints, os_error
 
+# The peers of sockets that were connected and then dropped, where an error couldn't be raised, with their timeouts.
+untested_ports: dict[tuple[str, int], float | None] = {}
+
 
 class Socket:
     """`_socket.socket`, for outgoing TCP connections."""
@@ -37,7 +40,7 @@ class Socket:
 
     def __del__(self) -> None:
         if getattr(self, "_endpoint", None):
-            self._endpoint.close()
+            self._discard(self._endpoint)
 
     @property
     def endpoint(self) -> Endpoint:
@@ -68,13 +71,18 @@ class Socket:
         if closed is None:
             return
         # Connecting and closing is how code tests a port, so that must not succeed without a connection.
-        is_probe = closed.peer and not (closed.is_open or closed.is_secure or self._timeout == 0 or sys.exception())
+        is_probe = is_port_test(closed) and self._timeout != 0
         if is_probe:
             closed.open_tcp(self._timeout)
-        closed.close()
+        self._discard(closed)
         release_closed()
         if is_probe:
             closed.check()
+
+    def _discard(self, closed: Endpoint) -> None:
+        if is_port_test(closed):
+            untested_ports[closed.peer] = self._timeout
+        closed.close()
 
     def detach(self) -> int:
         descriptor, self._endpoint = self.fileno(), None
@@ -149,6 +157,25 @@ class Socket:
 
     def _timeout_for(self, flags: int) -> float | None:
         return 0 if flags & _socket.MSG_DONTWAIT else self._timeout
+
+
+def is_port_test(closed: Endpoint) -> bool:
+    """Whether the application has connected a socket, and lets go of it without using it."""
+    return closed.peer is not None and not (closed.is_open or closed.is_secure or sys.exception())
+
+
+def test_ports() -> None:
+    """Raises OSError if the application was told that it had connected to a port that isn't open."""
+    while untested_ports:
+        peer, timeout = untested_ports.popitem()
+        try:
+            tcp.TcpConnection(*peer, timeout).release()
+        except OSError as error:
+            # The socket may have been meant for an HTTP request whose task was cancelled.
+            if timeout == 0 and isinstance(error, PermissionError):
+                continue
+            error.add_note("connect() didn't report this, because it is postponed; to test a port, use connect_ex()")
+            raise
 
 
 def socketpair(family=_socket.AF_INET, type=_socket.SOCK_STREAM, proto=0) -> tuple[Socket, ...]:

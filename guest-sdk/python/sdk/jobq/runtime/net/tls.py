@@ -54,6 +54,9 @@ OBJECTS = [
     (130, "clientAuth", "TLS Web Client Authentication", "1.3.6.1.5.5.7.3.2"),
 ]
 
+# In bytes. There are over a hundred public authorities; a file with only a few is meant to restrict or extend trust.
+MIN_PUBLIC_BUNDLE_SIZE = 100_000
+
 TRUST_REMEDY = "add the authority to the host's trust store, or set SSL_CERT_FILE for the jobq process"
 WORKER_REMEDY = "use an external worker for this job"
 
@@ -181,5 +184,7 @@ class _SSLContext:
 
 
 def is_default_bundle(path) -> bool:
-    """Whether a dependency ships the file, as certifi does, for lack of a trust store. The host's takes its place."""
-    return (overlay.locate(path) or "").startswith(archive.DEPENDENCIES)
+    """Whether the file is a dependency's copy of the public authorities, like certifi's. The host's replace it."""
+    location = overlay.locate(path) if path else None
+    is_shipped = location in archive.files and location.startswith(archive.DEPENDENCIES)
+    return is_shipped and archive.size_of(location) >= MIN_PUBLIC_BUNDLE_SIZE

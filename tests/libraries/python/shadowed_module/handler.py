@@ -1,0 +1,5 @@
+import queue
+
+
+def handle(payload, ctx):
+    return queue.__file__

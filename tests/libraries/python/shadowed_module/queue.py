@@ -1,0 +1,1 @@
+raise SystemExit("the build has run a module of the project in place of its own")
