@@ -50,6 +50,8 @@ async def main() -> None:
         "untrusted": await proxy(probe, untrusted),
         "refused": f"http://{HOST}:{closed.getsockname()[1]}",
         "denied": await proxy(probe, None),
+        "echo": await serve_echo(trusted),
+        "echo_plain": await serve_echo(None),
     }
     print(json.dumps(urls), flush=True)
     await asyncio.to_thread(sys.stdin.read)
@@ -73,6 +75,17 @@ async def serve_stripe() -> int:
     await runner.setup()
     await web.TCPSite(runner, HOST, 0).start()
     return runner.addresses[0][1]
+
+
+async def serve_echo(context: ssl.SSLContext | None) -> str:
+    """Starts a TCP server that sends a greeting and then returns all that it receives. Returns its URL."""
+
+    async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(b"ready\n")
+        await copy(reader, writer)
+
+    server = await asyncio.start_server(echo, HOST, 0, ssl=context)
+    return f"{'tls' if context else 'tcp'}://{HOST}:{server.sockets[0].getsockname()[1]}"
 
 
 async def proxy(port: int, context: ssl.SSLContext | None) -> str:
