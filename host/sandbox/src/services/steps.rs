@@ -116,7 +116,7 @@ struct MemoryStep {
 }
 
 impl MemorySteps {
-    /// Adds a step that `begun` earlier attempts began. It has a `value` if one of them finished it.
+    /// Adds a step that earlier attempts started `begun` times. It has a `value` if one of them finished it.
     pub fn insert(&self, name: String, begun: u32, value: Option<Vec<u8>>) {
         self.0.lock().insert(name, MemoryStep { value, begun });
     }

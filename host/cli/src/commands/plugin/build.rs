@@ -16,7 +16,7 @@ use crate::print::output::{self, print_stderr};
 /// Details for `--help`.
 pub(super) const HELP: &str = "\
 Works in any project from `jobq plugin new`, and writes NAME.wasm to its directory. First updates the project's copy \
-of the SDK to that of this jobq; the files that it replaces are kept in .jobq/. Missing tools are installed without \
+of the SDK to match this version of jobq, keeping replaced files in .jobq/. Missing tools are installed without \
 root: from PyPI into ~/.cache/jobq-tools, from npm into the project, or with rustup. Exits with 5 if the build fails.
 
 Example:
@@ -69,7 +69,7 @@ pub(super) fn build(project: &Project, on_start: impl FnOnce()) -> anyhow::Resul
     Ok(Built { file, language: project.language.to_string(), bytes, duration_ms: started.elapsed().as_millis() })
 }
 
-/// Waits until no other build is running in `dir`, and keeps others out until the file is dropped.
+/// Waits until no other build is running in `dir`, and holds the lock until the returned file is dropped.
 fn lock(dir: &Path) -> std::io::Result<File> {
     let state = dir.join(STATE_DIR);
     fs::create_dir_all(&state)?;

@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::exit::{self, Code};
 use crate::print::output::print_stderr;
 
-/// How often the project is scanned. A build starts after two scans agree, so that a save of several files is complete.
+/// How often the project is scanned. A build starts after two scans agree, so multi-file saves can finish.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Details for `--help`.
@@ -86,7 +86,7 @@ impl<'a> Watched<'a> {
         Sources::scan(self.dir, &self.outputs, self.settings.as_deref())
     }
 
-    /// Blocks until the files differ from `built` and have stopped changing. Returns one that differs.
+    /// Blocks until the files differ from `built` and have stopped changing. Returns a changed file.
     fn wait_for_change(&self, built: &Sources) -> PathBuf {
         let mut previous = self.scan();
         loop {

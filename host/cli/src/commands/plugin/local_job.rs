@@ -61,7 +61,7 @@ impl StoredJob {
         })
     }
 
-    /// Copies the job. Unless `attempt` is given, it is at its next attempt if it is waiting for one, otherwise at its last.
+    /// Copies the job. `attempt` defaults to the next attempt if the job is waiting, and to the last one otherwise.
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
         let Self { job, steps } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;

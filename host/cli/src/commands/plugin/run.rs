@@ -63,7 +63,7 @@ pub(crate) struct Args {
     /// Rerun a copy of this job from the queue: its id, or a unique prefix
     #[arg(long, value_name = "ID", value_parser = Id::parse, conflicts_with_all = ["payload", "job_type", "steps"])]
     job: Option<Id>,
-    /// With --job, allow network access and writes as jobq.toml grants them
+    /// With --job, allow the network access and writes that jobq.toml grants
     #[arg(long, requires = "job")]
     live: bool,
     /// Return from sleeps at once instead of snoozing
@@ -72,7 +72,7 @@ pub(crate) struct Args {
     /// Time limit of the attempt [default: the type's]
     #[arg(long, value_name = "DURATION", value_parser = timeout)]
     timeout: Option<Duration>,
-    /// Number of the attempt, as the handler sees it [default: 1, or as --steps or --job say]
+    /// Number of the attempt, as the handler sees it [default: 1, or taken from --steps or --job]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     attempt: Option<u32>,
     /// Maximum number of attempts, as the handler sees it [default: the type's]
@@ -160,7 +160,7 @@ fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work
     Ok((file, work))
 }
 
-/// Removes every grant with which a guest could change something outside its sandbox.
+/// Removes every grant that allows side effects outside the sandbox.
 fn without_effects(grants: &Grants) -> Grants {
     // No `..`, so that a new kind of grant has to be considered here.
     let Grants { env, secrets, mut dirs, http: _, headers: _, tcp: _, enqueue } = grants.clone();

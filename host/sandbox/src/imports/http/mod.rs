@@ -133,8 +133,8 @@ impl HttpGate {
         self.policy.open.count()
     }
 
-    /// If servers have accepted requests that are still being sent, returns a future that waits for them. Call it after
-    /// the guest has returned.
+    /// Returns a future that waits for uploads still in progress after an early 2xx response, if there are any. Call it
+    /// after the guest has returned.
     pub(crate) fn finish_uploads(&self) -> Option<impl Future<Output = ()> + use<>> {
         let policy = (!self.policy.uploads.is_empty()).then(|| Arc::clone(&self.policy))?;
         Some(async move {

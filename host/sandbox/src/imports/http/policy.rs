@@ -28,7 +28,7 @@ pub(super) struct HttpPolicy {
     pub(super) deadline: Instant,
     /// Cancelled when the attempt has ended, which may be long before its deadline.
     pub(super) attempt_ended: CancellationToken,
-    /// Cancelled when the guest has returned, so that it will write nothing more.
+    /// Cancelled once the guest has returned and can write no more data.
     pub(super) guest_returned: CancellationToken,
     /// Uploads that continue after an early 2xx response.
     pub(super) uploads: TaskTracker,

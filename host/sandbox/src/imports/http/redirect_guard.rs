@@ -1,7 +1,7 @@
-//! Keeps one server from spending the secret headers of another, through a redirect.
+//! Prevents a server from using a redirect to trigger a request with another origin's secret headers.
 //!
-//! With `wasi:http` the guest follows redirects, so the host can't tell the next request from one that the handler meant
-//! to send. It therefore withholds the redirect itself.
+//! With `wasi:http` the guest follows redirects, so the host can't tell the next request from one that the handler
+//! meant to send. It therefore blocks the redirect response.
 
 use http::header::LOCATION;
 use http::{Response, Uri};
@@ -11,7 +11,7 @@ use super::errors::{Failure, SendError};
 use super::policy::HttpPolicy;
 use crate::grants::origin::Origin;
 
-/// Refuses a response from `origin` that redirects to another origin with secret headers.
+/// Refuses a response from `origin` that redirects to another origin that has secret headers.
 pub(super) fn check<B>(response: &Response<B>, origin: &Origin, policy: &HttpPolicy) -> Result<(), SendError> {
     if policy.headers.is_empty() || !response.status().is_redirection() {
         return Ok(());

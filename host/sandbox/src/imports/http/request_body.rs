@@ -61,7 +61,7 @@ struct Streamed {
 }
 
 impl Streamed {
-    /// Fails if the guest can no longer finish the body, so that the server doesn't take a part for the whole.
+    /// Fails if the guest can no longer finish the body, so that the server doesn't treat a partial body as complete.
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
         // Checked first: a guest that returns after the poll below may have written more.
         let has_returned = self.guest_returned.as_mut().poll(cx).is_ready();
@@ -69,7 +69,7 @@ impl Streamed {
             Poll::Ready(Some(frame)) => return Poll::Ready(Some(frame.and_then(|frame| self.admit(frame)))),
             // wasmtime also reports a clean end if the guest's store is dropped.
             Poll::Ready(None) => self.attempt_ended.is_cancelled(),
-            // A task without budget is told to wait even if there is data.
+            // A task that has used up its coop budget gets `Pending` even if data is available.
             Poll::Pending if has_returned && has_budget_remaining() => true,
             Poll::Pending => return Poll::Pending,
         };

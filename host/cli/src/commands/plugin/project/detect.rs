@@ -64,7 +64,7 @@ impl Project {
     }
 }
 
-/// Returns the package name in the manifest of a language whose build script gets the name from jobq.
+/// Returns the package name from the manifest, for languages whose build script gets the name from jobq.
 fn declared_name(dir: &Path, language: Language) -> Option<String> {
     match language {
         Language::Python => Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned()),

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A language of `guest-sdk/`.
+/// A language in `guest-sdk/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Language {
     C,

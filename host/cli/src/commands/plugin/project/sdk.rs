@@ -12,8 +12,8 @@ use super::language::Language;
 use super::template::{self, TemplateFile};
 use super::{STATE_DIR, is_generated};
 
-/// Rewrites the SDK files that differ, and removes those that the SDK no longer has. Other files keep their modification
-/// times, so build tools don't redo their work.
+/// Rewrites outdated SDK files and removes obsolete ones. Unchanged files keep their modification times,
+/// so build tools don't redo their work.
 ///
 /// The old files may contain the user's changes, so they are moved to a new directory. Returns that directory, relative
 /// to the project, if there were any.
@@ -30,7 +30,7 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     Ok(backup)
 }
 
-/// Returns the files that belong in this project. A directory that is a symbolic link is managed by someone else.
+/// Returns the files that belong in this project. Skips symlinked directories, which jobq doesn't manage.
 fn sdk_files(project: &Project) -> Vec<TemplateFile> {
     let mut files = if project.is_program { Vec::new() } else { template::sdk(project.language, &project.name) };
     files.retain(|file| !project.dir.join(file.root()).is_symlink());

@@ -22,7 +22,7 @@ const IDENTIFIER: &str = "__ident__";
 /// The directory of the SDK in a Rust project.
 pub(super) const RUST_SDK: &str = "jobq-guest";
 
-/// A file of a project.
+/// A file in a project.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TemplateFile {
     /// The path, relative to the project.
@@ -57,7 +57,7 @@ impl TemplateFile {
     }
 }
 
-/// Checks that a plugin's name is a job type, and is safe as a file name and on a command line.
+/// Checks that a plugin's name is a valid job type, and is safe as a file name and on a command line.
 pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
     JobType::parse(name).map_err(|error| Failure::usage(error.to_string()))?;
     if name.starts_with(['.', '-']) {

@@ -1,4 +1,4 @@
-//! The command that builds a project, and the installation of the tools that it needs.
+//! Chooses a project's build command and installs the tools it needs.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -107,7 +107,7 @@ fn add_rust_target(dir: &Path) -> anyhow::Result<()> {
     }
 }
 
-/// Installs `requirements` into a virtual environment that all of the user's projects share. Returns its `bin` directory.
+/// Installs `requirements` into a virtual environment shared by the user's projects. Returns its `bin` directory.
 fn install_from_pypi(requirements: &[&str]) -> anyhow::Result<PathBuf> {
     let what = requirements.join(", ");
     let cache = tools_cache().ok_or_else(|| {
