@@ -64,6 +64,19 @@ func (event *Event) Close() {
 	})
 }
 
+// After returns a channel that is closed once delay has passed or cancel is closed. Unlike with time.After, Drain waits
+// for it.
+func After(delay time.Duration, cancel <-chan struct{}) <-chan struct{} {
+	done := make(chan struct{})
+	timer := NewEvent(clock.SubscribeDuration(uint64(delay)))
+	go func() {
+		defer close(done)
+		defer timer.Close()
+		timer.Wait(cancel)
+	}()
+	return done
+}
+
 // Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
 // other remain.
 func Drain() {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"plugin.local/__ident__/bindings/hostcall"
+	"plugin.local/__ident__/bindings/poller"
 	"plugin.local/__ident__/bindings/wasi_http_outgoing_handler"
 	wasi "plugin.local/__ident__/bindings/wasi_http_types"
 	. "plugin.local/__ident__/bindings/wit/types"
@@ -123,9 +124,8 @@ func (request *outgoingRequest) start(ctx context.Context) (*wasi.FutureIncoming
 		if started.Err().Tag() != wasi.ErrorCode_ConnectionLimitReached || delay > time.Second {
 			return nil, nil, hostError(started.Err(), request.origin)
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		<-poller.After(delay, ctx.Done())
+		if ctx.Err() != nil {
 			return nil, nil, context.Cause(ctx)
 		}
 	}

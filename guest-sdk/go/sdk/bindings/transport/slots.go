@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"plugin.local/__ident__/bindings/poller"
 )
 
 const (
@@ -78,17 +80,19 @@ func acquireHostSlot(ctx context.Context) (release func(), err error) {
 	acquired := make(chan struct{})
 	defer close(acquired)
 	for {
+		var retry <-chan struct{}
 		if len(open) == maxOpen {
 			if unread := downloads.oldestIdle(); unread != nil {
 				go unread.readAhead(acquired)
 			}
+			retry = poller.After(reclaimInterval, acquired)
 		}
 		select {
 		case open <- struct{}{}:
 			return open.release, nil
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
-		case <-time.After(reclaimInterval):
+		case <-retry:
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"plugin.local/http/jobq"
@@ -83,6 +84,19 @@ var limits = map[string]check{
 			digests = append(digests, digest(response, nil))
 		}
 		return digests
+	},
+	"background_queue": func(_ *jobq.Context, p Payload) any {
+		const count = 500
+		var sent atomic.Int32
+		for range count {
+			go func() {
+				abandon(p, 1, 100)
+				if sent.Add(1) == count {
+					panic("all were sent")
+				}
+			}()
+		}
+		return nil
 	},
 	"many_cancelled": func(job *jobq.Context, p Payload) any {
 		for range 3 {
