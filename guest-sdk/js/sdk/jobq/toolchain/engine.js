@@ -1,6 +1,6 @@
 // Builds the engine: a component with QuickJS and the runtime, but no handler yet. That takes seconds, so it is cached.
 
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { STATUS_CODES } from 'node:http'
 import { resolve } from 'node:path'
 import { BuildError } from './build-error.js'
@@ -13,8 +13,10 @@ const STAMP = '.jobq/engine.fingerprint'
 
 /** Returns the engine for a project's settings. */
 export async function buildEngine({ locales }) {
-  const expected = fingerprint([...filesIn('jobq'), ...filesIn('wit')], locales.join())
-  if (existsSync(ENGINE) && isCurrent(STAMP, expected)) return readFileSync(ENGINE)
+  const sources = fingerprint([...filesIn('jobq'), ...filesIn('wit')], locales.join())
+  // The stamp covers the engine too, so one that is missing or half written is rebuilt.
+  const stamp = () => fingerprint([ENGINE], sources)
+  if (isCurrent(STAMP, stamp())) return readFileSync(ENGINE)
 
   const { componentize } = await import('componentize-qjs')
   const jsSource = await bundleRuntime(locales)
@@ -24,9 +26,8 @@ export async function buildEngine({ locales }) {
       throw new BuildError(`the engine could not be built: ${error.message}`)
     },
   )
-  rmSync(STAMP, { force: true })
   writeFileSync(ENGINE, component)
-  writeFileSync(STAMP, expected)
+  writeFileSync(STAMP, stamp())
   return component
 }
 
