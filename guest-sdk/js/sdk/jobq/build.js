@@ -1,5 +1,5 @@
-// Builds NAME.wasm from the handler in the parent directory. `jobq plugin build` runs this as `node jobq/build.js
-// NAME`.
+// Builds NAME.wasm from the handler in the parent directory.
+// `jobq plugin build` runs this as `node jobq/build.js NAME`.
 
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -2,7 +2,7 @@
 
 import { DateTime, Duration } from 'luxon'
 
-const LOCALES = [undefined, 'en-US', 'en-GB', 'de-DE', 'ja']
+const LOCALES = [undefined, 'default', 'en-US', 'en-GB', 'de-DE', 'ja']
 const date = new Date('2026-03-04T20:00Z')
 
 const checks = {

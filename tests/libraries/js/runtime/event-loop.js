@@ -119,3 +119,37 @@ export function exit() {
     process.exit(0)
   } catch {}
 }
+
+export function exit_code() {
+  process.exitCode = 1
+}
+
+export async function* generator_handler() {}
+
+export function async_function_kinds() {
+  class Service {
+    async method({ id } = {}, ...rest) {
+      return super.toString(id, rest)
+    }
+  }
+  const functions = [
+    async () => {},
+    async (item) => item,
+    async (limit = 1, [first] = [Date.now()]) => limit + first,
+    async function named() {
+      return arguments
+    },
+    async function* () {},
+    new Service().method,
+    () => async () => {},
+    function outer() {
+      return async () => {}
+    },
+    function* () {},
+    Service,
+    Math.max,
+  ]
+  return functions.map((fn) => [fn.constructor.name, Object.prototype.toString.call(fn)])
+}
+
+export const async_in_template = () => new Function('a', 'return `${a} <script>async () => import("b")</script>`')(1)

@@ -102,8 +102,40 @@ export function caught_number_without_intl() {
 export function many_files({ dir }, ctx) {
   let bytes = 0
   for (let i = 0; i < 5000; i++) {
-    ctx.writeFile(`${dir}/${i % 10}`, `file ${i}`)
-    bytes += ctx.readFile(`${dir}/${i % 10}`).length + ctx.readDir(dir).length
+    ctx.writeFile(`${dir}/${i}`, `file ${i}`)
+    bytes += ctx.readFile(`${dir}/${i}`).length
+    if (i < 1500) bytes += ctx.readDir('/tmp').length
   }
-  return bytes
+  return [bytes, ctx.readDir(dir).length]
+}
+
+export function clones() {
+  const copy = structuredClone({ bytes: Buffer.from('a'), parsed: JSON.parse('{"__proto__": {"admin": true}}') })
+  return [copy.bytes.constructor.name, copy.parsed, copy.parsed.admin ?? null]
+}
+
+export function dates() {
+  class Day extends Date {}
+  const day = new Day(2026, 2, 4)
+  return [day, day instanceof Day, new Date().constructor === Date, day.getHours(), Date.parse('March 4, 2026')]
+}
+
+export function utc_despite_tz() {
+  process.env.TZ = 'Asia/Tokyo'
+  return [new Date('2026-03-04T20:00+01:00').getUTCHours(), new Date('2026-03-04').getTime()]
+}
+
+export function local_time_with_tz() {
+  process.env.TZ = 'Asia/Tokyo'
+  return new Date(0).getHours()
+}
+
+export function local_date_with_tz() {
+  process.env.TZ = 'Asia/Tokyo'
+  return new Date('2026-03-04T20:00')
+}
+
+export async function stream_conversion() {
+  const chunks = await Readable.fromWeb(new Blob([TEXT]).stream()).toArray()
+  return [Buffer.isBuffer(chunks[0]), await new Response(Readable.toWeb(Readable.from(chunks))).text()]
 }

@@ -47,3 +47,26 @@ export async function sleep_waits_for_steps({ servers }, ctx) {
   await request
   return seen
 }
+
+export async function step_as_condition_in_async(_, ctx) {
+  return ctx.step('paid', () => false) ? 'ship' : 'wait'
+}
+
+export async function failure_during_sleep({ servers }, ctx) {
+  const charge = async () => {
+    await fetch(`${servers.probe}/download/1`)
+    throw new Error('the card was declined')
+  }
+  await Promise.all([ctx.step('charge', charge), ctx.sleep('grace', '30d')])
+}
+
+export async function sleep_as_timeout(_, ctx) {
+  return Promise.race([ctx.step('work', () => 'done'), ctx.sleep('limit', 0).then(() => 'timed out')])
+}
+
+export function many_sleeps(_, ctx) {
+  const remind = (_, i) => ctx.stepN('mail', i, () => delay(1)).then(() => ctx.sleep(`pause ${i}`, '1d'))
+  return Promise.all(Array.from({ length: 30 }, remind))
+}
+
+export const response_as_value = ({ servers }, ctx) => ctx.step('get', () => fetch(`${servers.probe}/download/1`))

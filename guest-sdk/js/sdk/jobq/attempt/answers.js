@@ -3,20 +3,29 @@
 import { milliseconds } from './duration.js'
 import { describe } from './inspect.js'
 
+/** Tells answers from data of the same shape. */
+const answers = new WeakSet()
+
+function answer(tag, val) {
+  const created = { tag, val }
+  answers.add(created)
+  return created
+}
+
+const wellFormed = (message) => String(message).toWellFormed()
+
 /** The attempt fails, and the job runs again after the backoff of its type. */
-export const retry = (message) => ({ tag: 'retry', val: String(message).toWellFormed() })
+export const retry = (message) => answer('retry', wellFormed(message))
 
 /** The attempt fails, and the job runs again after this delay. */
-export const retryAfter = (message, delay) => ({
-  tag: 'retry-after',
-  val: { message: String(message).toWellFormed(), afterMs: milliseconds(delay) },
-})
+export const retryAfter = (message, delay) =>
+  answer('retry-after', { message: wellFormed(message), afterMs: milliseconds(delay) })
 
 /** The job is dead at once. */
-export const fatal = (message) => ({ tag: 'fatal', val: String(message).toWellFormed() })
+export const fatal = (message) => answer('fatal', wellFormed(message))
 
 /** Not a failure: the job runs again after this delay, and the attempt isn't counted. */
-export const snooze = (delay) => ({ tag: 'snooze', val: milliseconds(delay) })
+export const snooze = (delay) => answer('snooze', milliseconds(delay))
 
 const TAGS = ['retry', 'retry-after', 'fatal', 'snooze']
 
@@ -54,13 +63,27 @@ export function parsePayload(json) {
   } catch (error) {
     throw fatal(`bad payload: ${error.message}`)
   }
-  if (value === null || typeof value !== 'object' || Array.isArray(value))
+  if (value === null || typeof value !== 'object' || Array.isArray(value)) {
     throw fatal('bad payload: it is not an object')
+  }
   return value
+}
+
+/**
+ * Throws if what a handler or a step has returned means that its work isn't done: an answer, which counts as if it had
+ * been thrown, or a function or generator, whose code hasn't run.
+ */
+export function checkReturned(value, returner) {
+  if (value?.tag !== undefined && answers.has(value)) throw value
+  const isIterator = typeof value?.next === 'function' && (Symbol.iterator in value || Symbol.asyncIterator in value)
+  if (isIterator || typeof value === 'function') {
+    throw fatal(`${returner} returned a function or an iterator instead of doing the work; use an \`async\` function`)
+  }
 }
 
 /** A handler's result as JSON, which is empty for `undefined`. Throws a fatal answer if it can't be serialized. */
 export function serializeResult(result) {
+  checkReturned(result, 'the handler')
   try {
     return JSON.stringify(result) ?? ''
   } catch (error) {

@@ -21,8 +21,9 @@ const JSON_OPTIONS = {
 
 /** Enqueues a job that belongs to `step`, or to the attempt if that is null. Returns the job's id. */
 export function enqueue(host, step, type, payload = {}, options = {}) {
-  if (typeof type !== 'string')
+  if (typeof type !== 'string') {
     throw new TypeError('the job type must be a string: call `ctx.enqueue(type, payload, options)`')
+  }
   const json = JSON.stringify(payload)
   if (json === undefined) throw new TypeError('the payload of a follow-up job cannot be written as JSON')
   const { in: delay, at, priority, maxAttempts, key, ...others } = options

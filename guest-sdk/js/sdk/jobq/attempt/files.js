@@ -26,8 +26,9 @@ export function fileFunctions(getDirectories) {
   }
 
   function readFile(path, encoding) {
-    if (encoding !== undefined && !/^utf-?8$/i.test(encoding))
+    if (encoding !== undefined && !/^utf-?8$/i.test(encoding)) {
       throw new TypeError(`the encoding of a file is utf8, not ${encoding}`)
+    }
     const bytes = named('open', path, () => withHandle(open(path, {}, { read: true }), readAll))
     return encoding === undefined ? bytes : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
   }

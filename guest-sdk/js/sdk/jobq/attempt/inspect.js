@@ -117,8 +117,9 @@ function describeError(error, parents, depth) {
     ['[cause]', 'cause' in error ? [error.cause] : []],
     ['[errors]', Array.isArray(error.errors) ? error.errors : []],
   ]) {
-    for (const cause of causes.slice(0, MAX_ITEMS))
+    for (const cause of causes.slice(0, MAX_ITEMS)) {
       text += `\n  ${label}: ${indent(inspectAt(cause, within, depth + 1))}`
+    }
   }
   return text
 }

@@ -1,8 +1,9 @@
 // Steps: what has finished in one attempt is not repeated by the next.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { fatal, retry } from './answers.js'
+import { checkReturned, fatal, retry } from './answers.js'
 import { milliseconds } from './duration.js'
+import { serializeStepValue } from './step-value.js'
 import { strictPromise } from './strict-promise.js'
 
 /** A step that could not begin or be stored. `kind` is that of `step-error` in wit/handler.wit, or `interrupted`. */
@@ -18,6 +19,9 @@ export class StepError extends Error {
     return this.kind === 'lease-lost' ? retry(text) : fatal(text)
   }
 }
+
+/** The promise of a sleep, and those chained to it. */
+export class SleepPromise extends Promise {}
 
 /** The steps of one attempt. `host` has `begin`, `finish`, `forget` and `sleep` of wit/handler.wit. */
 export class Steps {
@@ -44,8 +48,9 @@ export class Steps {
   owner() {
     const step = this.#current.getStore()
     if (this.#running.has(step)) return step.name
-    if (step !== undefined)
+    if (step !== undefined) {
       throw invalid(step.name, 'enqueued a job after it had ended; await everything that the step starts')
+    }
     const [running] = this.#running
     if (running === undefined) return null
     // An event listener runs in the context of its emitter, so this may well be the step's own code.
@@ -64,13 +69,9 @@ export class Steps {
     return [...this.#running].filter(({ isSleeping }) => !isSleeping)
   }
 
-  /** Throws if the promise of a step has no handler. A synchronous handler may have mistaken it for the value. */
-  checkAwaited() {
+  /** Throws if a step is still running, or was never awaited: its promise may have been mistaken for its value. */
+  checkSettled() {
     if (this.#unawaited.size > 0) throw notAwaited([...this.#unawaited][0].name)
-  }
-
-  /** Throws if a step is still running. */
-  checkFinished() {
     if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
   }
 
@@ -87,15 +88,16 @@ export class Steps {
 
   async #run(step, work, mayRepeat) {
     const { name } = step
+    if (typeof work !== 'function') throw invalid(name, 'needs a function: write `ctx.step(name, () => …)`')
     const { value, interrupted } = call(name, () => this.#host.begin(name))
     if (value !== null) return JSON.parse(new TextDecoder().decode(value))
     if (interrupted > 0 && !mayRepeat) throw wasInterrupted(name)
     this.#running.add(step)
     try {
       const result = work(interrupted)
-      // The first attempt sees the same value as later ones, which parse it. `undefined` becomes null.
-      const json = JSON.stringify(typeof result?.then === 'function' ? await result : result) ?? 'null'
+      const json = serialize(name, typeof result?.then === 'function' ? await result : result)
       call(name, () => this.#host.finish(name, new TextEncoder().encode(json)))
+      // The first attempt sees the same value as later ones, which parse it.
       return JSON.parse(json)
     } finally {
       this.#running.delete(step)
@@ -111,7 +113,7 @@ export class Steps {
     } finally {
       this.#markSleeping(false)
     }
-    return Promise.resolve()
+    return SleepPromise.resolve()
   }
 
   #markSleeping(isSleeping) {
@@ -120,7 +122,7 @@ export class Steps {
 }
 
 const invalid = (name, why) => new StepError('invalid', `step \`${name}\` ${why}`)
-const notAwaited = (name) => invalid(name, 'returns a promise: make the handler `async` and write `await ctx.step(…)`')
+const notAwaited = (name) => invalid(name, 'returns a promise: write `await ctx.step(…)`, in an `async` function')
 
 const wasInterrupted = (name) =>
   new StepError(
@@ -128,6 +130,16 @@ const wasInterrupted = (name) =>
     `step \`${name}\` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; ` +
       `if it had none, \`jobq retry ID --from ${name}\` runs it again`,
   )
+
+/** A value that can't be stored is fatal, because each retry would repeat the step's effects and fail again. */
+function serialize(name, value) {
+  checkReturned(value, `step \`${name}\``)
+  try {
+    return serializeStepValue(value)
+  } catch (error) {
+    throw invalid(name, `has run, but its value cannot be stored as JSON: ${error.message}`)
+  }
+}
 
 /** Calls the host, and turns its `step-error` into a StepError. */
 function call(name, hostCall) {

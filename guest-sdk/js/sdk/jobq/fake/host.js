@@ -45,9 +45,7 @@ export class FakeHost {
   /** Runs a handler, and resolves to its outcome. */
   async run(handle, payload) {
     const outcome = await this.#call(handle, payload).catch(thrownAnswer)
-    // Lets work finish that the handler didn't wait for.
-    do await setImmediate()
-    while (this.#steps.active().some((step) => outcome.tag === 'completed' || this.#survivors.includes(step)))
+    await this.#waitForSteps((step) => this.#survivors.includes(step))
     if (this.#http.unexpected !== undefined) throw this.#http.unexpected
     const final = this.#ending ?? outcome
     if (final.tag !== 'completed') this.#store.rollBack()
@@ -55,14 +53,17 @@ export class FakeHost {
   }
 
   async #call(handle, payload) {
-    const returned = handle(parsePayload(JSON.stringify(payload)), this.context)
-    if (typeof returned?.then !== 'function') {
-      // An `await` attaches its handler in a microtask.
-      await setImmediate()
-      this.#steps.checkAwaited()
-    }
-    const json = serializeResult(await returned)
+    const result = await handle(parsePayload(JSON.stringify(payload)), this.context)
+    await this.#waitForSteps(() => true)
+    this.#steps.checkSettled()
+    const json = serializeResult(result)
     return { tag: 'completed', val: json === '' ? undefined : JSON.parse(json) }
+  }
+
+  /** Lets work finish that the handler didn't wait for. */
+  async #waitForSteps(isWanted) {
+    do await setImmediate()
+    while (this.#steps.active().some(isWanted))
   }
 
   #imports(options, { lines, shown, files }) {

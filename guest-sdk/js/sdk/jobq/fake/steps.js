@@ -28,8 +28,9 @@ export class FakeStore {
 
   begin(name) {
     const bytes = Buffer.byteLength(name)
-    if (bytes === 0 || bytes > MAX_NAME_BYTES)
+    if (bytes === 0 || bytes > MAX_NAME_BYTES) {
       throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
+    }
     if (this.#begun.has(name)) throw stepError('duplicate')
     this.#begun.set(name, [])
     const { value, interrupted } = this.steps[name] ?? { interrupted: 0 }
@@ -43,8 +44,9 @@ export class FakeStore {
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
     this.steps[name] = { value: JSON.parse(Buffer.from(value)), interrupted: 0 }
     this.followUps.push(...this.#begun.get(name))
-    if (this.#options.crashAfter === name)
+    if (this.#options.crashAfter === name) {
       this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
+    }
   }
 
   forget(name) {

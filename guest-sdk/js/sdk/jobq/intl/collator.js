@@ -1,6 +1,8 @@
 // `Intl.Collator` for ASCII and accented Latin letters, in the languages that use Unicode's default order. There is no
 // polyfill for collation, and sorting by code unit instead would be silently wrong, so anything else throws.
 
+import { requestedLocale } from './locale.js'
+
 const LANGUAGES = /^(de|en|fr(?!-CA)|it|nl|pt)(-[a-z]{2})?$/i
 
 /** The order of the root collation of CLDR. */
@@ -24,7 +26,7 @@ const unsupported = (what) =>
 
 export class Collator {
   constructor(locales, { numeric = false, sensitivity = 'variant', ...options } = {}) {
-    const locale = String([locales ?? []].flat()[0] ?? 'en-US')
+    const locale = requestedLocale(locales)
     if (!LANGUAGES.test(locale)) throw unsupported(`the locale ${locale}`)
     if (!Object.hasOwn(LEVELS, sensitivity)) throw new RangeError(`${sensitivity} is not a sensitivity`)
     const option = ['caseFirst', 'collation', 'ignorePunctuation'].find((name) => options[name])
@@ -55,8 +57,9 @@ function sortKey(text, numeric) {
 
 function characterWeight(character) {
   const rank = CHARACTERS.indexOf(character)
-  if (rank < 0)
+  if (rank < 0) {
     throw unsupported(`the character U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}`)
+  }
   return String.fromCharCode(rank)
 }
 

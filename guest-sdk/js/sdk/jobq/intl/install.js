@@ -1,10 +1,12 @@
 // Makes everything that depends on a locale either correct or an error. QuickJS ignores the locale and the options, and
 // the polyfills fall back to another locale when they lack data.
 
-import { reportError } from '../runtime/microtasks.js'
+import { failAttempt } from '../runtime/microtasks.js'
+import { checkTimeZone } from '../runtime/time-zone.js'
 import { Collator } from './collator.js'
+import { requestedLocale } from './locale.js'
 
-const FORMATTERS = ['DateTimeFormat', 'ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']
+const FORMATTERS = ['ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']
 const UNSUPPORTED = ['DisplayNames', 'DurationFormat', 'Segmenter']
 
 /** The languages with their own rules for upper and lower case. */
@@ -14,7 +16,9 @@ const SPECIAL_CASING = /^(az|el|lt|tr)\b/i
 export function installIntl(available) {
   const intl = (globalThis.Intl ??= {})
   const guard = (target) => guarded(target, (locales, options) => checkLocale(available, locales, options))
+  const guardDates = (target) => guard(guarded(target, (_, options) => options?.timeZone ?? checkTimeZone()))
 
+  intl.DateTimeFormat = guardDates(intl.DateTimeFormat ?? function () {})
   for (const name of FORMATTERS) intl[name] = guard(intl[name] ?? function () {})
   for (const name of ['Locale', 'getCanonicalLocales']) intl[name] ??= guard(function () {})
   for (const name of UNSUPPORTED) {
@@ -28,7 +32,7 @@ export function installIntl(available) {
   intl.Collator = guarded(Collator, () => {})
 
   for (const name of ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString']) {
-    define(Date.prototype, name, guard(Date.prototype[name]))
+    define(Date.prototype, name, guardDates(Date.prototype[name]))
   }
   for (const { prototype } of [Number, BigInt]) {
     define(prototype, 'toLocaleString', function (locales, options) {
@@ -67,7 +71,7 @@ function guarded(target, check) {
 }
 
 function checkLocale(available, locales, options) {
-  const tag = String([locales ?? []].flat()[0] ?? 'en-US')
+  const tag = requestedLocale(locales)
   const [base] = tag.split(/-[a-z]-/i, 1)
   if (!available.includes(base.toLowerCase())) {
     fail(
@@ -79,13 +83,9 @@ function checkLocale(available, locales, options) {
 }
 
 function checkCasing(locales) {
-  const [tag] = [locales ?? []].flat()
+  const tag = requestedLocale(locales)
   if (SPECIAL_CASING.test(tag)) fail(`the case rules of the locale ${tag} are not available in a handler`)
 }
 
 /** Fails the attempt even if the error is caught: libraries such as luxon would turn it into an invalid date. */
-function fail(message) {
-  const error = new RangeError(message)
-  reportError(error)
-  throw error
-}
+const fail = (message) => failAttempt(new RangeError(message))

@@ -4,7 +4,7 @@ import { getEnvironment } from 'wasi:cli/environment@0.2.12'
 import EventEmitter from 'events/events.js'
 import { now } from '../runtime/clock.js'
 import { console } from '../runtime/console.js'
-import { nextTick, reportError } from '../runtime/microtasks.js'
+import { failAttempt, nextTick } from '../runtime/microtasks.js'
 
 let env
 
@@ -16,9 +16,7 @@ function hrtime([seconds, nanos] = [0, 0]) {
 }
 
 function exit(code = 0) {
-  const error = new Error(`process.exit(${code}) was called: return from the handler or throw instead`)
-  reportError(error)
-  throw error
+  failAttempt(new Error(`process.exit(${code}) was called: return from the handler or throw instead`))
 }
 
 /** Each write becomes one line of the log. */
@@ -36,6 +34,7 @@ export const process = Object.assign(new EventEmitter(), {
   cwd: () => '/',
   emitWarning: (warning) => console.warn(warning),
   exit,
+  exitCode: undefined,
   hrtime: Object.assign(hrtime, { bigint: nanoseconds }),
   nextTick,
   platform: 'wasi',

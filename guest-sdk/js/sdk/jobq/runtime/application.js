@@ -22,7 +22,9 @@ export function loadApplication() {
   const module = { exports: {} }
   load(link, module)
   const { exports } = module
-  if (typeof exports?.handle !== 'function') throw new TypeError('the handler module must export a function `handle`')
+  if (typeof exports?.handle !== 'function') {
+    throw new TypeError('the handler must be a named export: write `export async function handle(job, ctx)`')
+  }
   load = undefined
   handle = exports.handle
   return handle

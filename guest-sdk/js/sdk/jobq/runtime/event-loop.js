@@ -8,9 +8,7 @@ import { reportError, runCallback, runMicrotasks, uncaught } from './microtasks.
 import { unhandledRejections } from './promise.js'
 import { immediates, timers } from './timers.js'
 
-/** Each nested loop stays on the stack, whose overflow would be a trap. */
-const MAX_NESTING = 16
-
+/** The number of calls of `finishOtherWork` on the stack. */
 let nesting = 0
 
 const hasRef = (handle) => handle.hasRef()
@@ -21,6 +19,8 @@ const isAlive = () => uncaught === undefined && (hasIo() || hasImmediates() || t
 /** Runs until no work is pending or an error is uncaught. */
 export function runEventLoop() {
   checkpoint()
+  // Most attempts schedule nothing, and this check is the cheaper one.
+  if (watchers.size + immediates.size + timers.length === 0) return
   while (isAlive()) turn(isAlive)
 }
 
@@ -29,7 +29,6 @@ export function runEventLoop() {
  * @param {(timers: object[]) => boolean} isBusy receives the timers that keep the loop alive
  */
 export function finishOtherWork(isBusy) {
-  if (nesting === MAX_NESTING) return
   const shouldContinue = () => isAlive() && (hasIo() || hasImmediates() || isBusy(timers.filter(hasRef)))
   nesting++
   runInContext(currentContext, () => {
@@ -68,5 +67,10 @@ function dispatch({ callback, context }) {
 function checkpoint() {
   runMicrotasks()
   // Code that is blocked by a nested loop may still attach a handler.
-  if (unhandledRejections.size > 0 && nesting === 0) reportError(unhandledRejections.values().next().value)
+  if (unhandledRejections.size > 0 && nesting === 0) reportUnhandledRejection()
+}
+
+/** Fails the attempt if a rejected promise has no handler. */
+export function reportUnhandledRejection() {
+  for (const reason of unhandledRejections.values()) reportError(reason)
 }

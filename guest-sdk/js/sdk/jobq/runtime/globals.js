@@ -2,6 +2,7 @@
 // matters.
 
 import './native-promises.js'
+import './async-functions.js'
 import { defineGlobals } from './base-globals.js'
 import '#intl'
 import { URL, URLSearchParams } from 'whatwg-url-minimum'
@@ -15,6 +16,7 @@ import { Request } from '../web/fetch/request.js'
 import { Response } from '../web/fetch/response.js'
 import { CryptoKey } from '../web/subtle-crypto.js'
 import { random } from './random.js'
+import { guardLocalTime } from './time-zone.js'
 
 defineGlobals({
   Blob,
@@ -31,6 +33,7 @@ defineGlobals({
   URL,
   URLSearchParams,
 })
+guardLocalTime()
 Math.random = random
 Error.prepareStackTrace = prepareStackTrace
 // Twice Node's limit, because the frames that are left out count too.

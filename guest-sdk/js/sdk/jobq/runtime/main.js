@@ -4,19 +4,18 @@ import './globals.js'
 import * as context from 'jobq:handler/context@0.1.1'
 import { write } from 'jobq:handler/log@0.1.1'
 import { enqueueIn } from 'jobq:handler/queue@0.1.1'
-import { begin, finish, forget, sleep } from 'jobq:handler/steps@0.1.1'
+import { begin, finish, forget } from 'jobq:handler/steps@0.1.1'
 import { getEnvironment } from 'wasi:cli/environment@0.2.12'
 import { getDirectories } from 'wasi:filesystem/preopens@0.2.12'
 import { parsePayload, retry, serializeResult, thrownAnswer, toJobError } from '../attempt/answers.js'
 import { createContext, startContext } from '../attempt/context.js'
-import { describe, format } from '../attempt/inspect.js'
+import { describe } from '../attempt/inspect.js'
 import { Steps } from '../attempt/steps.js'
 import { hasListeners, process } from '../node/process.js'
 import { compileApplication, handle, loadApplication } from './application.js'
-import { runInContext } from './async-context.js'
-import { finishOtherWork, runEventLoop } from './event-loop.js'
-import { reportError, uncaught } from './microtasks.js'
-import { unhandledRejections } from './promise.js'
+import { runEventLoop } from './event-loop.js'
+import { reportError, throwIfFailed, uncaught } from './microtasks.js'
+import { sleepWhenIdle } from './sleep.js'
 
 const { runGc } = globalThis.__cqjs
 
@@ -24,35 +23,29 @@ const host = {
   ...context,
   write,
   enqueueIn,
-  begin,
-  finish,
+  begin: unlessFailed(begin),
+  finish: unlessFailed(finish),
   forget,
   getEnvironment,
   getDirectories,
-  sleep: sleepWhenIdle,
+  sleep: (name, duration) => sleepWhenIdle(steps, name, duration),
 }
 const steps = new Steps(host)
 const ctx = createContext(host, steps)
 
-/**
- * The host ends the attempt without returning, so this first lets other steps and requests finish. That includes timers
- * set by a step: a finished step doesn't run again, so their work would be lost.
- */
-function sleepWhenIdle(name, duration) {
-  const belongsToStep = (timer) => !timer.repeats && runInContext(timer.context, steps.current) !== undefined
-  finishOtherWork((timers) => steps.active().length > 0 || timers.some(belongsToStep))
-  for (const error of uncaught === undefined ? unhandledRejections.values() : [uncaught.error]) {
-    write('warn', format([`an error was still unhandled when the sleep \`${name}\` began:`, error]))
+/** A step that is stored after the attempt has failed would let the next attempt skip the failure. */
+function unlessFailed(hostFunction) {
+  return (...args) => {
+    throwIfFailed()
+    return hostFunction(...args)
   }
-  sleep(name, duration)
 }
 
 /** Runs the handler and all the work that it starts. Returns its result. */
 function runHandler(payload) {
   let result = (handle ?? loadApplication())(payload, ctx)
-  const isAsync = typeof result?.then === 'function'
-  let isPending = isAsync
-  if (isAsync) {
+  let isPending = typeof result?.then === 'function'
+  if (isPending) {
     result.then((value) => {
       result = value
       isPending = false
@@ -65,10 +58,9 @@ function runHandler(payload) {
     process.emit('exit', 0)
   }
   if (uncaught !== undefined) throw uncaught.error
-  if (isPending)
-    throw retry("the handler's promise can never settle: no timer or request that it could wait for is pending")
-  if (!isAsync) steps.checkAwaited()
-  steps.checkFinished()
+  if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
+  if (isPending) throw retry("the handler's promise can never settle: no timer or request is pending")
+  steps.checkSettled()
   return result
 }
 
@@ -89,7 +81,7 @@ export const preload = () =>
   buildStep(() => {
     loadApplication()
     runEventLoop()
-    if (uncaught !== undefined) throw uncaught.error
+    throwIfFailed()
   })
 
 function buildStep(work) {

@@ -35,6 +35,17 @@ export function reportError(error) {
   uncaught ??= { error }
 }
 
+/** Throws `error`, and fails the attempt even if it is caught. */
+export function failAttempt(error) {
+  reportError(error)
+  throw error
+}
+
+/** Call this before an effect that outlasts the attempt, because synchronous code keeps running after a failure. */
+export function throwIfFailed() {
+  if (uncaught !== undefined) throw uncaught.error
+}
+
 /** Runs a callback of the event loop. An exception fails the attempt. */
 export function runCallback(callback, context) {
   enterContext(context)

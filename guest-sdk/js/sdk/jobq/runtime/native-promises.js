@@ -7,12 +7,31 @@ import { Promise } from './promise.js'
 /** The engine's `eval`, which accepts any code. */
 export const nativeEval = globalThis.eval
 
-/** Asynchronous functions and `import()`. The build compiles them away, but can't see code that is made at run time. */
-const ASYNC_SYNTAX = /\basync(\s*[(*]|\s+[\w$#]+\s*(=>|[(*])|\s+function\b|\s*\[)|\bimport\s*\(/
+const NativeGeneratorFunction = function* () {}.constructor
+
+function compiles(sources) {
+  try {
+    NativeGeneratorFunction(...sources)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Whether code has an `async` function or an `import()`. The build compiles those away, but can't see code that is made
+ * at run time. An escaped letter makes a keyword a syntax error, and changes nothing in a string or a comment.
+ */
+function isAsynchronous(sources) {
+  const escaped = sources.map((source) => source.replace(/\b(async|import)\b/g, escapeLastLetter))
+  return escaped.some((source, i) => source !== sources[i]) && !compiles(escaped) && compiles(sources)
+}
+
+const escapeLastLetter = (word) => `${word.slice(0, -1)}\\u00${word.at(-1).charCodeAt(0).toString(16)}`
 
 function rejectAsyncSource(compiler) {
   const check = (sources) => {
-    if (sources.some((source) => typeof source === 'string' && ASYNC_SYNTAX.test(source))) {
+    if (isAsynchronous(sources.map(String))) {
       throw new EvalError('code passed to eval or Function cannot use `async` or `import()`: move it to a module')
     }
     return sources

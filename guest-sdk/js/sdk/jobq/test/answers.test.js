@@ -70,8 +70,9 @@ test('a payload that is not an object is fatal', () => {
     }
   }
   assert.match(thrown('{').val, /^bad payload: /)
-  for (const payload of ['1', 'null', '[]'])
+  for (const payload of ['1', 'null', '[]']) {
     assert.deepEqual(thrown(payload), fatal('bad payload: it is not an object'))
+  }
 })
 
 test('a result is JSON, and one that cannot be is fatal', () => {

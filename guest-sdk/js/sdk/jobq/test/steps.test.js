@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { StepError } from '../index.js'
+import { retry, StepError } from '../index.js'
 import { attempt, fake } from '../testing.js'
 
 const run = (work, ctx = fake()) => attempt(() => work(ctx), {}, ctx)
@@ -55,6 +55,10 @@ test('a refused step is fatal and says why', async () => {
     ['duplicate', (ctx) => ctx.step('a', () => ctx.step('a', () => 1)), /step `a` was begun twice/],
     ['too-large', (ctx) => ctx.step('a', () => 'x'.repeat(300_000)), /step `a` would store more than 262144 bytes/],
     ['invalid', (ctx) => ctx.step('', () => 1), /step `` was refused: its name has 0 bytes/],
+    ['invalid', (ctx) => ctx.step('a', Promise.resolve()), /step `a` needs a function/],
+    ['invalid', (ctx) => ctx.step('a', () => 1n), /step `a` has run, but its value cannot be stored/],
+    ['invalid', (ctx) => ctx.step('a', () => ({ seen: new Set([1]) })), /type Set; return `\[...set]`/],
+    ['invalid', (ctx) => ctx.step('a', () => [1].map(async (n) => n)), /type Promise; await it/],
     ['invalid', (ctx) => ctx.step(7, () => 1), /name of a step is not a well-formed string/],
   ]) {
     const error = await work(fake()).catch((thrown) => thrown)
@@ -69,6 +73,21 @@ test('using a step without awaiting it is fatal', async () => {
     const { tag, val } = await run((ctx) => use(ctx.step('a', () => 0)))
     assert.equal(tag, 'fatal', String(use))
     assert.match(val, /await ctx\.step/)
+  }
+})
+
+test('a returned answer counts as thrown, but data of the same shape does not', async () => {
+  const ctx = fake()
+  assert.deepEqual(await run(() => ctx.step('a', () => retry('later')), ctx), { tag: 'retry', val: 'later' })
+  assert.deepEqual(ctx.steps.a, { interrupted: 1 })
+  assert.equal((await run(() => retry('later'))).tag, 'retry')
+  assert.equal((await run(() => ({ tag: 'retry', val: 'later' }))).tag, 'completed')
+})
+
+test('returning work instead of doing it is fatal', async () => {
+  for (const work of [function* () {}, async function* () {}, () => () => {}]) {
+    assert.equal((await run(work)).tag, 'fatal')
+    assert.equal((await run((ctx) => ctx.step('a', work))).tag, 'fatal')
   }
 })
 

@@ -100,6 +100,7 @@ test('a structured clone is like that of Node', () => {
   assert.equal(copy.self, copy)
   assert.notEqual(copy.map, value.map)
   assert.ok(copy.error instanceof RangeError && copy.error.message === 'r' && copy.error !== value.error)
-  for (const wrong of [() => 1, Symbol('s'), { f() {} }, new WeakMap(), Promise.resolve()])
+  for (const wrong of [() => 1, Symbol('s'), { f() {} }, new WeakMap(), Promise.resolve()]) {
     assert.throws(() => clone(wrong), { name: 'DataCloneError' })
+  }
 })

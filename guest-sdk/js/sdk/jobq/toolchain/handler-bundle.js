@@ -10,7 +10,7 @@ import { lines } from './mappings.js'
 /** Modules that are only bundled if they are imported, because a larger engine makes every attempt slower. */
 const ON_DEMAND = {
   path: "require('path-browserify')",
-  stream: "require('readable-stream')",
+  stream: "require('./node/stream.cjs')",
   'stream/promises': "{ ...require('readable-stream').promises }",
   string_decoder: "require('string_decoder/lib/string_decoder.js')",
 }

@@ -1,10 +1,8 @@
 // Generates the module that installs `Intl`, with the FormatJS polyfills and data for the locales that a project lists.
 
 import { existsSync, readFileSync } from 'node:fs'
+import { DEFAULT_LOCALE } from '../intl/locale.js'
 import { BuildError } from './build-error.js'
-
-/** The locale of code that names none, as in Node without `LANG`. */
-const DEFAULT_LOCALE = 'en-US'
 
 /** The polyfills that have locale data. Each may use those before it. */
 const POLYFILLS = ['pluralrules', 'numberformat', 'datetimeformat', 'relativetimeformat', 'listformat']
@@ -18,7 +16,7 @@ export function intlModule(listed) {
     import { installIntl } from './install.js'
     installIntl(${JSON.stringify(locales.flatMap(spellings))})
     // The first formatter of a locale parses its patterns, which would take every attempt a second.
-    for (const locale of ${JSON.stringify(locales)}) new Intl.DateTimeFormat(locale)`
+    for (const locale of ${JSON.stringify(locales)}) new Intl.DateTimeFormat(locale, { timeZone: 'UTC' })`
 }
 
 /** An esbuild plugin. CLDR puts a narrow no-break space before AM and PM, which Node replaces with a plain one. */
@@ -46,8 +44,9 @@ function dataFile(polyfill, tag) {
   const found = [[language, script, region], [language, region], [language, script], [language]]
     .map((subtags) => `@formatjs/intl-${polyfill}/locale-data/${subtags.join('-')}.js`)
     .find((path) => existsSync(`jobq/intl/node_modules/${path}`))
-  if (found === undefined)
+  if (found === undefined) {
     throw new BuildError(`there is no data for the locale ${tag}: remove it from \`jobq.locales\``)
+  }
   return found
 }
 

@@ -12,8 +12,9 @@ export function lines(mappings) {
       column += columns
       source += sources ?? 0
       sourceLine += sourceLines ?? 0
-      if (sources !== undefined && last !== `${source}:${sourceLine}`)
+      if (sources !== undefined && last !== `${source}:${sourceLine}`) {
         found.push(index + 1, column + 1, source, sourceLine + 1)
+      }
       last = `${source}:${sourceLine}`
     }
   }

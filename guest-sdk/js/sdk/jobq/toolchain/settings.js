@@ -9,8 +9,9 @@ export function readSettings() {
     const manifest = existsSync('package.json') ? JSON.parse(readFileSync('package.json', 'utf8')) : {}
     const { dependencies, devDependencies, optionalDependencies, jobq: { locales = [], ...unknown } = {} } = manifest
     const [unknownName] = Object.keys(unknown)
-    if (unknownName !== undefined)
+    if (unknownName !== undefined) {
       throw new Error(`\`jobq.${unknownName}\` is not a setting; expected \`jobq.locales\``)
+    }
     return {
       hasDependencies: Object.keys({ ...dependencies, ...devDependencies, ...optionalDependencies }).length > 0,
       locales: Intl.getCanonicalLocales(locales),

@@ -1,5 +1,4 @@
-// Loads the handler into the engine and stores the resulting memory in the component, so that attempts start from
-// there.
+// Loads the handler into the engine and stores the resulting memory in the component. Attempts start from there.
 //
 // componentize-qjs can do this too, but it compiles QuickJS to machine code on every run, which takes seconds. Node
 // starts the same code in milliseconds. There is no host at build time, which also reveals top-level code whose result

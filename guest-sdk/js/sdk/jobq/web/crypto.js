@@ -9,8 +9,9 @@ const MAX_RANDOM_BYTES = 65_536
 export const crypto = {
   subtle,
   getRandomValues(array) {
-    if (array.byteLength > MAX_RANDOM_BYTES)
+    if (array.byteLength > MAX_RANDOM_BYTES) {
       throw new DOMException(`at most ${MAX_RANDOM_BYTES} bytes at once`, 'QuotaExceededError')
+    }
     asBytes(array).set(getRandomBytes(BigInt(array.byteLength)))
     return array
   },

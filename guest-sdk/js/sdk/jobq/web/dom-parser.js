@@ -3,8 +3,9 @@
 
 export class DOMParser {
   parseFromString(text, type) {
-    if (type === 'text/html')
+    if (type === 'text/html') {
       throw new TypeError('DOMParser only parses XML in a handler: use a package such as cheerio')
+    }
     const xmldom = require('@xmldom/xmldom')
     return new xmldom.DOMParser({ onError: xmldom.onErrorStopParsing }).parseFromString(text, type)
   }

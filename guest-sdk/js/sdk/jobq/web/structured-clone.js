@@ -24,7 +24,8 @@ function clone(value, seen) {
   if (kind === 'ArrayBuffer') return keep(value.slice(0))
   if (ArrayBuffer.isView(value)) {
     const buffer = clone(value.buffer, seen)
-    return keep(new value.constructor(buffer, value.byteOffset, value.length ?? value.byteLength))
+    // `kind` names the built-in class, so a Buffer becomes a Uint8Array.
+    return keep(new globalThis[kind](buffer, value.byteOffset, value.length ?? value.byteLength))
   }
   if (value instanceof Map) {
     const copy = keep(new Map())
@@ -39,14 +40,19 @@ function clone(value, seen) {
   if (value instanceof Error) {
     const copy = keep(Object.create((ERRORS[value.name] ?? Error).prototype))
     for (const key of ['message', 'stack', 'cause']) {
-      if (Object.hasOwn(value, key))
+      if (Object.hasOwn(value, key)) {
         Object.defineProperty(copy, key, { value: clone(value[key], seen), configurable: true, writable: true })
+      }
     }
     return copy
   }
   if (!['Object', 'Array', 'Arguments'].includes(kind)) throw refused(`a ${kind} could not be cloned`)
   const copy = keep(Array.isArray(value) ? new Array(value.length) : {})
-  for (const key of Object.keys(value)) copy[key] = clone(value[key], seen)
+  for (const key of Object.keys(value)) {
+    // Assigning to the key `__proto__` would change the prototype instead.
+    const field = { value: clone(value[key], seen), writable: true, enumerable: true, configurable: true }
+    Object.defineProperty(copy, key, field)
+  }
   return copy
 }
 

@@ -39,8 +39,9 @@ async function* decompress(request, encoded, coding) {
   let isEmpty = true
   for await (const chunk of encoded) {
     isEmpty = false
-    for (let offset = 0; offset < chunk.length; offset += SLICE)
+    for (let offset = 0; offset < chunk.length; offset += SLICE) {
       yield* push(chunk.subarray(offset, offset + SLICE), false)
+    }
   }
   if (!isEmpty) yield* push(new Uint8Array(), true)
 }

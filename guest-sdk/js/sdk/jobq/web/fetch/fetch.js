@@ -2,6 +2,7 @@
 
 import STATUS_TEXTS from '#status-codes'
 import { requestMethods } from '../../attempt/http-error.js'
+import { throwIfFailed } from '../../runtime/microtasks.js'
 import { Body } from './body.js'
 import { contentCodings, decodeContent } from './content-encoding.js'
 import { fetchFailed, requestError } from './errors.js'
@@ -20,6 +21,7 @@ const BODY_HEADERS = ['content-encoding', 'content-language', 'content-length', 
 const CREDENTIAL_HEADERS = ['authorization', 'cookie']
 
 export async function fetch(input, init) {
+  throwIfFailed()
   const original = new Request(input, init)
   let request = firstRequest(original)
   for (let redirects = 0; ; redirects++) {

@@ -9,8 +9,9 @@ export class Headers {
   constructor(init = []) {
     if (typeof init !== 'object' || init === null) throw new TypeError('headers must be an object or a list of pairs')
     for (const field of Symbol.iterator in init ? init : Object.entries(init)) {
-      if (typeof field !== 'object' || field.length !== 2)
+      if (typeof field !== 'object' || field.length !== 2) {
         throw new TypeError('a header must be a pair of name and value')
+      }
       this.append(field[0], field[1])
     }
   }

@@ -24,8 +24,9 @@ export class Request extends Message {
     const url = parseUrl(base?.url ?? input)
     const method = parseMethod(option('method') ?? 'GET')
     const redirect = option('redirect') ?? 'follow'
-    if (!['follow', 'manual', 'error'].includes(redirect))
+    if (!['follow', 'manual', 'error'].includes(redirect)) {
       throw new TypeError('`redirect` must be follow, manual or error')
+    }
     for (const name of ['dispatcher', 'integrity']) {
       if (init?.[name]) throw new TypeError(`the option \`${name}\` of a request is not supported`)
     }
@@ -73,8 +74,9 @@ function parseUrl(input) {
 
 function parseMethod(method) {
   const upper = String(method).toUpperCase()
-  if (!TOKEN.test(upper) || FORBIDDEN_METHODS.includes(upper))
+  if (!TOKEN.test(upper) || FORBIDDEN_METHODS.includes(upper)) {
     throw new TypeError(`'${method}' HTTP method is unsupported.`)
+  }
   return NORMALIZED_METHODS.includes(upper) ? upper : String(method)
 }
 
