@@ -70,3 +70,7 @@ export function many_sleeps(_, ctx) {
 }
 
 export const response_as_value = ({ servers }, ctx) => ctx.step('get', () => fetch(`${servers.probe}/download/1`))
+
+export async function failure_after_step({ servers }, ctx) {
+  await ctx.step('notify', () => [servers.refused].forEach(async (url) => await fetch(url)))
+}

@@ -10,8 +10,8 @@ import { strictPromise } from './strict-promise.js'
 export class StepError extends Error {
   name = 'StepError'
 
-  constructor(kind, message) {
-    super(message)
+  constructor(kind, message, options) {
+    super(message, options)
     this.kind = kind
   }
 
@@ -26,7 +26,7 @@ export class SleepPromise extends Promise {}
 /** The steps of one attempt. `host` has `begin`, `finish`, `forget` and `sleep` of wit/handler.wit. */
 export class Steps {
   #host
-  /** The step whose callback started the running code, as `{ name, parent, isSleeping }`. */
+  /** The step whose callback started the running code, as `{ name, parent, isSleeping, isStored }`. */
   #current = new AsyncLocalStorage()
   #running = new Set()
   #unawaited = new Set()
@@ -75,8 +75,18 @@ export class Steps {
     if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
   }
 
+  /**
+   * What to fail with when the running code has an uncaught `error`. If a step that is already stored started that
+   * code, a retry would skip it and complete, so the error becomes fatal.
+   */
+  blame(error) {
+    let step = this.current()
+    while (step !== undefined && !step.isStored) step = step.parent
+    return step === undefined ? error : endedEarly(step.name, error)
+  }
+
   #start(name, work, mayRepeat) {
-    const step = { name, parent: this.current(), isSleeping: false }
+    const step = { name, parent: this.current(), isSleeping: false, isStored: false }
     this.#unawaited.add(step)
     const promise = this.#current.run(step, () => this.#run(step, work, mayRepeat))
     return strictPromise(
@@ -97,6 +107,7 @@ export class Steps {
       const result = work(interrupted)
       const json = serialize(name, typeof result?.then === 'function' ? await result : result)
       call(name, () => this.#host.finish(name, new TextEncoder().encode(json)))
+      step.isStored = true
       // The first attempt sees the same value as later ones, which parse it.
       return JSON.parse(json)
     } finally {
@@ -129,6 +140,14 @@ const wasInterrupted = (name) =>
     'interrupted',
     `step \`${name}\` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; ` +
       `if it had none, \`jobq retry ID --from ${name}\` runs it again`,
+  )
+
+const endedEarly = (name, cause) =>
+  new StepError(
+    'invalid',
+    `step \`${name}\` was stored before work that it had started failed; await everything that the step starts, and ` +
+      `run it again with \`jobq retry ID --from ${name}\``,
+    { cause },
   )
 
 /** A value that can't be stored is fatal, because each retry would repeat the step's effects and fail again. */

@@ -72,5 +72,5 @@ function checkpoint() {
 
 /** Fails the attempt if a rejected promise has no handler. */
 export function reportUnhandledRejection() {
-  for (const reason of unhandledRejections.values()) reportError(reason)
+  for (const { reason, context } of unhandledRejections.values()) runInContext(context, () => reportError(reason))
 }

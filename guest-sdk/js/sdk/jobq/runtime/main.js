@@ -13,6 +13,7 @@ import { describe } from '../attempt/inspect.js'
 import { Steps } from '../attempt/steps.js'
 import { hasListeners, process } from '../node/process.js'
 import { compileApplication, handle, loadApplication } from './application.js'
+import { runInContext } from './async-context.js'
 import { runEventLoop } from './event-loop.js'
 import { reportError, throwIfFailed, uncaught } from './microtasks.js'
 import { sleepWhenIdle } from './sleep.js'
@@ -70,7 +71,8 @@ export const handler = {
     try {
       return serializeResult(runHandler(parsePayload(job.payload)))
     } catch (thrown) {
-      throw toJobError(thrownAnswer(uncaught === undefined ? thrown : uncaught.error))
+      const error = uncaught === undefined ? thrown : runInContext(uncaught.context, () => steps.blame(uncaught.error))
+      throw toJobError(thrownAnswer(error))
     }
   },
 }

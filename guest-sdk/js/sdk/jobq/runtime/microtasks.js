@@ -27,12 +27,12 @@ class TaskQueue {
 const ticks = new TaskQueue()
 export const microtasks = new TaskQueue()
 
-/** The first error that nothing has caught, as `{ error }`. No more callbacks run once it is set. */
+/** The first error that nothing has caught, as `{ error, context }`. No more callbacks run once it is set. */
 export let uncaught
 
 /** Fails the attempt with `error`, whatever the calling code does next. */
 export function reportError(error) {
-  uncaught ??= { error }
+  uncaught ??= { error, context: currentContext }
 }
 
 /** Throws `error`, and fails the attempt even if it is caught. */

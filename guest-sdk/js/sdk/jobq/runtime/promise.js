@@ -6,7 +6,7 @@ import { microtasks } from './microtasks.js'
 
 const NativePromise = globalThis.Promise
 
-/** The reasons of rejected promises that have no handler yet, by promise. */
+/** The rejected promises that have no handler yet, each with its `{ reason, context }`. */
 export const unhandledRejections = new Map()
 
 const PENDING = 0
@@ -107,7 +107,7 @@ export class Promise {
     this.#state = state
     this.#value = value
     if (reactions === undefined) {
-      if (state === REJECTED) unhandledRejections.set(this, value)
+      if (state === REJECTED) unhandledRejections.set(this, { reason: value, context: currentContext })
       return
     }
     this.#reactions = undefined
