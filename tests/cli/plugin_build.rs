@@ -99,3 +99,20 @@ fn dev_notices_a_save_during_a_build() {
     let mut dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
     dev.await_line("saved changed");
 }
+
+#[test]
+fn the_file_that_was_written_is_reported_rather_than_one_with_the_expected_name() {
+    let project = project();
+    assert_eq!(build(&project).code, 0);
+    fs::write(project.path("resize/build.sh"), "cp resize.wasm renamed.wasm").unwrap();
+    assert!(build(&project).stdout.contains("renamed.wasm"));
+}
+
+#[test]
+fn dev_ignores_a_copy_of_its_own_output() {
+    let project = project();
+    let script = "cp \"$(cat source)\" resize.wasm; [ -e z ] || { touch z; echo 'waiting for changes' >copy.txt; }";
+    fs::write(project.path("resize/build.sh"), script).unwrap();
+    let mut dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
+    assert_eq!(dev.await_line(" changed"), "z changed");
+}

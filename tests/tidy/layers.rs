@@ -7,7 +7,7 @@ use super::sources;
 const RESTRICTED: [(&str, &[&str]); 4] = [
     ("rusqlite::", &["queue/src/sqlite/", "cli/src/bench/"]),
     ("sqlite::", &["queue/src/", "cli/src/bench/"]),
-    ("toml::", &["daemon/src/config/"]),
+    ("toml::", &["daemon/src/config/", "cli/src/commands/plugin/project/"]),
     ("axum::", &["daemon/src/server/"]),
 ];
 

@@ -1,6 +1,7 @@
 //! `jobq plugin build`: builds the project in the current directory.
 
 use std::fs::{self, File};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -8,7 +9,7 @@ use anyhow::Context as _;
 use bytesize::ByteSize;
 use serde::Serialize;
 
-use super::project::{Project, STATE_DIR, build_command, refresh_sdk};
+use super::project::{Outputs, Project, STATE_DIR, build_command, refresh_sdk};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, print_stderr};
@@ -19,7 +20,7 @@ Works in any project from `jobq plugin new`, and writes NAME.wasm to its directo
 of the SDK to match this version of jobq, keeping replaced files in .jobq/. Missing tools are installed without \
 root: from PyPI into ~/.cache/jobq-tools, from npm into the project, or with rustup. Exits with 5 if the build fails.
 
-Example:
+Examples:
   jobq plugin new resize --lang python && cd resize
   jobq plugin build
   jobq plugin run resize.wasm '{\"n\": 2}'";
@@ -60,11 +61,12 @@ pub(super) fn build(project: &Project, on_start: impl FnOnce()) -> anyhow::Resul
         print_stderr(format!("updated the SDK; the files that it replaced are in {}", backup.display()));
     }
     on_start();
+    let outputs = Outputs::scan(project);
     let status = build_command(project)?.status().context("cannot start the build")?;
     if !status.success() {
         return Err(Failure::new(Code::Problems, format!("the build of `{}` failed", project.name)).into());
     }
-    let file = project.output()?;
+    let file = outputs.find_plugin(project)?;
     let bytes = fs::metadata(project.dir.join(&file)).with_context(|| format!("cannot read `{file}`"))?.len();
     Ok(Built { file, language: project.language.to_string(), bytes, duration_ms: started.elapsed().as_millis() })
 }
@@ -74,7 +76,9 @@ fn lock(dir: &Path) -> std::io::Result<File> {
     let state = dir.join(STATE_DIR);
     fs::create_dir_all(&state)?;
     // Older projects don't list this directory in their own .gitignore.
-    fs::write(state.join(".gitignore"), "*\n")?;
-    let file = File::create(state.join("build.lock"))?;
+    if let Ok(mut gitignore) = File::create_new(state.join(".gitignore")) {
+        gitignore.write_all(b"*\n")?;
+    }
+    let file = File::open(state)?;
     file.lock().map(|()| file)
 }

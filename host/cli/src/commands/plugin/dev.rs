@@ -1,5 +1,7 @@
 //! `jobq plugin dev`: rebuilds the project and reruns its test cases whenever a file changes.
 
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
@@ -15,6 +17,9 @@ use crate::print::output::print_stderr;
 
 /// How often the project is scanned. A build starts after two scans agree, so multi-file saves can finish.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The last line of each round.
+const WAITING: &str = "waiting for changes";
 
 /// Details for `--help`.
 pub(super) const HELP: &str = "\
@@ -39,14 +44,14 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let dir = current_dir()?;
     Project::detect(&dir)?;
     loop {
-        let watched = Watched::new(&dir, context);
+        let watched = Watched::new(&dir, args, context);
         let mut sources = watched.scan();
         let built = Project::detect(&dir).map_err(anyhow::Error::from);
         let built = built.and_then(|project| build(&project, || sources = watched.scan()));
         if let Err(error) = built.and_then(|built| run_cases(&built, args, context)) {
             exit::report(&error);
         }
-        print_stderr("waiting for changes");
+        print_stderr(WAITING);
         let changed = watched.wait_for_change(&sources);
         print_stderr(format!("\n{} changed", changed.strip_prefix(&dir).unwrap_or(&changed).display()));
     }
@@ -66,24 +71,24 @@ fn run_cases(built: &Built, args: &Args, context: &Context) -> anyhow::Result<()
 /// The files to watch.
 struct Watched<'a> {
     dir: &'a Path,
-    settings: Option<PathBuf>,
+    /// The settings and the cases, which may be outside `dir`.
+    others: Vec<PathBuf>,
     /// Directories that handlers write to. Watching them would make each run trigger the next.
     outputs: Vec<PathBuf>,
 }
 
 impl<'a> Watched<'a> {
-    fn new(dir: &'a Path, context: &Context) -> Self {
-        let Ok((settings, _)) = context.load_valid_parts() else {
-            return Self { dir, settings: context.settings_flag(), outputs: Vec::new() };
-        };
+    fn new(dir: &'a Path, args: &Args, context: &Context) -> Self {
+        let mut others: Vec<_> = args.cases.iter().cloned().chain(context.settings_flag()).collect();
+        let Ok((settings, _)) = context.load_valid_parts() else { return Self { dir, others, outputs: Vec::new() } };
+        others.extend(settings.file.clone());
         let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
         let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
-        let outputs = writable.filter_map(|grant| grant.host.canonicalize().ok()).collect();
-        Self { dir, settings: context.settings_flag().or(settings.file.clone()), outputs }
+        Self { dir, others, outputs: writable.filter_map(|grant| grant.host.canonicalize().ok()).collect() }
     }
 
     fn scan(&self) -> Sources {
-        Sources::scan(self.dir, &self.outputs, self.settings.as_deref())
+        Sources::scan(self.dir, &self.outputs, &self.others)
     }
 
     /// Blocks until the files differ from `built` and have stopped changing. Returns a changed file.
@@ -92,10 +97,17 @@ impl<'a> Watched<'a> {
         loop {
             thread::sleep(POLL_INTERVAL);
             let current = self.scan();
-            if let Some(changed) = current.changed_since(built).filter(|_| current == previous) {
+            if let Some(changed) = current.changed_since(built).find(|path| current == previous && !is_own_log(path)) {
                 return changed.to_owned();
             }
             previous = current;
         }
     }
+}
+
+/// Whether a file is a copy of this command's output, as `tee` makes. It would trigger a rebuild after every round.
+fn is_own_log(path: &Path) -> bool {
+    let mut end = [0; WAITING.len() + 1];
+    let read = |mut file: File| file.seek(SeekFrom::End(-(end.len() as i64))).and_then(|_| file.read_exact(&mut end));
+    File::open(path).and_then(read).is_ok() && end.starts_with(WAITING.as_bytes())
 }

@@ -3,11 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use anyhow::Context as _;
 use jobq_daemon::config::{Settings, suggest};
 use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, Version, load_file, stem};
 use jobq_sandbox::{EngineError, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
+use tempfile::TempDir;
 
 use crate::compiler;
 use crate::context::Context;
@@ -32,6 +34,8 @@ pub(super) struct PluginFile {
     pub(super) job_type: JobType,
     pub(super) settings: Settings,
     pub(super) rule: Arc<JobTypeOptions>,
+    /// Keeps `file` alive if it is a copy of a pushed plugin.
+    _pushed: Option<TempDir>,
 }
 
 impl PluginFile {
@@ -39,7 +43,7 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = job_type(args, &settings)?;
         let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
-        Ok(Self { file: args.file.clone(), job_type, settings, rule })
+        Ok(Self { file: args.file.clone(), job_type, settings, rule, _pushed: None })
     }
 
     /// The file that serves `job_type`, or `file` in its place.
@@ -47,7 +51,11 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
         let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
-        Ok(Self { file: file.unwrap_or_else(|| served_by(job_type.as_str(), &settings)), job_type, settings, rule })
+        let (file, _pushed) = match file {
+            Some(file) => (file, None),
+            None => deployed(served_by(job_type.as_str(), &settings), &settings, context)?,
+        };
+        Ok(Self { file, job_type, settings, rule, _pushed })
     }
 
     /// Adds the secrets of its type, which are needed to run it.
@@ -140,4 +148,18 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
         ));
     }
     Ok(job_type)
+}
+
+/// Returns `file`, or a temporary copy of the pushed plugin that a daemon would replace it with.
+fn deployed(file: PathBuf, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
+    let name = file.file_name().and_then(|name| stem(name.to_str()?)).filter(|_| settings.plugins.fetches);
+    let Some(Ok(name)) = name.map(JobType::parse) else { return Ok((file, None)) };
+    let store = context.open_to_read(settings)?;
+    let Some(content) = context.block_on(async { Ok(store.pushed_content(name.clone()).await?) })? else {
+        return Ok((file, None));
+    };
+    let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
+    let copy = dir.path().join(format!("{name}.wasm"));
+    std::fs::write(&copy, content).with_context(|| format!("cannot write `{}`", copy.display()))?;
+    Ok((copy, Some(dir)))
 }

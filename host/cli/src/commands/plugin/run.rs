@@ -46,7 +46,7 @@ Examples:
   jobq plugin run resize.wasm @cases.ndjson
   jobq plugin run checkout.wasm @order.json --steps steps.json --crash-after charge
   jobq plugin run checkout.wasm @order.json --steps steps.json     the next attempt
-  jobq plugin run --job ID --skip-sleeps                           with the plugin that serves its type
+  jobq plugin run --job ID --skip-sleeps                           with the deployed plugin
   jobq plugin run checkout/checkout.wasm --job ID                  with a fixed build";
 
 #[derive(Debug, clap::Args)]
@@ -152,6 +152,11 @@ fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work
     if let Some(id) = &args.job {
         let stored = StoredJob::read(id, context)?;
         let file = PluginFile::of_type(&stored.job.job_type, args.file.clone(), context)?.with_secrets(context)?;
+        if file.rule.command.stdout.is_some() && !args.live {
+            let failure =
+                Failure::usage(format!("`{}` writes a `stdout` file, so it can't run read-only", file.job_type));
+            return Err(failure.hint("add `--live` to let it write the file").into());
+        }
         return Ok((file, Work::Stored(Box::new(stored))));
     }
     let file = FileArgs { file: args.file.clone().unwrap_or_default(), job_type: args.job_type.clone() };

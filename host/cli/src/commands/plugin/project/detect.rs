@@ -46,22 +46,6 @@ impl Project {
         let name = declared.unwrap_or_else(|| dir.file_name().unwrap_or_default().to_string_lossy().into_owned());
         Ok(Self { dir: dir.to_owned(), name, language, is_program })
     }
-
-    /// Returns the name of the file that the build has produced.
-    ///
-    /// `build.sh` and `Makefile` name their output themselves, so it may differ from the name of the directory.
-    pub(crate) fn output(&self) -> Result<String, Failure> {
-        let expected = format!("{}.wasm", self.name);
-        let names = fs::read_dir(&self.dir).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        let built: Vec<_> =
-            names.filter_map(|name| name.into_string().ok()).filter(|name| name.ends_with(".wasm")).collect();
-        match &built[..] {
-            [only] => Ok(only.clone()),
-            built if built.contains(&expected) => Ok(expected),
-            _ => Err(Failure::new(Code::Problems, format!("the build succeeded, but there is no `{expected}`"))
-                .hint("the build must write that file, or the only .wasm file in the project's directory")),
-        }
-    }
 }
 
 /// Returns the package name from the manifest, for languages whose build script gets the name from jobq.
@@ -117,10 +101,6 @@ mod tests {
             create(dir.path(), language, false);
             assert_eq!(Project::detect(dir.path()).unwrap().name, "resize", "{language}");
         }
-        let dir = tempfile::tempdir().unwrap();
-        create(dir.path(), Language::Go, false);
-        fs::write(dir.path().join("resize.wasm"), "").unwrap();
-        assert_eq!(Project::detect(dir.path()).unwrap().output().unwrap(), "resize.wasm");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod detect;
 mod language;
+mod outputs;
 mod sdk;
 mod sources;
 pub(super) mod template;
@@ -9,6 +10,7 @@ mod toolchain;
 
 pub(super) use self::detect::Project;
 pub(crate) use self::language::Language;
+pub(super) use self::outputs::Outputs;
 pub(super) use self::sdk::refresh_sdk;
 pub(super) use self::sources::Sources;
 pub(super) use self::toolchain::build_command;

@@ -11,6 +11,13 @@ use super::detect::Project;
 use super::language::Language;
 use super::template::{self, TemplateFile};
 use super::{STATE_DIR, is_generated};
+use crate::exit::{Code, Failure};
+
+/// Every copy of every SDK has this file.
+const MARKER: &str = "wit/handler.wit";
+
+/// Directories that the SDK shares with the user, who may add interfaces or generated code.
+const SHARED: [&str; 2] = ["wit", "gen"];
 
 /// Rewrites outdated SDK files and removes obsolete ones. Unchanged files keep their modification times,
 /// so build tools don't redo their work.
@@ -20,10 +27,17 @@ use super::{STATE_DIR, is_generated};
 pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> {
     let files = sdk_files(project);
     let is_current = |file: &TemplateFile| fs::read(project.dir.join(&file.path)).is_ok_and(|old| old == file.content);
-    let (current, outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_current(file));
+    let (current, mut outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_current(file));
     let mut old = installed(project, &files)?;
+    old.retain(|path| !SHARED.iter().any(|dir| path.starts_with(dir)) || files.iter().any(|file| *path == file.path));
+    if let Some(path) = old.first().filter(|_| !project.dir.join(MARKER).exists()) {
+        let message = format!("`{}` is where the SDK belongs, but there is no `{MARKER}`", path.display());
+        return Err(Failure::new(Code::Conflict, message).hint("move your files, or delete the incomplete SDK").into());
+    }
     old.retain(|path| current.iter().all(|file| Path::new(&file.path) != path));
     let backup = (!old.is_empty()).then(|| back_up(&project.dir, &old)).transpose()?;
+    // The marker goes first, so that an interrupted refresh can be repeated.
+    outdated.sort_by_key(|file| file.path != MARKER);
     for file in outdated {
         file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
     }
@@ -102,18 +116,30 @@ mod tests {
         let (path, read) = (|path| dir.path().join(path), |path: PathBuf| fs::read_to_string(path).unwrap());
         let original = read(path("jobq/index.js"));
         fs::create_dir(path("jobq/node_modules")).unwrap();
-        for file in ["jobq/index.js", "jobq/obsolete.js", "jobq/node_modules/kept.js", "handler.js"] {
+        for file in ["jobq/index.js", "jobq/obsolete.js", "jobq/node_modules/kept.js", "handler.js", "wit/my.wit"] {
             fs::write(path(file), "mine").unwrap();
         }
-        fs::remove_file(path("wit/handler.wit")).unwrap();
+        fs::remove_file(path("jobq/build.js")).unwrap();
 
         let backup = dir.path().join(refresh_sdk(&project).unwrap().unwrap());
 
         assert_eq!(read(path("jobq/index.js")), original);
-        assert!(path("wit/handler.wit").exists() && !path("jobq/obsolete.js").exists());
+        assert!(path("jobq/build.js").exists() && path("wit/my.wit").exists() && !path("jobq/obsolete.js").exists());
         assert_eq!([backup.join("jobq/index.js"), backup.join("jobq/obsolete.js")].map(read), ["mine"; 2]);
         assert_eq!([path("handler.js"), path("jobq/node_modules/kept.js")].map(read), ["mine"; 2]);
         assert_eq!(refresh_sdk(&project).unwrap(), None);
+    }
+
+    #[test]
+    fn a_missing_sdk_is_restored_but_other_files_in_its_place_are_kept() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("jobq")).unwrap();
+        ["handler.js", "jobq/jobq.db"].iter().for_each(|file| fs::write(dir.path().join(file), "").unwrap());
+        let project = Project::detect(dir.path()).unwrap();
+        assert!(refresh_sdk(&project).unwrap_err().to_string().contains("jobq/jobq.db"));
+        fs::remove_file(dir.path().join("jobq/jobq.db")).unwrap();
+        assert_eq!(refresh_sdk(&project).unwrap(), None);
+        assert!(dir.path().join("jobq/build.js").exists());
     }
 
     #[test]

@@ -26,13 +26,13 @@ pub(crate) struct Sources(BTreeMap<PathBuf, Version>);
 type Version = (u64, u64, i64, i64);
 
 impl Sources {
-    /// Scans `dir`, except for the directories in `outputs`, and also the settings file. Skips what it can't read.
-    pub(crate) fn scan(dir: &Path, outputs: &[PathBuf], settings: Option<&Path>) -> Self {
+    /// Scans `dir`, except for the directories in `outputs`, and also the files in `others`. Skips what it can't read.
+    pub(crate) fn scan(dir: &Path, outputs: &[PathBuf], others: &[PathBuf]) -> Self {
         let is_source = |entry: &DirEntry| {
             entry.depth() == 0 || !(is_ignored(entry) || outputs.iter().any(|output| output == entry.path()))
         };
         let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
-        let paths = files.map(DirEntry::into_path).chain(settings.map(Path::to_owned));
+        let paths = files.map(DirEntry::into_path).chain(others.iter().cloned());
         let own_output = [rustix::fs::fstat(io::stdout()), rustix::fs::fstat(io::stderr())];
         let is_own_output = |file: &Metadata| own_output.iter().flatten().any(|own| own.st_ino == file.ino());
         let version = |path: PathBuf| {
@@ -42,10 +42,10 @@ impl Sources {
         Self(paths.filter_map(version).collect())
     }
 
-    /// Returns a file that was added, changed or removed since the `earlier` snapshot.
-    pub(crate) fn changed_since<'a>(&'a self, earlier: &'a Self) -> Option<&'a Path> {
-        let mut paths = self.0.keys().chain(earlier.0.keys());
-        paths.find(|path| self.0.get(*path) != earlier.0.get(*path)).map(PathBuf::as_path)
+    /// Returns the files that were added, changed or removed since the `earlier` snapshot.
+    pub(crate) fn changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a Path> {
+        let paths = self.0.keys().chain(earlier.0.keys());
+        paths.filter(|path| self.0.get(*path) != earlier.0.get(*path)).map(PathBuf::as_path)
     }
 }
 
@@ -63,7 +63,7 @@ mod tests {
     #[test]
     fn only_sources_count_as_changes() {
         let dir = tempfile::tempdir().unwrap();
-        let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")], None);
+        let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")], &[]);
         let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
         let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "jobq.db-wal", "outbox/1.eml"];
         for name in sources.iter().chain(&others) {
@@ -72,12 +72,12 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(&path, "").unwrap();
             let created = scan();
-            assert_eq!(created.changed_since(&before), expected);
+            assert_eq!(created.changed_since(&before).next(), expected);
             fs::write(&path, "edited").unwrap();
             let edited = scan();
-            assert_eq!(edited.changed_since(&created), expected);
+            assert_eq!(edited.changed_since(&created).next(), expected);
             fs::remove_file(&path).unwrap();
-            assert_eq!(scan().changed_since(&edited), expected);
+            assert_eq!(scan().changed_since(&edited).next(), expected);
         }
     }
 }

@@ -63,7 +63,8 @@ fn command(program: impl AsRef<Path>, args: &[&str]) -> Command {
 
 fn make() -> Result<Command, Failure> {
     require("make", "install it with your system's package manager")?;
-    Ok(command("make", &["--silent"]))
+    // The Makefiles don't list the user's own headers and modules as prerequisites.
+    Ok(command("make", &["--silent", "--always-make"]))
 }
 
 fn is_on_path(program: &str) -> bool {
