@@ -301,8 +301,8 @@ extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_s
 // Unix epoch. Returns once that time has passed.
 // 
 // Until then, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the sleep.
-// Nothing is unwound or flushed, and other open steps are interrupted. A `step-error` also ends the attempt, which
-// is then fatal unless the lease was lost.
+// Nothing is unwound or flushed, and other open steps are interrupted. If the sleep can't be stored, the attempt
+// ends too: with a retry if the lease was lost, and otherwise with a fatal error.
 extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`

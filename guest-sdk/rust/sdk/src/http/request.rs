@@ -274,11 +274,15 @@ impl Request {
     /// ```
     ///
     /// # Errors
-    /// If there is no complete response, or the request already has a body. If the reader fails or doesn't yield
-    /// exactly `length` bytes; the request is then aborted, so the server never receives a complete body.
+    /// If there is no complete response, the request already has a body, or a `GET` or `HEAD` has no `length`. If the
+    /// reader fails or doesn't yield exactly `length` bytes; the request is then aborted, so the server never receives
+    /// a complete body.
     pub fn upload(mut self, body: impl Read, length: Option<u64>, ctx: &Context) -> Result<Response, Error> {
         if self.body.is_some() {
             self.problem("it has two bodies; use only one of `body`, `json` and `upload`".into());
+        }
+        if length.is_none() && ["GET", "HEAD"].contains(&self.method.as_str()) {
+            self.problem(format!("the body of a {} request needs a length", self.method));
         }
         let upload = Upload::new(body, length);
         block_on(async { self.max_redirects(0).open(Some(upload), Duration::MAX, ctx).await?.buffer().await })

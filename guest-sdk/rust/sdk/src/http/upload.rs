@@ -101,4 +101,10 @@ mod tests {
         let error = put("https://example.com").body("a").upload(io::empty(), None, &Fake::new().context()).unwrap_err();
         assert!(error.to_string().contains("two bodies"));
     }
+
+    #[test]
+    fn a_get_with_a_body_of_unknown_length_is_refused() {
+        let error = get("https://example.com").upload(&b"query"[..], None, &Fake::new().context()).unwrap_err();
+        assert!(error.to_string().contains("needs a length"));
+    }
 }
