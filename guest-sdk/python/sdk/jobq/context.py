@@ -99,12 +99,13 @@ class Context(ABC):
     def step(self, name: str, work: Callable[[], T]) -> T:
         """Runs a part of the job once: returns what an earlier attempt stored, or runs `work` and stores its value.
 
-        The value is recorded exactly once, but the effects of `work` happen at least once: if an attempt dies between an effect
-        and the record, the next attempt runs `work` again. Send the other side an idempotency key, such as `step_key(name)`.
+        The value is recorded exactly once, but the effects of `work` happen at least once: if an attempt dies between
+        an effect and the record, the next attempt runs `work` again. Send the other side an idempotency key, such as
+        `step_key(name)`.
         If `work` raises, nothing is stored, and the next attempt runs it again.
 
-        The value is stored as JSON and parsed from it in every attempt, the first one included. Names are unique within an
-        attempt; in a loop, use `step_n`. Code outside of steps runs in every attempt.
+        The value is stored as JSON and parsed from it in every attempt, the first one included. Names are unique within
+        an attempt; in a loop, use `step_n`. Code outside of steps runs in every attempt.
 
         If `work` is an `async def` function, or a `functools.partial` of one, await the step. Such steps can run
         concurrently.
@@ -112,8 +113,8 @@ class Context(ABC):
         return self._step(name, work, once=False)
 
     def step_once(self, name: str, work: Callable[[], T]) -> T:
-        """Like `step`, for effects that must not be repeated: raises `steps.Interrupted`, which is fatal, if an earlier attempt
-        began this step and didn't finish it.
+        """Like `step`, for effects that must not be repeated: raises `steps.Interrupted`, which is fatal, if an earlier
+        attempt began this step and didn't finish it.
 
         If `work` knows that nothing has happened, it calls `forget_step(name)` before it raises.
         """
@@ -137,9 +138,9 @@ class Context(ABC):
     def sleep(self, name: str, time: duration.Duration) -> Awaitable[None]:
         """Waits without occupying a slot: returns if the time is over, and otherwise snoozes until then.
 
-        The time is text such as `"1d"` or `"1h 30m"`, seconds, or a timedelta. It counts from the first attempt that gets here,
-        whose step stores the instant. The attempt ends and isn't counted, and the next one starts from the top: put what comes
-        before in steps, including any follow-up jobs.
+        The time is text such as `"1d"` or `"1h 30m"`, seconds, or a timedelta. It counts from the first attempt that
+        gets here, whose step stores the instant. The attempt ends and isn't counted, and the next one starts from the
+        top: put what comes before in steps, including any follow-up jobs.
 
         The host ends the attempt without returning, so `except` and `finally` clauses don't run, and steps that are
         running in other tasks are interrupted. The call itself sleeps; awaiting its result is optional.

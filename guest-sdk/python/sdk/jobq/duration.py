@@ -5,8 +5,8 @@ import math
 import re
 
 UNITS = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
-# The host caps delays at 366 days.
-MAX_SECONDS = 400 * 86_400.0
+# A thousand years, which keeps a delay within the 64 bits of the contract.
+MAX_SECONDS = 1000 * 366 * 86_400.0
 PART = re.compile(r"([\d.]+)\s*([a-z]+)")
 WHOLE = re.compile(r"(\s*\d+(\.\d+)?\s*(ms|s|min|m|h|d|w))+\s*")
 

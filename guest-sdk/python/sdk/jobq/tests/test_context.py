@@ -174,6 +174,9 @@ class DurationTest(unittest.TestCase):
             with self.assertRaises(ValueError):
                 seconds(value)
 
+    def test_a_delay_of_years_is_not_shortened(self):
+        self.assertEqual(milliseconds(seconds("1000d")), 1000 * 86_400_000)
+
     def test_milliseconds_are_rounded_up(self):
         self.assertEqual([milliseconds(value) for value in (0.0011, 0.001, 0.1, -5.0, 30)], [2, 1, 100, 0, 30_000])
 
