@@ -4,7 +4,10 @@ Nothing is encrypted here. Wrapping a socket marks it as HTTPS, and the host the
 name with its own authorities, over TLS 1.2 or 1.3. A context that asks for anything else can't wrap a socket.
 """
 
+import binascii
+import functools
 import os
+import re
 
 from ..files import archive, overlay
 from .tls_errors import *  # noqa: F403 - `ssl` expects the exceptions and their codes here
@@ -54,8 +57,9 @@ OBJECTS = [
     (130, "clientAuth", "TLS Web Client Authentication", "1.3.6.1.5.5.7.3.2"),
 ]
 
-# In bytes. There are over a hundred public authorities; a file with only a few is meant to restrict or extend trust.
-MIN_PUBLIC_BUNDLE_SIZE = 100_000
+# A bundle with none of these is a private one, whose purpose the host's trust store can't serve.
+PUBLIC_AUTHORITIES = re.compile(rb"Amazon Root|DigiCert|GlobalSign|GTS Root|ISRG Root|USERTrust")
+CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([^-]+)")
 
 TRUST_REMEDY = "add the authority to the host's trust store, or set SSL_CERT_FILE for the jobq process"
 WORKER_REMEDY = "use an external worker for this job"
@@ -184,7 +188,12 @@ class _SSLContext:
 
 
 def is_default_bundle(path) -> bool:
-    """Whether the file is a dependency's copy of the public authorities, like certifi's. The host's replace it."""
+    """Whether the file is a dependency's list of public authorities, like certifi's. The host's list replaces it."""
     location = overlay.locate(path) if path else None
-    is_shipped = location in archive.files and location.startswith(archive.DEPENDENCIES)
-    return is_shipped and archive.size_of(location) >= MIN_PUBLIC_BUNDLE_SIZE
+    return location in archive.files and location.startswith(archive.DEPENDENCIES) and has_public_authority(location)
+
+
+@functools.cache
+def has_public_authority(location: str) -> bool:
+    certificates = CERTIFICATE.finditer(archive.content_of(location))
+    return any(PUBLIC_AUTHORITIES.search(binascii.a2b_base64(certificate[1])) for certificate in certificates)
