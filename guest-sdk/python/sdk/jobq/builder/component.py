@@ -5,14 +5,13 @@ import os
 import sys
 from pathlib import Path
 
+from ..runtime.files.archive import PROJECT
 from . import BuildError, archive, snapshot
 from .base import Base
 from .dependencies import Dependencies
 from .guest import Guest, GuestError, Trapped
 from .preload import preload
 from .project_files import project_files, sdk_files
-
-GUEST_DIRECTORY = "/jobq/app"
 
 # The number of left-out files that a build names.
 MAX_LISTED = 8
@@ -53,7 +52,7 @@ def build(project: Path, name: str) -> None:
 
 def pack(project: Path, files: list[Path], base: Base) -> bytes:
     contents = {
-        f"{GUEST_DIRECTORY}/{file.relative_to(project).as_posix()}": file.read_bytes()
+        f"{PROJECT}/{file.relative_to(project).as_posix()}": file.read_bytes()
         for file in [*files, *sdk_files(project)]
     }
     return archive.pack(contents | archive.cached_bytecode(base.start().compile(contents)))

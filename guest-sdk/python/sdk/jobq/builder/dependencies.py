@@ -7,13 +7,12 @@ import sys
 import time
 from pathlib import Path
 
+from ..runtime.files.archive import DEPENDENCIES
 from . import BuildError, archive, cache, read_toml
 from .base import Base
 
 # Packages are resolved for Linux, because few have wheels for WASI. Their machine code is then left out.
 GUEST_TARGET = ["--python-version", "3.14", "--python-platform", "x86_64-manylinux_2_28"]
-
-GUEST_DIRECTORY = "/jobq/site-packages"
 
 
 class Dependencies:
@@ -36,7 +35,7 @@ class Dependencies:
             print("installing dependencies", file=sys.stderr)
             self._run_uv(directory / "guest", GUEST_TARGET)
             self._run_uv(directory / "tests", [])
-            files = archive.read_tree(directory / "guest", GUEST_DIRECTORY)
+            files = archive.read_tree(directory / "guest", DEPENDENCIES)
             files = {path: content for path, content in files.items() if is_needed(path)}
             files |= archive.cached_bytecode(self._base.start().compile(files))
             native_modules = find_native_modules(directory / "guest")
@@ -73,7 +72,7 @@ def is_needed(path: str) -> bool:
     name = path.rpartition("/")[2]
     is_native = name.endswith((".so", ".a", ".c", ".cpp", ".h", ".pxd", ".pyx")) or ".so." in name
     # Scripts and the record of a local source contain paths of the build machine.
-    return not (is_native or name == "direct_url.json" or path.startswith(f"{GUEST_DIRECTORY}/bin/"))
+    return not (is_native or name == "direct_url.json" or path.startswith(f"{DEPENDENCIES}/bin/"))
 
 
 def find_native_modules(directory: Path) -> dict[str, str]:

@@ -11,7 +11,7 @@ from .tls_errors import SSL_ERROR_SSL, SSLCertVerificationError, SSLError
 SETTINGS = "under [jobs.TYPE] in jobq.toml"
 
 
-def os_error(code: types.ErrorCode | None, origin: str) -> OSError:
+def exception_for(code: types.ErrorCode | None, origin: str) -> OSError:
     """The message names the origin, but never the path, the query or a header, which may contain secrets."""
     match code:
         case types.ErrorCode_HttpRequestDenied():

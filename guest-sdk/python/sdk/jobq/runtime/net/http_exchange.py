@@ -8,7 +8,7 @@ from wit_world.imports import wasi_http_types as types
 
 from .connection import BUFFER_SIZE
 from .handles import Handles, keep_at_exit
-from .http_errors import os_error
+from .http_errors import exception_for
 from .http_syntax import Headers, Request, unsupported
 
 METHODS = {
@@ -35,7 +35,7 @@ class Exchange:
             self._future = self._handles.add(outgoing_handler.handle(outgoing, None))
         except Err as error:
             self.close()
-            raise os_error(error.value, self._origin) from None
+            raise exception_for(error.value, self._origin) from None
         # Ready when `take_head` or, after it, `read` has something.
         self.readable: poll.Pollable = self._handles.add(self._future.subscribe())
 
@@ -44,7 +44,7 @@ class Exchange:
         if (outcome := self._future.get()) is None:
             return None
         if isinstance(outcome.value, Err):
-            raise os_error(outcome.value.value, self._origin)
+            raise exception_for(outcome.value.value, self._origin)
         response = self._handles.add(outcome.value.value)
         body = self._handles.add(response.consume())
         self._input = self._handles.add(body.stream())
@@ -60,7 +60,7 @@ class Exchange:
             if isinstance(error.value, streams.StreamError_Closed):
                 return None
             with error.value.value as cause:
-                raise os_error(types.http_error_code(cause), self._origin) from None
+                raise exception_for(types.http_error_code(cause), self._origin) from None
 
     def close(self) -> None:
         if self.upload:
