@@ -3,12 +3,14 @@
 import asyncio
 import atexit
 import contextvars
+import copy
 import functools
 import os
 from pathlib import Path
 
 from jobq import Fatal
 
+ENVIRONMENT = copy.copy(os.environ)
 HERE = Path(__file__).parent
 MENU = (HERE / "data/menu.txt").read_text(encoding="utf-8")
 
@@ -63,6 +65,10 @@ def private_files(*_):
 
 def writing_to_the_project(*_):
     Path("report.txt").write_text("lost")
+
+
+def copied_environment(*_):
+    return ENVIRONMENT.get("GREETING")
 
 
 def late_imports(*_):
@@ -181,6 +187,18 @@ def thread_pool(*_):
         started.append(variable.get(None))
         failure = pool.submit(int, "x").exception()
         return [list(pool.map(abs, [-1, -2])), type(failure).__name__, started, asyncio.run(asyncio.to_thread(abs, -3))]
+
+
+def unnoticed_pool_error(*_):
+    from concurrent.futures import ThreadPoolExecutor
+
+    with ThreadPoolExecutor() as pool:
+        pool.map(int, ["x"])
+
+
+def unnoticed_pool_error_in_step(_, ctx):
+    ctx.step("parse", unnoticed_pool_error)
+    raise Fatal("the step was stored")
 
 
 def thread(*_):

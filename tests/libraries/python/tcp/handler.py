@@ -68,3 +68,9 @@ async def async_port_test(servers):
     _, writer = await asyncio.open_connection(*servers.refused)
     writer.close()
     await writer.wait_closed()
+
+
+async def async_write_without_drain(servers):
+    _, writer = await asyncio.open_connection(*servers.echo_plain)
+    writer.write(b"jobs.done 1\n")
+    writer.close()

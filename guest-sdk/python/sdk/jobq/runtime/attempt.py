@@ -13,7 +13,7 @@ from ..answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..payload import payload_reader
-from . import environment, event_loop, logs, lost_work, shutdown
+from . import environment, event_loop, logs, lost_work, shutdown, threads
 from .host_context import HostContext
 from .imports import assumptions, generators
 
@@ -66,6 +66,7 @@ def call_handler(job: types.Job) -> str:
         result = event_loop.run(result)
     ctx._check_steps_were_awaited()
     lost_work.check()
+    threads.raise_unnoticed()
     return "" if result is None else result_text(result)
 
 

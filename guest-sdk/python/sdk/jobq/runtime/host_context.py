@@ -14,7 +14,7 @@ from ..context import instant
 from ..duration import milliseconds
 from ..encoding import to_json
 from ..follow_up import FollowUp
-from . import lost_work
+from . import lost_work, threads
 from .shutdown import flush_output
 
 
@@ -92,6 +92,7 @@ class HostContext(jobq.Context):
 
     def _finish(self, name: str, value: bytes) -> None:
         lost_work.check()
+        threads.raise_unnoticed(name)
         try:
             host_steps.finish(unicode(name), value)
         except Err as error:

@@ -22,7 +22,7 @@ def install() -> None:
 
     def report_and_warn(coroutine: CoroutineType) -> None:
         name = coroutine.__qualname__
-        report(f"`{name}` didn't run, because it is async and wasn't awaited; await it, or close() it if it isn't needed")
+        report(f"`{name}` didn't run, because it is async and wasn't awaited; if it isn't needed, close() it")
         warn(coroutine)
 
     warnings._warn_unawaited_coroutine = report_and_warn

@@ -7,6 +7,7 @@ import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor, thread
 
+from ..context import current_step
 from . import lost_work
 from .files.archive import DEPENDENCIES
 
@@ -19,6 +20,32 @@ DEADLOCK = (
     "this would wait forever for another thread, but a handler has only one, and a thread pool runs each task to its "
     "end when it is submitted. Use asyncio for tasks that wait for each other"
 )
+
+# The futures whose exception nobody has asked for, with the step that submitted each.
+unnoticed: dict[Future, str | None] = {}
+
+
+class WatchedFuture(Future):
+    def result(self, timeout: float | None = None):
+        unnoticed.pop(self, None)
+        return super().result(timeout)
+
+    def exception(self, timeout: float | None = None):
+        unnoticed.pop(self, None)
+        return super().exception(timeout)
+
+    def cancel(self) -> bool:
+        unnoticed.pop(self, None)
+        return super().cancel()
+
+
+def raise_unnoticed(step: str | None = None) -> None:
+    """Raises the first exception that nobody has retrieved from the tasks of `step`, or from any task."""
+    for future, owner in unnoticed.items():
+        if step in (None, owner):
+            error = future.exception()
+            error.add_note("raised in a task of a thread pool, whose result nobody asked for")
+            raise error
 
 
 def start_thread(self: threading.Thread) -> None:
@@ -33,7 +60,7 @@ def start_thread(self: threading.Thread) -> None:
 def wait(self: threading.Condition, timeout: float | None = None) -> bool:
     """Events, queues and futures wait here, and nothing can notify them. The original ignores the timeout."""
     if timeout is None:
-        # In a task of a pool, the exception only ends up in a future.
+        # Worker loops commonly catch every exception.
         lost_work.report(DEADLOCK)
         raise RuntimeError(DEADLOCK)
     time.sleep(max(timeout, 0))
@@ -43,7 +70,7 @@ def wait(self: threading.Condition, timeout: float | None = None) -> bool:
 def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
     if self._shutdown:
         raise RuntimeError("cannot schedule new futures after shutdown")
-    future: Future = Future()
+    future = WatchedFuture()
     # As in a real worker thread, there is no running event loop.
     loop = asyncio._get_running_loop()
     asyncio._set_running_loop(None)
@@ -56,6 +83,8 @@ def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
         contextvars.copy_context().run(item.run, self._worker)
     finally:
         asyncio._set_running_loop(loop)
+    if future.exception() is not None:
+        unnoticed[future] = current_step.get()
     return future
 
 

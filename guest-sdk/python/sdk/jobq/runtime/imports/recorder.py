@@ -26,9 +26,11 @@ def emit(*event: object) -> None:
     context.progress(0, json.dumps(event))
 
 
-class RecordingEnvironment(dict):
-    """The storage behind `os.environ`."""
+class Environment(dict):
+    """The storage behind `os.environ`. Its class changes while recording, because copies of `os.environ` share it."""
 
+
+class RecordingEnvironment(Environment):
     def __getitem__(self, key: bytes) -> bytes:
         self._record(key)
         return super().__getitem__(key)
@@ -37,10 +39,20 @@ class RecordingEnvironment(dict):
         self._record(key)
         super().__setitem__(key, value)
 
+    def __len__(self) -> int:
+        self._record_listing()
+        return super().__len__()
+
     def __iter__(self) -> Iterator[bytes]:
-        assumptions.variable_count = len(self)
-        emit("use", "the environment")
+        self._record_listing()
         return super().__iter__()
+
+    def items(self) -> list[tuple[bytes, bytes]]:
+        return [(key, self[key]) for key in self]
+
+    def _record_listing(self) -> None:
+        assumptions.variable_count = super().__len__()
+        emit("use", "the environment")
 
     def _record(self, key: bytes) -> None:
         value = self.get(key)
@@ -80,14 +92,14 @@ def recording() -> Iterator[None]:
             check_random()
             emit("leave")
 
-    os.environ._data = os.environb._data = RecordingEnvironment(os.environ._data)
+    variables = os.environ._data = os.environb._data = RecordingEnvironment(os.environ._data)
     _bootstrap._load_unlocked, overlay.before_host_read = load_and_record, treat_as_missing
     try:
         with generators.watching() as were_generators_used:
             yield
     finally:
         _bootstrap._load_unlocked, overlay.before_host_read = load, None
-        os.environ._data = os.environb._data = dict(dict.items(os.environ._data))
+        variables.__class__ = Environment
 
 
 def import_handler() -> dict | None:

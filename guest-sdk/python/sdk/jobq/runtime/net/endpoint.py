@@ -40,6 +40,7 @@ class Endpoint:
         self.connection = Connection()
         self.is_open = False
         self.is_secure = False
+        self.failed_to_connect = False
 
     def start_tls(self, server_name: str | None) -> None:
         self.is_secure = True
@@ -59,6 +60,7 @@ class Endpoint:
                 raise refusal(ONLY_HTTPS.format(*self.peer))
             self.connection = TcpConnection(*self.peer, timeout)
         except OSError as error:
+            self.failed_to_connect = not self.is_secure
             self._fail(error)
 
     def expect_data(self, timeout: float | None) -> None:

@@ -9,7 +9,7 @@ from . import endpoint, tcp
 from .connection import release_closed
 from .endpoint import Endpoint, endpoints, os_error
 
-# The peers of sockets that were connected and then dropped, where an error couldn't be raised, with their timeouts.
+# The peers whose connection error may not have reached the application, with the timeouts of their sockets.
 untested_ports: dict[tuple[str, int], float | None] = {}
 
 
@@ -92,7 +92,13 @@ class Socket:
         return self._endpoint.descriptor if self._endpoint else -1
 
     def send(self, data, flags=0) -> int:
-        return self.endpoint.send(memoryview(data).cast("B"), self._timeout_for(flags))
+        try:
+            return self.endpoint.send(memoryview(data).cast("B"), self._timeout_for(flags))
+        except OSError:
+            # asyncio keeps the error to itself unless the application goes on to read or drain.
+            if self._timeout == 0 and self.endpoint.failed_to_connect:
+                untested_ports[self.endpoint.peer] = None
+            raise
 
     def sendall(self, data, flags=0) -> None:
         left = memoryview(data).cast("B")
