@@ -1,4 +1,4 @@
-"""Tests of handler.py, without WebAssembly: `python3 -m unittest`."""
+"""Tests of handler.py, without WebAssembly. Run them with `./test.sh`."""
 
 import unittest
 
@@ -10,31 +10,31 @@ from jobq.testing import Crash, FakeContext, FakeSteps, response
 class HandlerTest(unittest.TestCase):
     def test_doubles(self):
         with self.assertLogs("handler") as logs:
-            self.assertEqual(handle(Payload(n=2), FakeContext(attempt=2)), {"doubled": 4})
+            self.assertEqual(FakeContext(attempt=2).run(handle, Payload(n=2)), {"doubled": 4})
         self.assertEqual(logs.records[0].getMessage(), "doubling 2, attempt 2 of 3")
 
     def test_a_number_out_of_range_is_fatal(self):
         for n in (-1, 1_000_001):
             with self.assertRaisesRegex(Fatal, f"`n` is {n}"):
-                handle(Payload(n=n), FakeContext())
+                FakeContext().run(handle, Payload(n=n))
 
     def test_a_service_that_is_down_is_retried(self):
         with self.assertRaisesRegex(Retry, "down"):
-            handle(Payload(n=2, service="down"), FakeContext())
+            FakeContext().run(handle, Payload(n=2, service="down"))
 
     def test_a_busy_service_is_retried_after_a_delay(self):
         with self.assertRaises(RetryAfter) as answer:
-            handle(Payload(n=2, service="busy"), FakeContext())
+            FakeContext().run(handle, Payload(n=2, service="busy"))
         self.assertEqual(answer.exception.seconds, 30)
 
     def test_a_closed_service_snoozes(self):
         with self.assertRaises(Snooze) as answer:
-            handle(Payload(n=2, service="closed"), FakeContext())
+            FakeContext().run(handle, Payload(n=2, service="closed"))
         self.assertEqual(answer.exception.seconds, 60)
 
     def test_the_answer_is_posted(self):
         ctx = FakeContext(http=[response(204)])
-        handle(Payload(n=2, notify="https://example.com/"), ctx)
+        ctx.run(handle, Payload(n=2, notify="https://example.com/"))
         request = ctx.requests[0]
         self.assertEqual((request.method, request.url, request.json()), ("POST", "https://example.com/", {"doubled": 4}))
 
@@ -44,7 +44,7 @@ class HandlerTest(unittest.TestCase):
         for attempt in (1, 2, 3):
             ctx = FakeContext(attempt=attempt, steps=steps, http=[response(204)])
             try:
-                handle(payload, ctx)
+                ctx.run(handle, payload)
             except Crash:
                 pass
             keys.append([request.header("idempotency-key") for request in ctx.requests])
@@ -54,5 +54,5 @@ class HandlerTest(unittest.TestCase):
     def test_a_receiver_that_is_busy_is_retried_when_it_asks_for_it(self):
         busy = response(503, headers={"retry-after": "7"})
         with self.assertRaises(StatusError) as error:
-            handle(Payload(n=2, notify="https://example.com/"), FakeContext(http=[busy]))
+            FakeContext(http=[busy]).run(handle, Payload(n=2, notify="https://example.com/"))
         self.assertEqual(error.exception.retry_after, 7)

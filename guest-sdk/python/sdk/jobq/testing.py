@@ -5,11 +5,13 @@ import inspect
 import json
 import os
 import pathlib
+import socket
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable
 from datetime import datetime, timezone
 from typing import Any
+from unittest import mock
 
 from . import http, steps
 from .answers import Snooze
@@ -58,7 +60,8 @@ class FakeSteps:
 class FakeContext(Context):
     """An attempt with the values to return; it records the calls it receives.
 
-    `http` sends the requests: `replay("requests.json")`, a list of responses, or a function.
+    `http` answers the requests of `ctx.http`: `replay("requests.json")`, a list of responses, or a function. It doesn't
+    see those of libraries such as requests and httpx. Within `run`, their connections fail unless `network` is true.
     """
 
     def __init__(
@@ -78,6 +81,7 @@ class FakeContext(Context):
         fuel_limit: int | None = None,
         steps: FakeSteps | None = None,
         http: Send | Iterable[Response] = (),
+        network: bool = False,
     ) -> None:
         super().__init__(job_id, job_type, attempt, max_attempts)
         self.remaining = remaining
@@ -91,6 +95,7 @@ class FakeContext(Context):
         self._enqueued_at, self._scheduled_at = enqueued_at, scheduled_at
         self._timeout, self._memory_limit, self._fuel_limit = timeout, memory_limit, fuel_limit
         self._answer: Send = http if callable(http) else in_order(http)
+        self._may_connect = network
         self._begun: set[str] = set()
         # The jobs of each step that has begun and not finished. Those of None were enqueued outside steps.
         self._uncommitted: dict[str | None, list[FollowUp]] = {None: []}
@@ -101,8 +106,9 @@ class FakeContext(Context):
     def run(self, handle: Callable[[Any, Context], Any], payload: Any) -> Any:
         """Calls a handler, which may be async, and returns its result. Raises Snooze if it has reached a sleep."""
         try:
-            result = handle(payload, self)
-            result = asyncio.run(result) if inspect.iscoroutine(result) else result
+            with mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)):
+                result = handle(payload, self)
+                result = asyncio.run(result) if inspect.iscoroutine(result) else result
         except BaseException:
             if self._snooze is None:
                 raise
@@ -151,6 +157,17 @@ class FakeContext(Context):
         self._check_awake()
         self.shown.append((percent, message))
 
+    def _guard(self, connect: Callable[[socket.socket, Any], None]) -> Callable[[socket.socket, Any], None]:
+        def guarded(connection: socket.socket, address: Any) -> None:
+            if not self._may_connect:
+                raise RuntimeError(
+                    f"a test tried to connect to {address}; mock the library, for example with responses or respx, "
+                    "or allow real requests with FakeContext(network=True)"
+                )
+            connect(connection, address)
+
+        return guarded
+
     def _now(self) -> datetime:
         return self.now
 
@@ -175,7 +192,9 @@ class FakeContext(Context):
     def _send(self, request: Request) -> Response:
         self._check_awake()
         self.requests.append(request)
-        response = self._answer(request)
+        # Recording sends real requests.
+        with mock.patch.object(self, "_may_connect", True):
+            response = self._answer(request)
         response.url = response.url or request.url
         return response
 

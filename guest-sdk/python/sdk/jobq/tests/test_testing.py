@@ -2,6 +2,7 @@ import http.server
 import json
 import os
 import pathlib
+import socket
 import tempfile
 import threading
 import unittest
@@ -60,3 +61,16 @@ class ReplayTest(unittest.TestCase):
         self.assertNotIn("secret", self.file.read_text())
         with mock.patch.dict(os.environ, JOBQ_RECORD=""):
             self.assertEqual(post(replay(self.file)), (201, {"got": [1]}))
+
+
+class NetworkTest(unittest.TestCase):
+    def test_a_library_connects_only_if_the_test_allows_it(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as server:
+
+            def handle(payload: object, ctx: object) -> None:
+                with socket.socket() as connection:
+                    connection.connect(server.getsockname())
+
+            with self.assertRaisesRegex(RuntimeError, "network=True"):
+                FakeContext().run(handle, {})
+            FakeContext(network=True).run(handle, {})
