@@ -46,6 +46,7 @@ export interface FakeOptions {
   isCancelled?: boolean
   enqueuedAt?: Date
   scheduledAt?: Date
+  /** Also the clock of `ctx.sleep`: to get past a sleep, give the next attempt a time after its end. */
   startedAt?: Date
   timeoutMs?: number
   memoryLimit?: number

@@ -55,7 +55,7 @@ export class FakeStore {
   }
 
   sleep(name, durationMs) {
-    const now = Date.now()
+    const now = this.#options.startedAt?.getTime() ?? Date.now()
     if (this.begin(name).value === null) this.finish(name, Buffer.from(String(now + Number(durationMs))))
     const left = this.steps[name].value - now
     if (left > 0) this.#end(snooze(left))

@@ -110,8 +110,8 @@ test('a sleep snoozes until its stored end', async () => {
   const { tag, val } = await run(nap, first)
   assert.deepEqual([tag, val], ['snooze', 86_400_000])
   assert.equal((await run(nap, fake({ after: first }))).tag, 'snooze')
-  const steps = { nap: { value: Date.now() - 1, interrupted: 0 } }
-  assert.deepEqual(await run(nap, fake({ steps })), { tag: 'completed', val: 'awake' })
+  const startedAt = new Date(Date.now() + val)
+  assert.deepEqual(await run(nap, fake({ after: first, startedAt })), { tag: 'completed', val: 'awake' })
 })
 
 test('a sleep cannot be swallowed, and nothing after it is recorded', async () => {
