@@ -137,8 +137,13 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             context.block_on(one(&setup, &LocalJob::new(&payload, number).with_steps_file(steps), format))
         }
         (Work::Stored(stored), _) => {
-            introduce(&stored, setup.grants != file.rule.grants);
-            context.block_on(one(&setup, &stored.into_local(args.attempt), format))
+            let are_grants_withheld = setup.grants != file.rule.grants;
+            introduce(&stored, are_grants_withheld);
+            let code = context.block_on(one(&setup, &stored.into_local(args.attempt), format))?;
+            if are_grants_withheld && code != Code::Ok {
+                print_stderr("hint: a denial above may be due to the missing `--live`, rather than to jobq.toml");
+            }
+            Ok(code)
         }
         (Work::Many(cases), None) => context.block_on(many(&setup, &cases, first, format)),
         (Work::Many(_), Some(_)) => {

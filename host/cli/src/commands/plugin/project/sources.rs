@@ -18,6 +18,9 @@ const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
 /// Build output, editors' backups, and the files of a daemon that runs in the same directory.
 const IGNORED_SUFFIXES: [&str; 7] = [".wasm", "~", "#", ".log", ".db", ".db-wal", ".db-shm"];
 
+/// Lock files that a build may rewrite. Adding a dependency also changes its manifest.
+const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
+
 /// A snapshot of the files that a build or its test cases may depend on.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Sources(BTreeMap<PathBuf, Version>);
@@ -53,6 +56,7 @@ fn is_ignored(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
     is_generated(entry.file_name())
         || (entry.depth() == 1 && IGNORED_DIRS.contains(&&*name))
+        || IGNORED_FILES.contains(&&*name)
         || IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
