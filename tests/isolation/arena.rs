@@ -139,13 +139,14 @@ impl Arena {
         eventually("the healthy job to complete", || (self.project().count(unfinished) == 0).then_some(()));
     }
 
-    /// Keeps checking health until the hostile jobs have finished, and removes them.
+    /// Keeps checking health until the hostile jobs have finished or are asleep, and removes them.
     ///
     /// Returns `OUTCOME: ERROR` for each, followed by the warnings in its log.
     pub(super) fn outcomes(&self) -> Vec<String> {
         const HOSTILE: &str = "type NOT IN ('healthy', 'unserved')";
-        let unfinished =
-            || self.project().count(&format!("SELECT count(*) FROM jobs WHERE {HOSTILE} AND completed_at IS NULL"));
+        const ASLEEP: &str = "status = 'pending' AND seq IN (SELECT seq FROM jobs__attempts WHERE outcome = 'snoozed')";
+        let query = format!("SELECT count(*) FROM jobs WHERE {HOSTILE} AND completed_at IS NULL AND NOT ({ASLEEP})");
+        let unfinished = || self.project().count(&query);
         let mut remaining = i64::MAX;
         while remaining > 0 {
             remaining = eventually("a hostile job to finish", || {

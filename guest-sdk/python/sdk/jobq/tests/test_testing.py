@@ -8,7 +8,7 @@ import threading
 import unittest
 from unittest import mock
 
-from ..testing import FakeContext, replay, response
+from ..testing import FakeContext, replay
 
 
 class ReplayTest(unittest.TestCase):
