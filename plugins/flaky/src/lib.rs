@@ -7,7 +7,7 @@ mod payload;
 mod snooze;
 mod then;
 
-use jobq_guest::{Context, Result, log, retry};
+use jobq_guest::{Context, Result, fatal, log, retry};
 
 use crate::payload::Payload;
 
@@ -21,6 +21,7 @@ struct Done {
 }
 
 fn flaky(payload: Payload, ctx: &Context) -> Result<Done> {
+    payload.check().map_err(fatal)?;
     let (attempt, fail_times) = (ctx.attempt(), payload.fail_times);
     if attempt <= fail_times {
         log::warn!("attempt {attempt} fails because `fail_times` is {fail_times}");
@@ -47,8 +48,16 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_ignored() {
-        assert!(Fake::new().run(flaky, r#"{"customer": {"id": 42}}"#).is_ok());
+    fn no_field_is_ignored() {
+        for (payload, expected) in [
+            (r#"{"fail_time": 1}"#, "unknown field `fail_time`, expected one of `fail_times`"),
+            (r#"{"then": "fatal", "then": "ok"}"#, "duplicate field `then`"),
+            (r#"{"ms": 500}"#, "`ms` has no effect"),
+            (r#"{"then": "loop", "message": "m"}"#, "`message` has no effect"),
+        ] {
+            let result = Fake::new().run(flaky, payload);
+            assert!(matches!(&result, Err(Error::Fatal(message)) if message.contains(expected)), "{result:?}");
+        }
     }
 
     #[test]
@@ -65,14 +74,11 @@ mod tests {
     }
 
     #[test]
-    fn answers_as_it_is_told() {
-        for (then, answer) in [
-            ("fatal", Error::Fatal("given up on purpose".into())),
-            ("retry_after", Error::RetryAfter("failed on purpose".into(), Duration::from_millis(250))),
-        ] {
-            let payload = format!(r#"{{"then": "{then}", "ms": 250}}"#);
-            assert_eq!(Fake::new().run(flaky, &payload), Err(answer), "{then}");
-        }
+    fn fails_as_requested() {
+        let fatal = Fake::new().run(flaky, r#"{"then": "fatal"}"#);
+        assert_eq!(fatal, Err(Error::Fatal("given up on purpose".into())));
+        let delayed = Fake::new().run(flaky, r#"{"then": "retry_after", "ms": 250}"#);
+        assert_eq!(delayed, Err(Error::RetryAfter("failed on purpose".into(), Duration::from_millis(250))));
     }
 
     #[test]

@@ -1,9 +1,9 @@
-//! The payload. Unknown fields are ignored, so that an application can add its own.
+//! The payload.
 
 use std::time::Duration;
 
-#[derive(Debug, serde::Deserialize)]
-#[serde(default)]
+#[derive(Debug, Default, serde::Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub(crate) struct Payload {
     /// The first so many attempts fail.
     pub(crate) fail_times: u32,
@@ -12,7 +12,7 @@ pub(crate) struct Payload {
     /// The message of whatever it answers, panics included.
     pub(crate) message: Option<String>,
     /// Milliseconds of `retry_after`, `sleep` and `snooze`.
-    ms: u64,
+    ms: Option<u64>,
 }
 
 /// What becomes of an attempt that does not fail.
@@ -39,17 +39,22 @@ pub(crate) enum Then {
 }
 
 impl Payload {
+    /// Refuses a field that would have no effect.
+    pub(crate) fn check(&self) -> Result<(), &'static str> {
+        if self.ms.is_some() && !matches!(self.then, Then::Sleep | Then::Snooze | Then::RetryAfter) {
+            return Err("`ms` has no effect unless `then` is sleep, snooze or retry_after; set `then` or remove `ms`");
+        }
+        if self.message.is_some() && self.fail_times == 0 && matches!(self.then, Then::Loop | Then::Memory) {
+            return Err("`message` has no effect if `then` is loop or memory; remove it or set `fail_times`");
+        }
+        Ok(())
+    }
+
     pub(crate) fn duration(&self) -> Duration {
-        Duration::from_millis(self.ms)
+        Duration::from_millis(self.ms.unwrap_or(1_000))
     }
 
     pub(crate) fn message_or(&self, default: &str) -> String {
         self.message.clone().unwrap_or_else(|| default.into())
-    }
-}
-
-impl Default for Payload {
-    fn default() -> Payload {
-        Payload { fail_times: 0, then: Then::Ok, message: None, ms: 1_000 }
     }
 }

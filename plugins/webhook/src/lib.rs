@@ -8,15 +8,15 @@
 //! message that it has already. With the variable WEBHOOK_SECRET, `webhook-timestamp` and `webhook-signature` are those of
 //! Standard Webhooks 1.0, new in every attempt.
 //!
-//! Any status of success completes the job. Whatever may pass is another attempt, at the time that `Retry-After` names;
-//! whatever will not, such as 404, makes the job dead. So does a redirect: the next request could be a GET without the body.
+//! A 2xx status completes the job. A transient failure is retried, after `Retry-After` if the response has it; the host caps
+//! that delay. Other statuses are fatal, including redirects, because following one could turn the request into a GET.
 
 mod payload;
 mod signature;
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use jobq_guest::{Context, Error, Result, http, log, retry};
+use jobq_guest::{Context, Error, Result, fatal, http, log, retry};
 
 use crate::payload::Hook;
 use crate::signature::Secret;
@@ -61,7 +61,7 @@ fn request(hook: &Hook, secret: Option<&Secret>, ctx: &Context) -> Result<http::
     let body = hook.body.get();
     let mut request =
         http::post(hook.url.to_string()).body(body).timeout(hook.timeout()).max_redirects(0).first_bytes(KEPT);
-    for (name, value) in &hook.headers {
+    for (name, value) in &hook.headers.0 {
         request = request.header(name, value);
     }
     let mut own = vec![
@@ -70,11 +70,19 @@ fn request(hook: &Hook, secret: Option<&Secret>, ctx: &Context) -> Result<http::
         ("webhook-id", ctx.job_id().into()),
     ];
     if let Some(secret) = secret {
+        for name in ["webhook-timestamp", "webhook-signature"] {
+            if hook.headers.get(name).is_some() {
+                return Err(fatal(format!(
+                    "the header `{name}` would invalidate the signature; remove it from `headers`"
+                )));
+            }
+        }
+        let id = hook.headers.get("webhook-id").map_or(ctx.job_id(), str::trim);
         let second = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
         own.push(("webhook-timestamp", second.to_string()));
-        own.push(("webhook-signature", secret.sign(ctx.job_id(), second, body)?));
+        own.push(("webhook-signature", secret.sign(id, second, body)?));
     }
-    for (name, value) in own.into_iter().filter(|(name, _)| !hook.sets(name)) {
+    for (name, value) in own.into_iter().filter(|(name, _)| hook.headers.get(name).is_none()) {
         request = request.header(name, value);
     }
     Ok(request)
@@ -104,9 +112,27 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_ignored() {
-        let request = sent(None, r#"{"url": "https://hooks.example.com/", "body": {}, "customer": {"id": 42}}"#);
-        assert!(!format!("{request:?}").contains("customer"));
+    fn no_field_is_ignored() {
+        for (fields, expected) in [
+            (r#""method": "PUT""#, "unknown field `method`, expected one of `url`"),
+            (r#""body": 2"#, "duplicate field `body`"),
+            (r#""headers": {"X-A": "1", "X-A": "2"}"#, "duplicate header `X-A`"),
+            (r#""headers": {"X-A": "1", "x-a": "2"}"#, "duplicate header `x-a`"),
+            (r#""headers": {"Webhook-Timestamp": "1"}"#, "`webhook-timestamp` would invalidate the signature"),
+            (r#""timeout_ms": 0"#, "at `timeout_ms`: invalid value"),
+        ] {
+            let payload = format!(r#"{{"url": "https://a.example", "body": 1, {fields}}}"#);
+            let result = run(&Fake::new().http(Response::new(200)), Some("key"), &payload);
+            assert!(matches!(&result, Err(Error::Fatal(message)) if message.contains(expected)), "{result:?}");
+        }
+    }
+
+    #[test]
+    fn the_signature_covers_an_id_from_the_payload() {
+        let request = sent(Some("key"), r#"{"url": "https://a.example", "body": 1, "headers": {"Webhook-Id": "e7"}}"#);
+        let second = request.header("webhook-timestamp").unwrap().parse().unwrap();
+        let signature = Secret::parse("key").unwrap().sign("e7", second, "1").unwrap();
+        assert_eq!(request.header("webhook-signature"), Some(&*signature));
     }
 
     #[test]
