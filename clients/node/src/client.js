@@ -1,129 +1,222 @@
-import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { pauses } from './backoff.js'
-import { Connections } from './connection.js'
 import { milliseconds } from './duration.js'
-import { apiError, ConnectionFailed, JobFailed, Unavailable, WaitTimeout } from './errors.js'
+import { addToPostgres, addToSqlite, checkConnection, isSqlite } from './enqueue/connection.js'
+import { EncodedJob } from './enqueue/new-job.js'
+import { HttpEnqueuer } from './enqueue/over-http.js'
+import { validate } from './enqueue/validate.js'
+import { JobFailed, WaitTimeout } from './errors.js'
+import { Api, MAX_WAIT } from './http/api.js'
 import { jobOf } from './job.js'
-import { fieldsOf } from './new-job.js'
+import { encode } from './json.js'
+import { checkOptions } from './options.js'
 
 /** @import { Duration } from './duration.js' */
+/** @import { PgConnection, SqliteConnection } from './enqueue/connection.js' */
+/** @import { AnyJobs, Enqueued, JobOptions, NewJob, TypeWithoutPayload } from './enqueue/new-job.js' */
+/** @import { HttpOptions } from './enqueue/over-http.js' */
 /** @import { Job } from './job.js' */
-/** @import { JobOptions, NewJob } from './new-job.js' */
 
 /**
- * What became of a job that was enqueued.
- * @typedef {object} Enqueued
- * @property {string} id if another job holds the key, the id of that one
- * @property {boolean} added
- * @property {boolean} replaced whether the job that holds the key has the new payload and time
+ * @typedef {object} ClientOptions
+ * @property {string | URL} [url] of the daemon; default: `JOBQ_URL`, or else http://127.0.0.1:7440
+ * @property {string} [token] default: `JOBQ_TOKEN`
+ * @property {Duration} [timeout] of a call, including its retries; default: 10 s
+ * @property {string} [table] for `connection`: `queue.table` of jobq.toml; default: `jobs`
+ * @property {string} [schema] for a `connection` to PostgreSQL: `queue.schema` of jobq.toml; default: `jobq`
  */
 
 /**
  * @typedef {object} RequestOptions
  * @property {unknown} [body] sent as JSON
  * @property {Record<string, string>} [headers]
- * @property {number} [timeout] in milliseconds, for all repetitions together
- * @property {boolean} [repeat] whether it may be sent more than once if the response doesn't arrive; default `true`
- * @property {AbortSignal} [signal] ends the wait for a response; one that is on its way still arrives
+ * @property {number} [timeout] in milliseconds, including retries
+ * @property {boolean} [repeat] whether it may be sent again if no response arrives; default: `true`
+ * @property {AbortSignal} [signal] stops waiting and rejects with the signal's reason
  */
 
-/** A request that waits for something returns at the latest after this many milliseconds. */
-export const MAX_WAIT = 30_000
+/** @typedef {HttpOptions & { connection?: any }} CallOptions */
 
 /**
- * Talks to a daemon. If it can't be reached, for example because it restarts, a request is repeated until `timeout` is
- * over. Jobs are never enqueued twice by that.
+ * Enqueues and inspects jobs. While the daemon is unreachable, calls are retried until `timeout`; a retry never adds a
+ * job twice.
+ * @template [Jobs=AnyJobs] maps each job type to the type of its payload
  */
 export class Client {
-  /** @type {Record<string, string>} */
-  #headers
-  #timeout
-  #connections
+  #queue
+  #enqueuer
+  #longPolls
 
   /**
-   * @param {object} [options]
-   * @param {string} [options.url] of the daemon; default: `JOBQ_URL`, or else http://127.0.0.1:7440
-   * @param {string} [options.token] default: `JOBQ_TOKEN`
-   * @param {Duration} [options.timeout] of a request; default: 10 s
+   * @param {string | URL | ClientOptions} [urlOrOptions]
+   * @param {Omit<ClientOptions, 'url'>} [moreOptions]
+   * @throws {TypeError} if an option is unknown or invalid
    */
-  constructor({ url, token, timeout = '10s' } = {}) {
-    this.url = url ?? process.env.JOBQ_URL ?? 'http://127.0.0.1:7440'
-    this.#connections = new Connections(this.url)
-    this.#timeout = milliseconds(timeout)
-    token ??= process.env.JOBQ_TOKEN
-    this.#headers = token ? { Authorization: `Bearer ${token}` } : {}
+  constructor(urlOrOptions = {}, moreOptions = {}) {
+    const options = typeof urlOrOptions === 'string' || urlOrOptions instanceof URL ? { url: urlOrOptions } : urlOrOptions
+    for (const each of [options, moreOptions]) checkOptions('a client', each, ['url', 'token', 'timeout', 'table', 'schema'])
+    const { url, token, timeout = '10s', table = 'jobs', schema = 'jobq' } = { ...options, ...moreOptions }
+    this.#queue = { table, schema }
+    for (const [option, name] of Object.entries(this.#queue)) {
+      if (typeof name === 'string' && /^\w{1,48}$/.test(name)) continue
+      throw new TypeError(`${option} is ${name}: expected \`queue.${option}\` of jobq.toml, up to 48 letters, digits and _`)
+    }
+    this.url = String(url ?? (process.env.JOBQ_URL || 'http://127.0.0.1:7440'))
+    /** @internal */
+    this.api = new Api(this.url, token ?? process.env.JOBQ_TOKEN, milliseconds(timeout))
+    this.#enqueuer = new HttpEnqueuer(this.api)
+    this.#longPolls = this.api.newTransport()
   }
 
   /**
-   * Adds a job. Pass an `idempotencyKey` if your program may repeat the call, even after a crash: the second one adds
-   * nothing. `force` adds a job whose type nothing serves yet.
-   * @param {string} type
-   * @param {unknown} [payload] default: `{}`
-   * @param {JobOptions & { idempotencyKey?: string, force?: boolean }} [options]
+   * Adds a job through the daemon or, with `connection`, as part of that pg client's open transaction. Concurrent
+   * calls to the daemon are batched. If one fails, `mayHaveBeenAdded` of the error says whether the outcome is known.
+   * @template {keyof Jobs & string} Type
+   * @overload
+   * @param {Type} type
+   * @param {Jobs[Type]} payload
+   * @param {JobOptions & HttpOptions & { connection?: PgConnection }} [options]
    * @returns {Promise<Enqueued>}
    */
-  async enqueue(type, payload, { idempotencyKey, force, ...options } = {}) {
-    return this.#add('/v1/jobs', fieldsOf({ ...options, type, payload }), idempotencyKey, force)
+  /**
+   * Adds a job on a better-sqlite3 connection, as part of its open transaction. Returns and throws synchronously, so
+   * it works inside `db.transaction(…)`.
+   * @template {keyof Jobs & string} Type
+   * @overload
+   * @param {Type} type
+   * @param {Jobs[Type]} payload
+   * @param {JobOptions & { connection: SqliteConnection }} options
+   * @returns {Enqueued}
+   */
+  /**
+   * Adds a job with the payload `{}`.
+   * @overload
+   * @param {TypeWithoutPayload<Jobs>} type
+   * @returns {Promise<Enqueued>}
+   */
+  /**
+   * @param {string} type
+   * @param {unknown} [payload]
+   * @param {JobOptions & CallOptions} [options]
+   * @returns {Enqueued | Promise<Enqueued>}
+   */
+  enqueue(type, payload, options = {}) {
+    return inStyleOf(options, () => {
+      checkOptions('a job', options)
+      const { connection, idempotencyKey, force, signal, ...jobOptions } = options
+      const job = new EncodedJob(type, payload, jobOptions)
+      if (!('connection' in options)) return this.sendOne(job, options)
+      const results = this.#addOnConnection([job], options)
+      return Array.isArray(results) ? results[0] : results.then(([result]) => result)
+    })
   }
 
   /**
-   * Adds all jobs in one transaction, or none if one of them is wrong.
-   * @param {Iterable<NewJob>} jobs
-   * @param {{ idempotencyKey?: string, force?: boolean }} [options]
+   * Adds all jobs or none, through the daemon or, with `connection`, as part of that pg client's open transaction.
+   * @overload
+   * @param {Iterable<NewJob<Jobs>>} jobs
+   * @param {HttpOptions & { connection?: PgConnection }} [options]
    * @returns {Promise<Enqueued[]>}
    */
-  async enqueueMany(jobs, { idempotencyKey, force } = {}) {
-    return (await this.#add('/v1/jobs/bulk', [...jobs].map(fieldsOf), idempotencyKey, force)).jobs
-  }
-
   /**
-   * @param {string} path
-   * @param {unknown} body
-   * @param {string} [key]
-   * @param {boolean} [force]
+   * Adds all jobs or none on a better-sqlite3 connection, as part of its open transaction. Returns and throws
+   * synchronously.
+   * @overload
+   * @param {Iterable<NewJob<Jobs>>} jobs
+   * @param {{ connection: SqliteConnection }} options
+   * @returns {Enqueued[]}
    */
-  #add(path, body, key = randomUUID(), force = false) {
-    return this.request('POST', force ? `${path}?force=true` : path, { body, headers: { 'Idempotency-Key': key } })
+  /**
+   * @param {Iterable<any>} jobs
+   * @param {CallOptions} [options]
+   * @returns {Enqueued[] | Promise<Enqueued[]>}
+   */
+  enqueueMany(jobs, options = {}) {
+    return inStyleOf(options, () => {
+      checkOptions('`enqueueMany`', options, ['connection', 'idempotencyKey', 'force', 'signal'])
+      const encoded = [...jobs].map(({ type, payload, ...rest }, index) => new EncodedJob(type, payload, rest, index))
+      return 'connection' in options ? this.#addOnConnection(encoded, options) : this.sendMany(encoded, options)
+    })
   }
 
   /**
-   * The state of a job. Throws `NotFound` if there is none.
+   * @param {EncodedJob[]} jobs
+   * @param {CallOptions} options
+   */
+  #addOnConnection(jobs, options) {
+    checkConnection(jobs, options)
+    validate(jobs)
+    return this.insert(jobs, options.connection)
+  }
+
+  // `RecordingClient` overrides the next three methods.
+
+  /**
+   * @param {EncodedJob} job
+   * @param {HttpOptions} options
+   * @internal
+   */
+  sendOne(job, options) {
+    return this.#enqueuer.one(job, options)
+  }
+
+  /**
+   * @param {EncodedJob[]} jobs
+   * @param {HttpOptions} options
+   * @internal
+   */
+  sendMany(jobs, options) {
+    return this.#enqueuer.many(jobs, options)
+  }
+
+  /**
+   * @param {EncodedJob[]} jobs
+   * @param {SqliteConnection | PgConnection} connection
+   * @internal
+   */
+  insert(jobs, connection) {
+    return isSqlite(connection) ? addToSqlite(connection, this.#queue, jobs) : addToPostgres(connection, this.#queue, jobs)
+  }
+
+  /**
+   * Returns the state of a job. Throws `NotFound` if there is none.
    * @param {string} id
    * @returns {Promise<Job>}
    */
   async get(id) {
-    return jobOf(await this.request('GET', `/v1/jobs/${encodeURIComponent(id)}`))
+    const request = { method: 'GET', path: pathOf(id), isExpected: isJob }
+    return jobOf(await this.api.retry((timeout) => this.api.send(request, timeout)))
   }
 
   /**
-   * Waits until a job has completed, and returns it with its `result`. Throws `JobFailed` if it is dead or cancelled, and
-   * `WaitTimeout` if it hasn't ended after `timeout`.
+   * Waits until a job has completed, and returns it with its `result`. Throws `JobFailed` if it is dead or cancelled,
+   * and `WaitTimeout` if it hasn't finished after `timeout`, which is unlimited by default.
    * @param {string} id
    * @param {{ timeout?: Duration }} [options]
    * @returns {Promise<Job>}
    */
-  async wait(id, { timeout } = {}) {
-    const giveUp = timeout === undefined ? Number.POSITIVE_INFINITY : performance.now() + milliseconds(timeout)
+  async wait(id, options = {}) {
+    checkOptions('`wait`', options, ['timeout'])
+    const giveUp = performance.now() + (options.timeout === undefined ? Infinity : milliseconds(options.timeout))
     while (true) {
-      const left = Math.round(Math.max(0, Math.min(MAX_WAIT, giveUp - performance.now())))
-      const path = `/v1/jobs/${encodeURIComponent(id)}?wait=${left}ms`
-      const job = jobOf(await this.request('GET', path, { timeout: left + this.#timeout }))
+      const wait = Math.round(Math.max(0, Math.min(MAX_WAIT, giveUp - performance.now())))
+      const request = { method: 'GET', path: `${pathOf(id)}?wait=${wait}ms`, isExpected: isJob, transport: this.#longPolls }
+      const deadline = performance.now() + wait + this.api.timeout
+      const job = jobOf(await this.api.retry(() => this.api.send(request, wait + this.api.timeout), { deadline }))
       if (job.status === 'completed') return job
       if (job.status === 'dead' || job.status === 'cancelled') throw new JobFailed(job)
-      if (performance.now() >= giveUp) throw new WaitTimeout(`job ${id} is ${job.status} after ${timeout}`)
+      if (performance.now() >= giveUp) throw new WaitTimeout(`job ${id} is ${job.status} after ${options.timeout}`)
       // A daemon that is stopping responds immediately.
       await sleep(50)
     }
   }
 
   /**
-   * Cancels a job. If it runs, its handler is told to stop. Throws `WrongState` if it has ended.
+   * Cancels a job. If it is running, its handler is told to stop. Throws `WrongState` if it has finished.
    * @param {string} id
    */
   async cancel(id) {
-    await this.request('POST', `/v1/jobs/${encodeURIComponent(id)}/cancel`, { body: {}, repeat: false })
+    await this.api.send({ path: `${pathOf(id)}/cancel`, body: '{}', isExpected: isChange })
   }
 
   /**
@@ -131,60 +224,59 @@ export class Client {
    * @param {string} id
    */
   async retry(id) {
-    await this.request('POST', `/v1/jobs/${encodeURIComponent(id)}/retry`, { body: {}, repeat: false })
+    await this.api.send({ path: `${pathOf(id)}/retry`, body: '{}', isExpected: isChange })
   }
 
   /**
-   * Any request of the HTTP API, such as `request('GET', '/v1/jobs?status=dead')`.
+   * Sends any request of the HTTP API, such as `request('GET', '/v1/jobs?status=dead')`. Returns the JSON of the
+   * response, or `null` for a 204.
    * @param {string} method
    * @param {string} path
    * @param {RequestOptions} [options]
    * @returns {Promise<any>}
    */
-  async request(method, path, { body, headers, timeout = this.#timeout, repeat = true, signal } = {}) {
-    const giveUp = performance.now() + timeout
-    const delays = pauses(1000)
-    while (true) {
-      const left = Math.max(100, giveUp - performance.now())
-      try {
-        return await this.#send(method, path, body, headers, left, signal)
-      } catch (error) {
-        if (!isTransient(error) || !repeat) throw error
-        const pause = Math.max(delays.next().value, ('retryAfter' in error && error.retryAfter) || 0)
-        if (performance.now() + pause > giveUp) throw error
-        await sleep(pause, undefined, { signal })
-      }
+  async request(method, path, options = {}) {
+    checkOptions('`request`', options, ['body', 'headers', 'timeout', 'repeat', 'signal'])
+    const { body, headers = {}, timeout = this.api.timeout, repeat = true, signal } = options
+    const { pathname, search } = new URL(path, this.url)
+    const request = {
+      method: method.toUpperCase(),
+      path: pathname + search,
+      body: body === undefined ? undefined : encode(body, 'body'),
+      headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value])),
+      isExpected: () => true,
+      transport: /[?&]wait=/.test(search) ? this.#longPolls : undefined,
+      signal,
     }
-  }
-
-  /**
-   * @param {string} method
-   * @param {string} path
-   * @param {unknown} body
-   * @param {Record<string, string> | undefined} headers
-   * @param {number} timeout
-   * @param {AbortSignal} [signal]
-   */
-  async #send(method, path, body, headers, timeout, signal) {
-    /** @type {Record<string, string>} */
-    const type = body === undefined ? {} : { 'Content-Type': 'application/json' }
-    const options = { body: JSON.stringify(body), headers: { ...this.#headers, ...type, ...headers }, timeout, signal }
-    const response = await this.#connections.send(method, path, options).catch((cause) => {
-      const reason = cause.message || cause.code
-      throw new ConnectionFailed(`no response from ${this.url}: ${reason}. Is the daemon running?`, { cause })
-    })
-    if (response.status >= 400) throw apiError(response)
-    try {
-      return response.text === '' ? null : JSON.parse(response.text)
-    } catch (cause) {
-      throw new ConnectionFailed(`${this.url} responds, but is not a jobq daemon`, { cause })
-    }
+    const send = (/** @type {number} */ left) => this.api.send(request, left)
+    return (await (repeat ? this.api.retry(send, { deadline: performance.now() + timeout, signal }) : send(timeout))) ?? null
   }
 }
 
 /**
- * Whether the same request may succeed later.
- * @param {unknown} error
- * @returns {error is ConnectionFailed | Unavailable}
+ * Calls `enqueue`, and turns what it throws into a rejection unless the caller may be synchronous. A synchronous
+ * transaction wouldn't notice a rejection, and would commit without the job.
+ * @template Result
+ * @param {CallOptions} options
+ * @param {() => Result} enqueue
  */
-export const isTransient = (error) => error instanceof ConnectionFailed || error instanceof Unavailable
+function inStyleOf(options, enqueue) {
+  try {
+    return enqueue()
+  } catch (error) {
+    if ('connection' in Object(options) && typeof options.connection?.query !== 'function') throw error
+    return Promise.reject(error)
+  }
+}
+
+/** @param {string} id */
+function pathOf(id) {
+  if (typeof id !== 'string' || id === '') throw new TypeError(`expected the id of a job, not ${JSON.stringify(id)}`)
+  return `/v1/jobs/${encodeURIComponent(id)}`
+}
+
+/** @param {any} body */
+const isJob = (body) => typeof body?.id === 'string' && typeof body.status === 'string'
+
+/** @param {any} body */
+const isChange = (body) => body === undefined || typeof body?.id === 'string'

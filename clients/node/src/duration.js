@@ -3,6 +3,9 @@
  * @typedef {number | string} Duration
  */
 
+/** The longest delay of `setTimeout`, which fires at once if given more. */
+export const MAX_TIMER = 2 ** 31 - 1
+
 /** @type {Record<string, number>} */
 const UNITS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 }
 
@@ -19,8 +22,9 @@ export function milliseconds(duration) {
     const parts = duration.matchAll(/(\d+(?:\.\d+)?)\s*(ms|[smhdw])/g)
     sum = [...parts].reduce((sum, [, count, unit]) => sum + Number(count) * UNITS[unit], 0)
   }
-  if (!Number.isFinite(sum) || sum < 0) {
-    throw new TypeError(`${JSON.stringify(duration)} is not a duration: expected milliseconds, or text such as "10s" or "1h 30m"`)
+  if (!(sum >= 0 && sum <= Number.MAX_SAFE_INTEGER)) {
+    const shown = typeof duration === 'string' ? `"${duration}"` : duration
+    throw new TypeError(`${shown} is not a duration: expected milliseconds, or text such as "10s" or "1h 30m"`)
   }
   return Math.round(sum)
 }

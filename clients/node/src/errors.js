@@ -1,19 +1,41 @@
-// What can go wrong with a request. Each `code` of the HTTP API has a class.
+// The errors of this package. Each `code` of the HTTP API has a class.
 
-/** @import { HttpResponse } from './connection.js' */
 /** @import { Job } from './job.js' */
 
 /** Base class of all errors of this package. */
 export class JobqError extends Error {
+  /**
+   * Set on errors of `enqueue` and `enqueueMany`. If `false`, nothing was added. If `true`, the outcome is unknown, and
+   * calling again without an `idempotencyKey` or `key` may add a duplicate.
+   * @type {boolean | undefined}
+   */
+  mayHaveBeenAdded
+
   get name() {
     return this.constructor.name
   }
 }
 
-/** The daemon didn't respond: it doesn't run, or the network is down. */
-export class ConnectionFailed extends JobqError {}
+/** The daemon didn't respond: it isn't running, or the network is down. */
+export class ConnectionFailed extends JobqError {
+  /**
+   * @param {string} message
+   * @param {{ cause?: unknown, wasSent?: boolean }} [options]
+   */
+  constructor(message, { wasSent = true, ...options } = {}) {
+    super(message, options)
+    /** Whether any part of the request may have reached the daemon. */
+    this.wasSent = wasSent
+  }
+}
 
-/** The job has not ended in time. It goes on. */
+/** The response isn't one of a daemon: a redirect, for example, or a proxy's login page. */
+export class UnexpectedResponse extends ConnectionFailed {}
+
+/** A handler ignored its `signal` and kept running, so the worker has stopped and the process is about to exit. */
+export class HandlerHung extends JobqError {}
+
+/** The job didn't finish in time. It isn't cancelled. */
 export class WaitTimeout extends JobqError {}
 
 /** The job that was waited for is dead or was cancelled. */
@@ -25,7 +47,7 @@ export class JobFailed extends JobqError {
   }
 }
 
-/** Nobody waits for the result of a handler any more. The `reason` of the `signal` of its job. */
+/** The `reason` of `job.signal`: the attempt is over, and the handler's result would be discarded. */
 export class JobCancelled extends JobqError {
   /** @param {'cancelled' | 'timed_out' | 'lost' | 'stopping'} reason */
   constructor(reason) {
@@ -41,6 +63,7 @@ export class JobCancelled extends JobqError {
  * @property {string} [detail]
  * @property {string | null} [hint]
  * @property {{ index: number, detail: string }[]} [errors]
+ * @property {string[]} [types]
  */
 
 /** The daemon refused the request. */
@@ -48,18 +71,21 @@ export class ApiError extends JobqError {
   /**
    * @param {number} status
    * @param {Problem} problem
-   * @param {number | null} retryAfter
+   * @param {number | null} [retryAfter]
    */
-  constructor(status, problem, retryAfter) {
+  constructor(status, problem, retryAfter = null) {
     const detail = problem.detail ?? `HTTP status ${status}`
     const items = (problem.errors ?? []).map((item) => `\n  job ${item.index}: ${item.detail}`)
     super(`${detail}${items.join('')}${problem.hint ? ` (${problem.hint})` : ''}`)
     this.status = status
+    /** Empty if the response came from a proxy. */
     this.code = problem.code ?? ''
     this.detail = detail
     this.hint = problem.hint ?? null
-    /** Of many jobs, those that are wrong. `index` is from 0. */
+    /** The invalid jobs of a bulk request. `index` starts at 0. */
     this.errors = problem.errors ?? []
+    /** The job types that a claim was refused for. */
+    this.types = problem.types ?? []
     /** Milliseconds until it is worth trying again. */
     this.retryAfter = retryAfter
   }
@@ -85,6 +111,8 @@ export class TooLarge extends ApiError {}
 export class TooManyRequests extends ApiError {}
 /** Not now: the daemon is stopping, its disk is full, or its database has failed; see `retryAfter`. */
 export class Unavailable extends ApiError {}
+/** Another connection holds SQLite's write lock, often the caller's own transaction. Not retried. */
+export class DatabaseLocked extends ApiError {}
 
 /** @type {Record<string, typeof ApiError>} */
 const BY_CODE = {
@@ -95,21 +123,21 @@ const BY_CODE = {
   wrong_state: WrongState,
   key_conflict: KeyConflict,
   lease_lost: LeaseLost,
-  too_large: TooLarge,
-  too_many_requests: TooManyRequests,
-  timeout: Unavailable,
+  database_locked: DatabaseLocked,
 }
 
+/** These statuses mean the same when a proxy sends them. @type {Record<number, typeof ApiError>} */
+const BY_STATUS = { 408: Unavailable, 413: TooLarge, 429: TooManyRequests }
+
 /**
- * The error of a response. A proxy may respond with something other than JSON.
- * @param {HttpResponse} response
+ * Creates the error for a status and the body that came with it.
+ * @param {number} status
+ * @param {any} body
+ * @param {number | null} [retryAfter]
  */
-export function apiError({ status, retryAfter, text }) {
+export function apiError(status, body, retryAfter) {
   /** @type {Problem} */
-  let problem = {}
-  try {
-    problem = JSON.parse(text) ?? {}
-  } catch {}
-  const Kind = BY_CODE[problem.code ?? ''] ?? (status >= 500 ? Unavailable : ApiError)
-  return new Kind(status, problem, /^\d+$/.test(retryAfter ?? '') ? Number(retryAfter) * 1000 : null)
+  const problem = typeof body?.code === 'string' && typeof body.detail === 'string' ? body : {}
+  const Kind = BY_CODE[problem.code ?? ''] ?? BY_STATUS[status] ?? (status >= 500 ? Unavailable : ApiError)
+  return new Kind(status, problem, retryAfter)
 }

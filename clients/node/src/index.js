@@ -1,10 +1,11 @@
-export { Fatal, Retry, Snooze } from './outcomes.js'
 export { Client } from './client.js'
 export {
   ApiError,
   BadRequest,
   ConnectionFailed,
+  DatabaseLocked,
   Forbidden,
+  HandlerHung,
   JobCancelled,
   JobFailed,
   JobqError,
@@ -15,14 +16,25 @@ export {
   TooManyRequests,
   Unauthorized,
   Unavailable,
+  UnexpectedResponse,
   WaitTimeout,
   WrongState,
 } from './errors.js'
-export { RunningJob } from './running-job.js'
-export { Worker } from './worker.js'
+export { Fatal, Retry, Snooze } from './worker/outcomes.js'
+export { RunningJob } from './worker/running-job.js'
+export { Worker } from './worker/worker.js'
 
-/** @typedef {import('./client.js').Enqueued} Enqueued */
+/** @typedef {import('./client.js').ClientOptions} ClientOptions */
 /** @typedef {import('./duration.js').Duration} Duration */
+/** @typedef {import('./enqueue/new-job.js').Enqueued} Enqueued */
+/** @typedef {import('./enqueue/new-job.js').JobOptions} JobOptions */
 /** @typedef {import('./job.js').Job} Job */
-/** @typedef {import('./new-job.js').JobOptions} JobOptions */
-/** @typedef {import('./new-job.js').NewJob} NewJob */
+/** @typedef {import('./worker/worker.js').WorkerOptions} WorkerOptions */
+/**
+ * @template T
+ * @typedef {import('./json.js').Decoded<T>} Decoded
+ */
+/**
+ * @template [Jobs=import('./enqueue/new-job.js').AnyJobs]
+ * @typedef {import('./enqueue/new-job.js').NewJob<Jobs>} NewJob
+ */

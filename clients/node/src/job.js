@@ -1,3 +1,5 @@
+import { decode } from './json.js'
+
 /**
  * The state of a job.
  * @typedef {object} Job
@@ -52,9 +54,9 @@ export function jobOf(raw) {
  * Parses a payload or result. Handlers in other languages may return text that isn't JSON: it stays as it is.
  * @param {string | null} text
  */
-export function valueOf(text) {
+function valueOf(text) {
   try {
-    return text === null ? null : JSON.parse(text)
+    return text === null ? null : decode(text)
   } catch {
     return text
   }

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
 
-import { BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, WrongState } from 'jobq-client'
+import { BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, Worker, WrongState } from 'jobq-client'
 
-import { Daemon, reservePort } from './daemon.js'
-import { Proxy } from './proxy.js'
+import { Daemon, reservePort, WAIT_TIMEOUT } from './daemon.js'
+import { Proxy, relay } from './proxy.js'
 
 /** @type {Daemon} */
 let daemon
@@ -121,4 +121,66 @@ test('settings come from the environment', async (t) => {
   delete process.env.JOBQ_TOKEN
   assert.equal(await client.request('GET', '/v1/status'), 'Bearer secret')
   assert.throws(() => new Client({ url: 'localhost:7440' }), /not the address of a daemon/)
+})
+
+test('the URL can be the first argument, and wrong arguments are errors', async () => {
+  for (const url of [daemon.url, new URL(daemon.url)]) await new Client(url, { timeout: WAIT_TIMEOUT }).request('GET', '/v1/status')
+  /** @type {any[]} */
+  const wrong = [7440, null, { uri: daemon.url }, { token: 'a\nb' }, { timeout: 'soon' }, { table: 'a"b' }, 'ftp://a']
+  for (const options of wrong) assert.throws(() => new Client(options), TypeError)
+  for (const options of [{ concurrency: 1.5 }, { concurency: 1 }, { logger: {} }, 8]) {
+    assert.throws(() => new Worker(client, /** @type {any} */ (options)), TypeError)
+  }
+})
+
+test('concurrent calls share a request, except those with a key', async (t) => {
+  const { url, requests } = await relay(t, daemon.url)
+  const own = new Client(url, { timeout: WAIT_TIMEOUT })
+  const calls = Array.from({ length: 50 }, (_, n) => own.enqueue('work', n, { key: n === 7 ? 'alone' : undefined }))
+  for (const [n, { id }] of (await Promise.all(calls)).entries()) assert.equal((await client.get(id)).payload, n)
+  assert.deepEqual(requests.map(({ path }) => path).sort(), ['/v1/jobs', '/v1/jobs/bulk'])
+})
+
+test('a bad or aborted call affects no other of its batch', async () => {
+  const options = { tags: { test: 'batch' } }
+  const controller = new AbortController()
+  const calls = Promise.allSettled([
+    client.enqueue('work', 0, options),
+    client.enqueue('no_such_type', 1, options),
+    client.enqueue('work', 2, { ...options, signal: controller.signal }),
+    client.enqueue('work', NaN, options),
+    client.enqueue('work', 4, options),
+  ])
+  controller.abort()
+  const outcomes = (await calls).map((call) => (call.status === 'fulfilled' ? call.value.added : call.reason.name))
+  assert.deepEqual(outcomes, [true, 'NotFound', 'AbortError', 'TypeError', true])
+  assert.equal((await client.request('GET', '/v1/jobs?tag=test%3Dbatch')).jobs.length, 2)
+})
+
+test('a batch whose outcome is unknown is never split', async (t) => {
+  const statuses = [502, 429]
+  const { url, requests } = await relay(t, daemon.url, () => [statuses.shift() ?? 400, ''])
+  const own = new Client(url, { timeout: WAIT_TIMEOUT })
+  const error = { name: 'TooManyRequests', mayHaveBeenAdded: true }
+  await Promise.all([1, 2].map((n) => assert.rejects(own.enqueue('work', n), error)))
+  assert.deepEqual(requests, [requests[0], requests[0]])
+})
+
+test('a payload that is too large is an ordinary error', async () => {
+  for (const megabytes of [2, 6, 40]) {
+    await assert.rejects(client.enqueue('work', 'x'.repeat(megabytes << 20)), { name: 'TooLarge', mayHaveBeenAdded: false })
+  }
+})
+
+test('a response that is not from a daemon is an error', async (t) => {
+  /** @type {[number, string][]} */
+  const answers = [[308, ''], [302, '{"id":"1","added":true}'], [200, ''], [200, '<h1>Log in</h1>'], [200, '{}']]
+  for (const answer of answers) {
+    const own = new Client((await relay(t, daemon.url, () => answer)).url, { timeout: WAIT_TIMEOUT })
+    for (const call of [() => own.enqueue('work'), () => own.enqueueMany([{ type: 'work' }]), () => own.get('1'), () => own.cancel('1')]) {
+      await assert.rejects(call, { name: 'UnexpectedResponse' })
+    }
+  }
+  const nobody = new Client(`http://127.0.0.1:${await reservePort()}`, { timeout: 0 })
+  await assert.rejects(nobody.enqueue('work'), { name: 'ConnectionFailed', mayHaveBeenAdded: false })
 })

@@ -7,6 +7,7 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
@@ -15,13 +16,17 @@ import { Client } from 'jobq-client'
 /** How long anything may take on a slow machine, in milliseconds. Nothing that works comes near it. */
 export const WAIT_TIMEOUT = 600_000
 
-/** @param {number} port */
-const settings = (port) => `
+/**
+ * @param {number} port
+ * @param {string} database
+ */
+const settings = (port, database) => `
 [server]
 listen = "127.0.0.1:${port}"
 
 [queue]
 durability = "normal"
+database = "${database}"
 
 [worker]
 lease = "3s"
@@ -52,10 +57,10 @@ export class Daemon {
     this.client = new Client({ url: this.url, timeout: WAIT_TIMEOUT })
   }
 
-  static async start() {
+  static async start(database = 'jobq.db') {
     const daemon = new Daemon(await mkdtemp(join(tmpdir(), 'jobq-client-')), await reservePort())
     await mkdir(join(daemon.path, 'plugins'))
-    await writeFile(join(daemon.path, 'jobq.toml'), settings(daemon.port))
+    await writeFile(join(daemon.path, 'jobq.toml'), settings(daemon.port, database))
     await daemon.start()
     return daemon
   }
@@ -67,8 +72,8 @@ export class Daemon {
     let log = ''
     await new Promise((resolve, reject) => {
       for (const stream of [child.stdout, child.stderr]) {
-        stream.on('data', (text) => {
-          log += text
+        stream.on('data', (chunk) => {
+          log += chunk
           if (log.includes('jobq is ready')) resolve(undefined)
         })
       }
@@ -98,14 +103,13 @@ export class Program {
 
   /**
    * @param {Daemon} daemon
-   * @param {string} grace
+   * @param {import('jobq-client').WorkerOptions} options
    */
-  constructor(daemon, grace) {
-    this.#process = spawn(process.execPath, [fileURLToPath(new URL('program.js', import.meta.url)), grace], {
-      env: { ...process.env, JOBQ_URL: daemon.url },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    })
+  constructor(daemon, options) {
+    const program = fileURLToPath(new URL('program.js', import.meta.url))
+    this.#process = spawn(process.execPath, [program, JSON.stringify(options)], { env: { ...process.env, JOBQ_URL: daemon.url } })
     this.exit = once(this.#process, 'exit')
+    this.stderr = text(this.#process.stderr)
     this.#lines = createInterface(this.#process.stdout)[Symbol.asyncIterator]()
   }
 

@@ -1,14 +1,19 @@
-// A worker that finishes its job when it may read a line. Its grace is the argument.
+// A worker whose handler does what the payload says, or else finishes when it can read a line. The argument has its
+// options.
 
 import { once } from 'node:events'
+import { writeSync } from 'node:fs'
 
 import { Client, Worker } from 'jobq-client'
 
-const worker = new Worker(new Client(), { concurrency: 1, grace: process.argv[2] })
+const worker = new Worker(new Client(), { concurrency: 1, ...JSON.parse(process.argv[2]) })
 worker.handle('work', async (job) => {
-  console.log(`begun ${job.id}`)
+  writeSync(1, `begun ${job.id}\n`)
+  job.signal.onabort = () => console.log(`aborted ${job.id}`)
+  while (job.payload === 'spin');
+  if (job.payload === 'hang') await new Promise(() => setInterval(() => {}, 1000))
   await once(process.stdin, 'data')
   return 'finished'
 })
-await worker.run()
-process.exit()
+// Even an application that swallows the error must not outlive a hung handler.
+await worker.run().then(() => process.exit(), console.error)

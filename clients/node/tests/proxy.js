@@ -1,7 +1,9 @@
-// A proxy in front of the daemon that loses requests and responses.
+// Proxies in front of the daemon.
 
 import { once } from 'node:events'
+import http from 'node:http'
 import { connect, createServer } from 'node:net'
+import { text } from 'node:stream/consumers'
 
 /** Passes everything on, except for what `lose` names. */
 export class Proxy {
@@ -15,7 +17,7 @@ export class Proxy {
       const daemon = connect(port, '127.0.0.1')
       let isLosing = false
       client.on('data', (data) => {
-        if (this.#toLose.length > 0 && data.includes(`${this.#toLose[0].path} `)) {
+        if (this.#toLose.length > 0 && new RegExp(`${this.#toLose[0].path}[ ?]`).test(String(data))) {
           isLosing = true
           if (this.#toLose.shift()?.part === 'request') client.destroy()
         }
@@ -56,4 +58,32 @@ export class Proxy {
   close() {
     this.#server.close()
   }
+}
+
+/**
+ * Starts a proxy that records requests, and responds itself if `intercept` returns a status and a body.
+ * @param {import('node:test').TestContext} t
+ * @param {string} target
+ * @param {(path: string) => [number, string] | undefined} [intercept]
+ */
+export async function relay(t, target, intercept) {
+  /** @type {{ path: string, body: string }[]} */
+  const requests = []
+  const server = http.createServer(async (request, response) => {
+    const { url = '', method, headers } = request
+    const [path] = url.split('?')
+    const body = await text(request)
+    requests.push({ path, body })
+    const answer = intercept?.(path)
+    if (answer) return response.writeHead(answer[0], { location: target + url }).end(answer[1])
+    const upstream = http.request(target + url, { method, headers, agent: false }, (reply) => {
+      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers))
+    })
+    response.on('close', () => upstream.destroy())
+    upstream.on('error', () => response.destroy()).end(body)
+  })
+  t.after(() => server.close().closeAllConnections())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  return { url: `http://127.0.0.1:${port}`, requests }
 }

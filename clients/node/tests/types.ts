@@ -1,6 +1,9 @@
 // What TypeScript knows about the published package. It is only checked, never run.
 
-import { Client, type Job, Retry, Worker } from 'jobq-client'
+import Database from 'better-sqlite3'
+import { Client, type Enqueued, type Job, Retry, Worker } from 'jobq-client'
+import { RecordingClient } from 'jobq-client/testing'
+import pg from 'pg'
 
 interface Invoice {
   order: number
@@ -20,3 +23,41 @@ new Worker(client, { concurrency: 2 }).handle<Invoice>('invoice', async (job) =>
   if (job.signal.aborted) throw new Retry('busy', { after: '1m' })
   return { order, ended }
 })
+
+interface Jobs {
+  invoice: { order: number; due: Date; note?: string }
+  cleanup: { days?: number }
+}
+
+const typed = new Client<Jobs>('http://127.0.0.1:7440')
+const invoice = { order: 1, due: new Date() }
+await typed.enqueue('invoice', invoice)
+await typed.enqueue('cleanup')
+await typed.enqueueMany([{ type: 'cleanup' }, { type: 'invoice', payload: invoice, in: '1h' }])
+// @ts-expect-error There is no such type.
+await typed.enqueue('invoce', invoice)
+// @ts-expect-error The payload is required.
+await typed.enqueue('invoice')
+// @ts-expect-error The payload is that of another type.
+await typed.enqueueMany([{ type: 'invoice', payload: { days: 1 } }])
+
+const now: Enqueued = typed.enqueue('invoice', invoice, { connection: new Database() })
+const later: Promise<Enqueued[]> = typed.enqueueMany([], { connection: new pg.Client() })
+
+new Worker<Jobs>(new Client()).handle('cleanup', (job) => job.payload.days?.toFixed())
+new Worker<Jobs>(client).handle('cleanup', () => {})
+new Worker(typed)
+  .handle('invoice', async (job) => {
+    const due: string = job.payload.due
+    const note: string | undefined = job.payload.note
+    const step: { at: string[]; id: number | bigint } = await job.step('a', async () => ({ at: [new Date()], id: 1n }))
+    job.enqueue('cleanup')
+    // @ts-expect-error `days` is a number.
+    job.enqueue('cleanup', { days: '1' })
+  })
+  // @ts-expect-error There is no such type.
+  .handle('invoce', () => {})
+
+const recording = new RecordingClient<Jobs>()
+const dropIn: Client<Jobs> = recording
+const order: number = recording.jobsOf('invoice')[0].payload.order

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter, once } from 'node:events'
+import { appendFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 
 import { BadRequest, Client, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
 
 import { Daemon, WAIT_TIMEOUT, Program, waitUntil } from './daemon.js'
-import { Proxy } from './proxy.js'
+import { Proxy, relay } from './proxy.js'
 
 /** @import { Job, RunningJob } from 'jobq-client' */
 
@@ -30,7 +31,7 @@ const quiet = { info() {}, warn() {}, error() {} }
  * @param {{ client?: Client, concurrency?: number }} [options]
  */
 function start(t, handler, { client: own = client, ...options } = {}) {
-  const worker = new Worker(own, { grace: 0, logger: quiet, ...options }).handle('work', handler)
+  const worker = new Worker(own, { grace: 0, cancelGrace: '1d', logger: quiet, ...options }).handle('work', handler)
   const running = worker.run()
   t.after(() => {
     worker.stop()
@@ -75,7 +76,7 @@ test('a handler decides how its attempt ends', async (t) => {
   const snoozed = new Set()
   start(t, async (job) => {
     if (job.payload === 'fatal') throw new Fatal('no such customer')
-    if (job.payload === 'not JSON') return 1n
+    if (job.payload === 'not JSON') return new Map()
     if (job.payload === 'retry' && job.attempt === 1) throw new Retry('busy', { after: '20ms' })
     if (job.payload === 'crash' && job.attempt === 1) throw new RangeError('a bug \ud800')
     if (job.payload === 'snooze' && !snoozed.has(job.id)) {
@@ -281,7 +282,7 @@ test('a result survives lost reports and responses', async (t) => {
 })
 
 test('a signal lets running jobs finish', async (t) => {
-  const program = new Program(daemon, '1d')
+  const program = new Program(daemon, { grace: '1d' })
   t.after(() => program.kill('SIGKILL'))
   const running = await client.enqueue('work')
   const waiting = await client.enqueue('work')
@@ -296,7 +297,7 @@ test('a signal lets running jobs finish', async (t) => {
 })
 
 test('jobs that outlast the grace are given back', async (t) => {
-  const program = new Program(daemon, '0s')
+  const program = new Program(daemon, { grace: 0 })
   t.after(() => program.kill('SIGKILL'))
   const { id } = await client.enqueue('work')
   await program.waitForLine(`begun ${id}`)
@@ -319,8 +320,122 @@ test('an idle worker stops at once and takes no job with it', async (t) => {
   assert.equal((await ended(id)).result, 1)
 })
 
-test('a type that is not external ends the worker', async () => {
+test('a worker that can serve none of its types fails', async () => {
   const worker = new Worker(client, { logger: quiet }).handle('no_such_type', () => {})
   await assert.rejects(worker.run(), (error) => error instanceof BadRequest && /no_such_type/.test(error.message))
   await assert.rejects(new Worker(client).run(), /no handlers/)
+})
+
+test('a step returns the same value on the first attempt as on a retry', async (t) => {
+  /** @type {unknown[]} */
+  const values = []
+  start(t, async (job) => {
+    values.push(await job.step('value', () => ({ at: new Date(0), id: 2n ** 63n, gone: undefined })))
+    values.push(await job.step('nothing', () => {}))
+    if (job.attempt === 1) throw new Retry()
+    return job.payload
+  })
+  const { id } = await client.enqueue('work', [1234567890123456789n])
+  assert.deepEqual((await ended(id)).result, [1234567890123456789n])
+  const value = { at: '1970-01-01T00:00:00.000Z', id: 2n ** 63n }
+  assert.deepEqual(values, [value, null, value, null])
+})
+
+test('work that is unfinished or cannot be recorded makes the job dead at once', async (t) => {
+  /** @type {[(job: RunningJob) => unknown, RegExp][]} */
+  const cases = [
+    [(job) => job.step('a', () => new Set()).catch(() => 'ignored'), /step `a` has run.*value has the type Set/],
+    [(job) => job.step('b', () => 'x'.repeat(300_000)), /step `b` has run/],
+    [(job) => void job.step('c', () => 1), /before step `c` had finished/],
+    [function* () {}, /result has the type Generator/],
+    [() => () => {}, /result is a function/],
+    [() => ({ sent: Promise.resolve() }), /result\.sent has the type Promise/],
+    [() => new Fatal('returned instead of thrown'), /returned instead of thrown/],
+    [() => 'x'.repeat(2 << 20), /the result was refused.*max_result/],
+    [() => 'x'.repeat(30 << 20), /the result was refused/],
+    [(job) => job.enqueue('no_such_type'), /no_such_type/],
+  ]
+  start(t, (job) => cases[job.payload][0](job), { concurrency: 1 })
+  for (const [index, [, error]] of cases.entries()) {
+    const job = await ended((await client.enqueue('work', index)).id)
+    assert.deepEqual([job.status, job.attempts], ['dead', 1], String(error))
+    assert.match(job.error ?? '', error)
+  }
+})
+
+test('claims and completions are batched, and a refused one affects no other', async (t) => {
+  const { url, requests } = await relay(t, daemon.url)
+  const added = await client.enqueueMany(Array.from({ length: 20 }, (_, n) => ({ type: 'work', payload: n })))
+  const cancelled = client.wait(added[3].id).catch(() => {})
+  /** @param {RunningJob} job */
+  const handler = async (job) => {
+    if (job.payload === 0) client.cancel(added[3].id)
+    await cancelled
+    return job.payload
+  }
+  start(t, handler, { client: new Client(url, { timeout: WAIT_TIMEOUT }), concurrency: 20 })
+  const jobs = await Promise.all(added.map(({ id }) => ended(id)))
+  assert.deepEqual(jobs.map((job) => job.result), added.map((_, n) => (n === 3 ? null : n)))
+  assert.equal(JSON.parse(requests[0].body).max, 20)
+  assert.deepEqual(requests.map(({ path }) => path).filter((path) => path.includes('complete')), ['/v1/work/complete/batch'])
+})
+
+test('a report is repeated until the daemon itself has responded', async (t) => {
+  /** @type {[number, string][]} */
+  const answers = [[200, ''], [308, ''], [200, '{}'], [403, '<h1>Log in</h1>']]
+  const { url } = await relay(t, daemon.url, (path) => (path === '/v1/work/complete' ? answers.shift() : undefined))
+  start(t, (job) => job.attempt, { client: new Client(url) })
+  assert.equal((await ended((await client.enqueue('work')).id)).result, 1)
+  assert.deepEqual(answers, [])
+})
+
+test('a refused type is logged once, and served as soon as it is declared', async (t) => {
+  /** @type {string[]} */
+  const errors = []
+  const worker = new Worker(client, { logger: { ...quiet, error: (message) => errors.push(message) } })
+  const running = worker.handle('work', () => 'served').handle('late', () => 'served').run()
+  t.after(() => (worker.stop(), running))
+  assert.equal((await ended((await client.enqueue('work')).id)).result, 'served')
+  await appendFile(`${daemon.path}/jobq.toml`, '[jobs.late]\nhandler = "external"\n')
+  await daemon.kill()
+  await daemon.start()
+  assert.equal((await ended((await client.enqueue('late')).id)).result, 'served')
+  assert.equal(errors.length, 1)
+  assert.match(errors[0], /can't work on late/)
+})
+
+test('a handler that hangs ends the process, after the other jobs have finished', async (t) => {
+  const program = new Program(daemon, { concurrency: 2, grace: '1d', cancelGrace: '100ms' })
+  t.after(() => program.kill('SIGKILL'))
+  const other = await client.enqueue('work')
+  await program.waitForLine(`begun ${other.id}`)
+  const hung = await client.enqueue('work', 'hang', { timeout: '100ms', maxAttempts: 1 })
+  await program.waitForLine(`aborted ${hung.id}`)
+  program.goOn()
+  assert.deepEqual(await program.exit, [1, null])
+  assert.match(await program.stderr, new RegExp(`job ${hung.id} of type work has hung`))
+  assert.deepEqual([(await ended(other.id)).status, (await ended(hung.id)).status], ['completed', 'dead'])
+})
+
+test('a handler that blocks the event loop ends the process', async (t) => {
+  const program = new Program(daemon, { cancelGrace: '100ms' })
+  t.after(() => program.kill('SIGKILL'))
+  const { id } = await client.enqueue('work', 'spin', { timeout: '100ms', maxAttempts: 1 })
+  assert.deepEqual(await program.exit, [null, 'SIGKILL'])
+  assert.match(await program.stderr, new RegExp(`blocking the event loop.*job ${id}`))
+  assert.equal((await ended(id)).status, 'dead')
+})
+
+test('the handler of a cancelled job has until its timeout', async (t) => {
+  const program = new Program(daemon, { concurrency: 2, grace: 0, cancelGrace: 0 })
+  t.after(() => program.kill('SIGKILL'))
+  // Each job is aborted by another renewal, so the worker has checked the first one in between.
+  for (let jobs = 0; jobs < 2; jobs++) {
+    const { id } = await client.enqueue('work', 'hang', { timeout: '1h' })
+    await program.waitForLine(`begun ${id}`)
+    await client.cancel(id)
+    await program.waitForLine(`aborted ${id}`)
+  }
+  program.kill('SIGTERM')
+  assert.deepEqual(await program.exit, [0, null])
 })

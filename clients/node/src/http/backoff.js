@@ -1,6 +1,5 @@
 /**
- * Pauses between repetitions of something that failed: milliseconds, from about 100 on and doubling up to `maxDelay`. They
- * are random, so that many clients don't come back at once.
+ * Exponential backoff with jitter: delays in milliseconds, from about 100 up to `maxDelay`.
  * @param {number} maxDelay
  * @returns {Generator<number, never>}
  */

@@ -1,8 +1,8 @@
 // What a handler throws to end its attempt in another way than with a result.
 
-import { milliseconds } from './duration.js'
+import { milliseconds } from '../duration.js'
 
-/** @import { Duration } from './duration.js' */
+/** @import { Duration } from '../duration.js' */
 
 /** The attempt has failed. The job runs again after this time, or else after the backoff of its type. */
 export class Retry extends Error {

@@ -1,0 +1,128 @@
+import { randomUUID } from 'node:crypto'
+
+import { ApiError, ConnectionFailed, DatabaseLocked, JobqError } from '../errors.js'
+import { Batcher } from '../http/batcher.js'
+import { jsonArray } from '../json.js'
+
+/** @import { Api } from '../http/api.js' */
+/** @import { Call } from '../http/batcher.js' */
+/** @import { EncodedJob, Enqueued } from './new-job.js' */
+
+/**
+ * @typedef {object} HttpOptions
+ * @property {string} [idempotencyKey] a later call with the same key and jobs adds nothing, even from another process
+ * @property {boolean} [force] add the job even if nothing serves its type yet
+ * @property {AbortSignal} [signal] stops waiting and rejects with the signal's reason; the job may still be added
+ */
+
+/** Enqueues jobs through the daemon, and batches concurrent calls. */
+export class HttpEnqueuer {
+  #api
+  /** @type {Batcher<Enqueued>} */
+  #batcher = new Batcher((calls) => this.#sendBatch(calls))
+
+  /** @param {Api} api */
+  constructor(api) {
+    this.#api = api
+  }
+
+  /**
+   * @param {EncodedJob} job
+   * @param {HttpOptions} options
+   * @returns {Promise<Enqueued>}
+   */
+  one(job, options) {
+    // A job with a key or parents may have to wait for a lock, which would hold up the rest of its batch.
+    const isPlain = job.options.key === undefined && job.parents.length === 0
+    const canBatch = isPlain && !options.force && options.idempotencyKey === undefined && this.#batcher.accepts(job.json)
+    return canBatch ? this.#batcher.add(job.json, options.signal) : this.#sendOne(job.json, options)
+  }
+
+  /**
+   * @param {{ json: string }[]} jobs
+   * @param {HttpOptions & { deadline?: number }} options
+   * @returns {Promise<Enqueued[]>}
+   */
+  async many(jobs, options) {
+    /** @param {any} body */
+    const isExpected = (body) => body?.jobs?.length === jobs.length && body.jobs.every?.(isEnqueued)
+    return (await this.#post('/v1/jobs/bulk', jsonArray(jobs), isExpected, options)).jobs
+  }
+
+  /**
+   * @param {string} json
+   * @param {HttpOptions & { deadline?: number }} options
+   */
+  #sendOne(json, options) {
+    return this.#post('/v1/jobs', json, isEnqueued, options)
+  }
+
+  /** @param {Call<Enqueued>[]} calls */
+  async #sendBatch(calls) {
+    const deadline = calls[calls.length - 1].time + this.#api.timeout
+    /** @param {Call<Enqueued>} call */
+    const sendAlone = ({ json, signal }) => this.#sendOne(json, { deadline, signal })
+    if (calls.length === 1) return calls[0].resolve(await sendAlone(calls[0]))
+    try {
+      const results = await this.many(calls, { deadline })
+      calls.forEach((call, index) => call.resolve(results[index]))
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status < 500 && !error.mayHaveBeenAdded)) throw error
+      // The refusal may be due to a single job, which must not fail the others.
+      for (const call of calls) if (!call.signal?.aborted) call.resolve(sendAlone(call))
+    }
+  }
+
+  /**
+   * Repeats the identical request under one idempotency key.
+   * @param {string} path
+   * @param {string} body
+   * @param {(body: any) => unknown} isExpected
+   * @param {HttpOptions & { deadline?: number }} options
+   */
+  async #post(path, body, isExpected, { idempotencyKey = randomUUID(), force, signal, deadline }) {
+    const request = { body, headers: { 'idempotency-key': idempotencyKey }, isExpected, signal }
+    let mayHaveBeenAdded = false
+    /** @param {number} timeout */
+    const send = async (timeout) => {
+      const query = `lock_timeout=${Math.max(50, Math.round(timeout / 2))}ms${force ? '&force=true' : ''}`
+      try {
+        return await this.#api.send({ ...request, path: `${path}?${query}` }, timeout)
+      } catch (error) {
+        // The daemon would have refused any earlier try in the same way, or else replayed its response now.
+        const isInvalid = error instanceof ApiError && ['bad_request', 'too_large'].includes(error.code)
+        mayHaveBeenAdded = !isInvalid && (mayHaveBeenAdded || isOutcomeUnknown(error))
+        throw error
+      }
+    }
+    try {
+      return await this.#api.retry(send, { deadline, signal })
+    } catch (error) {
+      throw error instanceof JobqError && error !== signal?.reason ? withOutcome(error, mayHaveBeenAdded) : error
+    }
+  }
+}
+
+/** @param {any} body */
+const isEnqueued = (body) => typeof body?.id === 'string' && typeof body.added === 'boolean'
+
+/** @param {unknown} error of one try */
+function isOutcomeUnknown(error) {
+  if (error instanceof ConnectionFailed) return error.wasSent
+  return error instanceof ApiError && error.status >= 500 && !(error instanceof DatabaseLocked)
+}
+
+/**
+ * @param {JobqError} error
+ * @param {boolean} mayHaveBeenAdded
+ */
+function withOutcome(error, mayHaveBeenAdded) {
+  const { message, stack } = error
+  error.mayHaveBeenAdded = mayHaveBeenAdded
+  error.message += mayHaveBeenAdded
+    ? '\nThe job may have been added. With an `idempotencyKey`, such a call is safe to repeat.'
+    : '\nNothing was added.'
+  if (error instanceof DatabaseLocked) error.message += ' To enqueue inside your own transaction, pass `{ connection }`.'
+  error.stack = stack?.replace(message, () => error.message)
+  return error
+}

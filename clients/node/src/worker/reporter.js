@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { ApiError, apiError, ConnectionFailed, TooLarge, UnexpectedResponse } from '../errors.js'
+import { pauses } from '../http/backoff.js'
+import { Batcher } from '../http/batcher.js'
+import { jsonArray } from '../json.js'
+
+/** @import { Api } from '../http/api.js' */
+/** @import { Call } from '../http/batcher.js' */
+/** @import { Logger } from './worker.js' */
+
+/** A server may reset the connection of a body that is too large before its 413 can be read. In UTF-16 code units. */
+const LARGE_BODY = 1 << 20
+const MAX_LARGE_UPLOADS = 5
+
+/** Sends the requests of `/v1/work` that concern one attempt. */
+export class Reporter {
+  #api
+  #logger
+  /** @type {Batcher<void>} */
+  #completions = new Batcher((calls) => this.#sendBatch(calls))
+
+  /**
+   * @param {Api} api
+   * @param {Logger} logger
+   */
+  constructor(api, logger) {
+    this.#api = api
+    this.#logger = logger
+  }
+
+  /**
+   * Sends a request once.
+   * @param {string} action the path below `/v1/work`
+   * @param {string} body
+   * @returns {Promise<any>}
+   */
+  send(action, body) {
+    return this.#api.send({ path: `/v1/work/${action}`, body, isExpected: action === 'step/begin' ? isStep : isEmpty })
+  }
+
+  /**
+   * Sends a completion without follow-up jobs once, together with concurrent ones.
+   * @param {string} body
+   */
+  complete(body) {
+    return this.#completions.accepts(body) ? this.#completions.add(body) : this.send('complete', body)
+  }
+
+  /**
+   * Calls `send` until the daemon has accepted or refused the request, or the attempt is over.
+   * @template T
+   * @param {import('./attempt.js').Attempt} attempt
+   * @param {number} length of the body
+   * @param {() => Promise<T>} send
+   */
+  async persist(attempt, length, send) {
+    let delays
+    let uploads = 0
+    while (true) {
+      try {
+        return await send()
+      } catch (error) {
+        if (!isRetryable(error)) throw error
+        const wasCutOff = error instanceof ConnectionFailed && error.wasSent && !(error instanceof UnexpectedResponse)
+        if (wasCutOff && length > LARGE_BODY && ++uploads === MAX_LARGE_UPLOADS) {
+          throw new TooLarge(413, { detail: `${uploads} uploads of ${length} characters were cut off: send less data` })
+        }
+        if (!delays) this.#logger.warn(`${attempt.label} can't report, trying again: ${error.message}`)
+      }
+      await sleep((delays ??= pauses(2000)).next().value)
+      attempt.signal.throwIfAborted()
+    }
+  }
+
+  /** @param {Call<void>[]} calls */
+  async #sendBatch(calls) {
+    if (calls.length === 1) return calls[0].resolve(await this.send('complete', calls[0].json))
+    try {
+      const { errors } = await this.#api.send({
+        path: '/v1/work/complete/batch',
+        body: `{"completions":${jsonArray(calls)}}`,
+        isExpected: (body) => body?.errors?.length === calls.length && body.errors.every?.(isOutcome),
+      })
+      calls.forEach(({ resolve, reject }, index) => {
+        const problem = errors[index]
+        return problem === null ? resolve() : reject(apiError(problem.status, problem))
+      })
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status < 500)) throw error
+      // A refusal of the whole batch says nothing about any one job.
+      for (const call of calls) call.resolve(this.send('complete', call.json))
+    }
+  }
+}
+
+/**
+ * Whether a worker should try again. Only the daemon's own refusals are final, since a proxy's may be temporary.
+ * @param {unknown} error
+ * @returns {error is ApiError | ConnectionFailed}
+ */
+export function isRetryable(error) {
+  if (!(error instanceof ApiError)) return error instanceof ConnectionFailed
+  return error.status >= 500 || error.status === 408 || (error.code === '' && !(error instanceof TooLarge))
+}
+
+/** @param {unknown} body */
+const isEmpty = (body) => body === undefined
+
+/** @param {any} body */
+const isStep = (body) => typeof body?.interrupted === 'number' && (body.value === null || typeof body.value === 'string')
+
+/** @param {any} problem */
+const isOutcome = (problem) => problem === null || typeof problem.status === 'number'

@@ -1,0 +1,116 @@
+import { EncodedJob } from '../enqueue/new-job.js'
+import { decode } from '../json.js'
+
+/** @import { AnyJobs, JobOptions, TypeWithoutPayload } from '../enqueue/new-job.js' */
+/** @import { Decoded } from '../json.js' */
+/** @import { Attempt } from './attempt.js' */
+/** @import { Level } from './updates.js' */
+
+const LEVELS = ['debug', 'info', 'warn', 'error']
+
+/**
+ * A job while its handler runs.
+ * @template [Payload=any]
+ * @template [Jobs=AnyJobs] the job types that it can enqueue
+ */
+export class RunningJob {
+  #attempt
+
+  /**
+   * Called by the worker.
+   * @param {any} raw
+   * @param {any} attempt
+   */
+  constructor(raw, attempt) {
+    this.#attempt = /** @type {Attempt} */ (attempt)
+    /** @type {string} */
+    this.id = raw.id
+    /** @type {string} */
+    this.type = raw.type
+    /** @type {Payload} */
+    this.payload = decode(raw.payload)
+    /** Starts at 1. @type {number} */
+    this.attempt = raw.attempt
+    /** @type {number} */
+    this.maxAttempts = raw.max_attempts
+    this.createdAt = new Date(raw.created_at)
+    this.scheduledAt = new Date(raw.scheduled_at)
+    /** @type {string | null} */
+    this.group = raw.group_key
+    /** @type {Record<string, string>} */
+    this.tags = raw.tags ?? {}
+    /** The trace that the job continues (W3C Trace Context). @type {string | null} */
+    this.traceparent = raw.traceparent ?? null
+  }
+
+  /**
+   * Aborted with a `JobCancelled` when the job times out, is cancelled or loses its lease. Pass it to whatever the
+   * handler awaits.
+   * @returns {AbortSignal}
+   */
+  get signal() {
+    return this.#attempt.signal
+  }
+
+  /**
+   * Adds a line to the job's log. It arrives within about a second.
+   * @param {string} message
+   * @param {Level} [level] default: `info`
+   */
+  log(message, level = 'info') {
+    if (!LEVELS.includes(level)) throw new TypeError(`${level} is not a log level: expected ${LEVELS.join(', ')}`)
+    this.#attempt.updates.log(level, String(message))
+  }
+
+  /**
+   * Reports how far the job is. The dashboard shows the latest report.
+   * @param {number} percent from 0 to 100
+   * @param {string} [message]
+   */
+  progress(percent, message) {
+    const clamped = Math.trunc(Math.max(0, Math.min(100, percent))) || 0
+    this.#attempt.updates.progress(clamped, message == null ? null : String(message).toWellFormed())
+  }
+
+  /**
+   * Runs `work` and stores its value as JSON, unless an earlier attempt has done so. Either way, it returns the decoded
+   * JSON, so a `Date` comes back as a string. `work` is told how many earlier attempts began the step without finishing
+   * it, in which case its effect may have happened.
+   *
+   * Jobs that `work` enqueues are added together with the value. Throws `Fatal` if this attempt has already used
+   * `name`, or if the value can't be stored.
+   * @template Value
+   * @param {string} name
+   * @param {(interrupted: number) => Value | PromiseLike<Value>} work
+   * @returns {Promise<Decoded<Value>>}
+   */
+  step(name, work) {
+    return this.#attempt.steps.run(name, work)
+  }
+
+  /**
+   * Adds a job in the transaction that finishes the current step or, outside steps, completes this job.
+   *
+   * Throws `Fatal` if called from a step that has ended, or from outside any step while one is running.
+   * @template {keyof Jobs & string} Type
+   * @overload
+   * @param {Type} type
+   * @param {Jobs[Type]} payload
+   * @param {JobOptions} [options]
+   * @returns {void}
+   */
+  /**
+   * Adds a follow-up job with the payload `{}`.
+   * @overload
+   * @param {TypeWithoutPayload<Jobs>} type
+   * @returns {void}
+   */
+  /**
+   * @param {string} type
+   * @param {unknown} [payload]
+   * @param {JobOptions} [options]
+   */
+  enqueue(type, payload, options = {}) {
+    this.#attempt.steps.enqueue(new EncodedJob(type, payload, options))
+  }
+}

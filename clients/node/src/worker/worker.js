@@ -1,0 +1,254 @@
+import { hostname } from 'node:os'
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+
+import { Client } from '../client.js'
+import { MAX_TIMER, milliseconds } from '../duration.js'
+import { HandlerHung } from '../errors.js'
+import { pauses } from '../http/backoff.js'
+import { checkOptions } from '../options.js'
+import { Attempt } from './attempt.js'
+import { Claims } from './claims.js'
+import { Leases } from './leases.js'
+import { isRetryable, Reporter } from './reporter.js'
+import { RunningHandlers } from './running-handlers.js'
+
+/** @import { Duration } from '../duration.js' */
+/** @import { AnyJobs } from '../enqueue/new-job.js' */
+/** @import { Decoded } from '../json.js' */
+/** @import { RunningJob } from './running-job.js' */
+
+/** @typedef {Record<'info' | 'warn' | 'error', (message: string) => void>} Logger */
+
+/**
+ * @typedef {object} WorkerOptions
+ * @property {number} [concurrency] how many handlers run at once; default: 8
+ * @property {string} [name] shown in the dashboard; default: the host name and process id
+ * @property {Duration} [grace] how long running jobs may take to finish when the worker stops; default: 30 s
+ * @property {Duration} [cancelGrace] how long a handler may keep running after its job has timed out or lost its lease,
+ *   before the process exits; default: 10 s
+ * @property {Logger} [logger] default: `console`
+ */
+
+const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT'])
+
+/** How long reports may still take after the grace period, in milliseconds. */
+const FINAL_REPORT_TIMEOUT = 2000
+
+/** How long the application has to clean up after `run` has thrown `HandlerHung`, in milliseconds. */
+const EXIT_DELAY = 2000
+
+/**
+ * Claims jobs and runs up to `concurrency` at once.
+ *
+ * SIGTERM or SIGINT stops it: running jobs get `grace` to finish, and are then handed back to run again later. A second
+ * signal ends the grace period.
+ * @template [Jobs=AnyJobs] maps each job type to the type of its payload
+ */
+export class Worker {
+  #api
+  #concurrency
+  #grace
+  #cancelGrace
+  #logger
+  #leases
+  /** @type {Map<string, (job: RunningJob) => unknown>} */
+  #handlers = new Map()
+  #stopping = new AbortController()
+  #graceOver = new AbortController()
+  #hasStarted = false
+  /** @type {HandlerHung | undefined} */
+  #hung
+  /** Called when a handler has returned, or a lease has been released. */
+  #onChange = () => {}
+
+  /**
+   * @param {Client<Jobs> | Client} client
+   * @param {WorkerOptions} [options]
+   * @throws {TypeError} if an option is unknown or invalid
+   */
+  constructor(client, options = {}) {
+    if (!(client instanceof Client)) throw new TypeError('a worker needs a client: call `new Worker(new Client())`')
+    checkOptions('a worker', options, ['concurrency', 'name', 'grace', 'cancelGrace', 'logger'])
+    const { concurrency = 8, name, grace = '30s', cancelGrace = '10s', logger = console } = options
+    if (!(concurrency >= 1) || Math.floor(concurrency) !== concurrency) {
+      throw new TypeError(`concurrency is ${JSON.stringify(concurrency)}: expected an integer of at least 1`)
+    }
+    if (![logger?.info, logger?.warn, logger?.error].every((method) => typeof method === 'function')) {
+      throw new TypeError('the logger needs the methods `info`, `warn` and `error`')
+    }
+    this.name = name ?? `${hostname()}-${process.pid}`
+    this.#api = client.api
+    this.#concurrency = concurrency
+    this.#grace = Math.min(milliseconds(grace), MAX_TIMER)
+    this.#cancelGrace = milliseconds(cancelGrace)
+    this.#logger = logger
+    this.#leases = new Leases(client.api, logger)
+  }
+
+  /**
+   * Sets the function that runs the jobs of a type. What it returns is stored as the job's result.
+   * @template {keyof Jobs & string} Type
+   * @overload
+   * @param {Type} type
+   * @param {(job: RunningJob<Decoded<Jobs[Type]>, Jobs>) => unknown} handler
+   * @returns {this}
+   */
+  /**
+   * Sets a handler and names the type of its payload, for a worker without a map of job types.
+   * @template Payload
+   * @overload
+   * @param {string extends keyof Jobs ? string : never} type
+   * @param {(job: RunningJob<Payload>) => unknown} handler
+   * @returns {this}
+   */
+  /**
+   * @param {string} type
+   * @param {(job: RunningJob<any, any>) => unknown} handler
+   */
+  handle(type, handler) {
+    if (typeof type !== 'string' || typeof handler !== 'function') {
+      throw new TypeError('expected a job type and a function: call `worker.handle(type, (job) => …)`')
+    }
+    this.#handlers.set(type, handler)
+    return this
+  }
+
+  /**
+   * Works until it is stopped. A worker runs once. A handler that ignores `job.signal` can keep the process alive after
+   * that; `process.exit()` ends it.
+   *
+   * Throws if the daemon refuses the token or, at the start, all job types. If a handler hangs, the worker stops and
+   * throws `HandlerHung`, and two seconds later the process exits with code 1.
+   */
+  async run() {
+    if (this.#handlers.size === 0) throw new TypeError('the worker has no handlers: call `worker.handle(TYPE, …)`')
+    if (this.#hasStarted) throw new TypeError('a worker runs only once: create another one')
+    this.#hasStarted = true
+    const stop = () => this.stop()
+    for (const signal of SIGNALS) process.on(signal, stop)
+    this.#logger.info(`${this.name} works on ${[...this.#handlers.keys()].join(', ')}`)
+    const running = new RunningHandlers(this.#cancelGrace, (attempt) => this.#onHung(attempt), this.#logger)
+    try {
+      await this.#claim(running)
+    } finally {
+      this.#stopping.abort()
+      await this.#drain()
+      await running.close()
+      for (const signal of SIGNALS) process.off(signal, stop)
+      if (this.#hung) setTimeout(() => process.exit(1), EXIT_DELAY).unref()
+    }
+    if (this.#hung) throw this.#hung
+  }
+
+  /** Stops the worker as a signal does. */
+  stop() {
+    if (this.#stopping.signal.aborted) {
+      this.#graceOver.abort()
+    } else {
+      this.#logger.info(`${this.name} is stopping`)
+      this.#stopping.abort()
+    }
+  }
+
+  /**
+   * Claims as many jobs as there are free slots, as soon as there is one.
+   * @param {RunningHandlers} running
+   */
+  async #claim(running) {
+    const { signal } = this.#stopping
+    const claims = new Claims(this.#api, this.name, this.#logger)
+    const reporter = new Reporter(this.#api, this.#logger)
+    // A slot is free once its handler has returned, but a crash would repeat every job that isn't reported yet.
+    const freeSlots = () => Math.min(this.#concurrency - running.size, 2 * this.#concurrency - this.#leases.size)
+    let delays
+    while (true) {
+      await this.#until(() => freeSlots() > 0, signal)
+      // Handlers that are about to return free their slots for the same claim.
+      await setImmediate()
+      if (signal.aborted) return
+      try {
+        const jobs = await claims.next([...this.#handlers.keys()], freeSlots(), signal)
+        const attempts = jobs.map((job) => new Attempt(job, reporter))
+        running.add(attempts)
+        attempts.forEach((attempt, index) => this.#work(attempt, this.#handlers.get(jobs[index].type), running))
+        delays = undefined
+      } catch (error) {
+        if (signal.aborted) return
+        if (!isRetryable(error)) throw error
+        this.#logger.warn(`no jobs can be claimed, trying again: ${error.message}`)
+        await sleep((delays ??= pauses(5000)).next().value, undefined, { signal }).catch(() => {})
+      }
+    }
+  }
+
+  /**
+   * @param {Attempt} attempt
+   * @param {((job: RunningJob) => unknown) | undefined} handler
+   * @param {RunningHandlers} running
+   */
+  async #work(attempt, handler, running) {
+    this.#leases.add(attempt)
+    const report = await attempt.run(handler)
+    running.delete(attempt)
+    this.#onChange()
+    try {
+      if (attempt.cancelled) return this.#logger.info(`${attempt.label} has ended: ${attempt.cancelled}`)
+      const error = (await attempt.report(report)) ?? report.error
+      if (error !== undefined) this.#logger.warn(`${attempt.label} has failed: ${error}`)
+    } catch (error) {
+      this.#logger.warn(`the end of ${attempt.label} may not have been recorded: ${error}`)
+    } finally {
+      this.#release(attempt)
+    }
+  }
+
+  /** @param {Attempt} attempt */
+  #onHung(attempt) {
+    const message =
+      `${attempt.label} has hung: its handler is still running ${this.#cancelGrace / 1000} s after the end of its ` +
+      `attempt (${attempt.cancelled}). Pass \`job.signal\` to whatever it awaits`
+    this.#logger.error(`${message}. ${this.name} is stopping, so that it can be restarted`)
+    this.#hung ??= new HandlerHung(message)
+    process.exitCode = 1
+    this.#stopping.abort()
+    this.#release(attempt)
+  }
+
+  /** @param {Attempt} attempt */
+  #release(attempt) {
+    this.#leases.delete(attempt)
+    this.#onChange()
+  }
+
+  /** Lets running jobs finish, and hands back those that don't. */
+  async #drain() {
+    const timer = setTimeout(() => this.#graceOver.abort(), this.#grace)
+    await this.#until(() => this.#leases.size === 0, this.#graceOver.signal)
+    clearTimeout(timer)
+    const isReported = () => !this.#leases.held().some((attempt) => attempt.hasReturned)
+    await this.#until(isReported, AbortSignal.timeout(FINAL_REPORT_TIMEOUT))
+    await Promise.all(this.#leases.held().map((attempt) => attempt.cancelled || this.#requeue(attempt)))
+  }
+
+  /** @param {Attempt} attempt */
+  async #requeue(attempt) {
+    this.#logger.warn(`${attempt.label} hasn't finished: it runs again later`)
+    await this.#api.retry(() => attempt.requeue()).catch((error) => this.#logger.warn(`${attempt.label}: ${error}`))
+    attempt.cancel('stopping')
+  }
+
+  /**
+   * Waits until `holds` returns true, or `signal` is aborted.
+   * @param {() => boolean} holds
+   * @param {AbortSignal} signal
+   */
+  async #until(holds, signal) {
+    while (!holds() && !signal.aborted) {
+      await new Promise((resolve) => {
+        this.#onChange = () => resolve(undefined)
+        signal.addEventListener('abort', this.#onChange)
+      })
+      signal.removeEventListener('abort', this.#onChange)
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+
+import Database from 'better-sqlite3'
+import { BadRequest, KeyConflict } from 'jobq-client'
+import { RecordingClient } from 'jobq-client/testing'
+
+test('jobs are recorded as their handler would receive them', async () => {
+  const client = new RecordingClient()
+  const { id } = await client.enqueue('mail', { at: new Date(0) }, { in: '5m' })
+  await client.enqueueMany([{ type: 'report' }])
+  assert.equal(client.enqueue('report', 1, { connection: new Database(':memory:') }).added, true)
+  assert.deepEqual(client.jobs[0], { id, type: 'mail', payload: { at: '1970-01-01T00:00:00.000Z' }, options: { in: '5m' } })
+  assert.deepEqual(client.jobsOf('report').map((job) => job.payload), [{}, 1])
+  await assert.rejects(client.get(id), /only records jobs/)
+  client.clear()
+  assert.deepEqual(client.jobs, [])
+})
+
+test('keys and invalid jobs behave as with a daemon', async () => {
+  const client = new RecordingClient()
+  const { id } = await client.enqueue('mail', 1, { key: 'k', idempotencyKey: 'i' })
+  assert.deepEqual(await client.enqueue('mail', 2, { key: 'k' }), { id, added: false, replaced: false })
+  assert.deepEqual(await client.enqueue('mail', 3, { key: 'k', replace: true }), { id, added: false, replaced: true })
+  assert.equal((await client.enqueue('mail', 1, { key: 'k', idempotencyKey: 'i' })).added, true)
+  await assert.rejects(client.enqueue('mail', 4, { idempotencyKey: 'i' }), KeyConflict)
+  await assert.rejects(client.enqueue('mail', new Set()), TypeError)
+  await assert.rejects(client.enqueueMany([{ type: 'mail' }, { type: 'mail', priority: 0.5 }]), BadRequest)
+  assert.deepEqual(client.jobs.map((job) => job.payload), [3])
+})
