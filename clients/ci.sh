@@ -7,16 +7,18 @@ JOBQ=$(realpath "$JOBQ")
 export JOBQ
 
 tools=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/clients
-if ! "$tools/bin/mypy" --version >/dev/null 2>&1; then
+if ! cmp --silent python/requirements-dev.txt "$tools/installed.txt" || ! "$tools/bin/mypy" --version >/dev/null; then
   python3 -m venv --clear "$tools"
-  "$tools/bin/pip" install --quiet --disable-pip-version-check mypy==2.5.0 ruff==0.17.8
+  "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement python/requirements-dev.txt
+  cp python/requirements-dev.txt "$tools/installed.txt"
 fi
 
 (
   cd python
   "$tools/bin/ruff" format --check jobq_client tests
+  "$tools/bin/ruff" check --quiet jobq_client tests
   "$tools/bin/mypy" .
-  python3 -m unittest
+  "$tools/bin/python" -m unittest
 )
 (
   cd node

@@ -12,35 +12,44 @@ def invoice(job):
 worker.run()
 """
 
-from .client import Client
+from .client import AsyncClient, Client
 from .errors import (
     ApiError,
     BadRequest,
     ConnectionFailed,
+    DatabaseLocked,
+    EncodingError,
     Forbidden,
     JobFailed,
     JobqError,
     KeyConflict,
     LeaseLost,
     NotFound,
+    QueueNotFound,
     TooLarge,
     TooManyRequests,
     Unauthorized,
     Unavailable,
+    UnexpectedResponse,
     WaitTimeout,
     WrongState,
 )
 from .job import Enqueued, Job, Progress
+from .job_type import JobType
 from .new_job import JobOptions, NewJob
 from .outcomes import Fatal, Retry, Snooze
-from .running import JobLogHandler, RunningJob
 from .worker import Worker
+from .worker.running import AsyncRunningJob, JobLogHandler, RunningJob
 
 __all__ = [
     "ApiError",
+    "AsyncClient",
+    "AsyncRunningJob",
     "BadRequest",
     "Client",
     "ConnectionFailed",
+    "DatabaseLocked",
+    "EncodingError",
     "Enqueued",
     "Fatal",
     "Forbidden",
@@ -48,12 +57,14 @@ __all__ = [
     "JobFailed",
     "JobLogHandler",
     "JobOptions",
+    "JobType",
     "JobqError",
     "KeyConflict",
     "LeaseLost",
     "NewJob",
     "NotFound",
     "Progress",
+    "QueueNotFound",
     "Retry",
     "RunningJob",
     "Snooze",
@@ -61,6 +72,7 @@ __all__ = [
     "TooManyRequests",
     "Unauthorized",
     "Unavailable",
+    "UnexpectedResponse",
     "WaitTimeout",
     "Worker",
     "WrongState",

@@ -1,103 +1,113 @@
-"""Requests to a daemon."""
+"""The blocking and the asyncio client. Both are thin facades over the same implementation."""
 
-from __future__ import annotations
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from concurrent.futures import Future
+from typing import Any, TypeVar
 
-import json
-import os
-import time
-import uuid
-from collections.abc import Iterable, Mapping
-from http.client import HTTPException
-from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, urlencode
+from typing_extensions import Unpack
 
-from .backoff import pauses
-from .connection import Connection, Pool
-from .duration import Duration, seconds
-from .errors import ConnectionFailed, JobFailed, Unavailable, WaitTimeout, api_error
+from .duration import Duration
+from .encoding import encode
+from .http import operations
+from .http.background import background
+from .http.enqueuer import Call
+from .http.transport import Endpoint, Transport
 from .job import Enqueued, Job
+from .job_type import JobType, P
 from .new_job import JobOptions, NewJob
+from .sql import drivers
+from .sql.statements import Table
+from .validation import validate
 
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-# A request that waits for something returns at the latest after this many seconds.
-MAX_WAIT = 30.0
+T = TypeVar("T")
 
 
-class Client:
-    """Talks to the daemon at `url`, else at `JOBQ_URL`, else at http://127.0.0.1:7440. Any number of threads can use it.
+class BaseClient:
+    def __init__(
+        self,
+        url: str | None = None,
+        *,
+        token: str | None = None,
+        timeout: Duration = 10,
+        table: str = "jobs",
+        schema: str = "jobq",
+    ) -> None:
+        """Creates a client without connecting. Raises `ValueError` if an argument is invalid.
 
-    If the daemon can't be reached, for example because it restarts, a request is repeated until `timeout` is over. Jobs
-    are never enqueued twice by that. `token` defaults to `JOBQ_TOKEN`.
-    """
+        `url` defaults to `JOBQ_URL` or else http://127.0.0.1:7440, and `token` to `JOBQ_TOKEN`. While the daemon is
+        unreachable, requests are retried for up to `timeout`; that never enqueues a job twice. `table` and, on
+        PostgreSQL, `schema` name the queue for `connection=`, like the settings of the same names in jobq.toml.
+        """
+        self.endpoint = Endpoint.resolve(url, token, timeout)
+        self.url = self.endpoint.url
+        self.timeout = self.endpoint.timeout
+        self._table = Table(schema, table)
 
-    def __init__(self, url: str | None = None, *, token: str | None = None, timeout: Duration = 10) -> None:
-        self.url = url or os.environ.get("JOBQ_URL") or "http://127.0.0.1:7440"
-        self.timeout = seconds(timeout)
-        token = token or os.environ.get("JOBQ_TOKEN")
-        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
-        self._pool = Pool(self.url)
+    def _submit(self, call: Call) -> Future[list[Enqueued]]:
+        background().enqueue(self.endpoint, call)
+        return call.future
+
+    def _run(self, operation: Callable[..., Awaitable[T]], *args: object) -> Future[T]:
+        def run(transport: Transport) -> Awaitable[T]:
+            return operation(transport, *args)
+
+        return background().run(self.endpoint, run)
+
+
+class Client(BaseClient):
+    """A blocking client. It can be shared between threads, and used before and after a fork."""
 
     def enqueue(
         self,
-        type: str,
-        payload: Any = None,
+        type: str | JobType[P],
+        payload: P | None = None,
         *,
+        connection: object = None,
         idempotency_key: str | None = None,
         force: bool = False,
         **options: Unpack[JobOptions],
     ) -> Enqueued:
-        """Adds a job. Without a payload, that is `{}`. `JobOptions` lists the options.
+        """Adds a job. The payload defaults to `{}`, and `JobOptions` lists the options.
 
-        Pass an `idempotency_key` if your program may repeat the call, even after a crash: the second one adds nothing.
-        `force` adds a job whose type nothing serves yet.
+        With `connection` (sqlite3, psycopg, Django, or a SQLAlchemy `Connection` or `Session`), the job is inserted
+        in that connection's current transaction, and no daemon is needed. Otherwise, concurrent calls are batched.
+
+        A repeated call with the same `idempotency_key` adds nothing, even after a crash. `force` accepts a type that
+        nothing serves yet. If a `JobqError` is raised, its `may_have_been_added` tells you the outcome.
         """
-        return Enqueued.from_json(
-            self._add("/v1/jobs", NewJob(type, payload, **options).fields, idempotency_key, force)
-        )
+        job = NewJob(type, payload, ref=None, **options)
+        return self._add(Call([job], False, idempotency_key, force), connection)[0]
 
     def enqueue_many(
-        self, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, force: bool = False
+        self,
+        jobs: Iterable[NewJob],
+        *,
+        connection: object = None,
+        idempotency_key: str | None = None,
+        force: bool = False,
     ) -> list[Enqueued]:
-        """Adds all jobs in one transaction, or none if one of them is wrong."""
-        response = self._add("/v1/jobs/bulk", [job.fields for job in jobs], idempotency_key, force)
-        return [Enqueued.from_json(job) for job in response["jobs"]]
-
-    def _add(self, path: str, body: Any, key: str | None, force: bool) -> Any:
-        path = f"{path}?force=true" if force else path
-        return self.request("POST", path, body, headers={"Idempotency-Key": key or str(uuid.uuid4())})
+        """Adds all jobs or none, and returns the results in the same order. See `enqueue` for the arguments."""
+        return self._add(Call(list(jobs), True, idempotency_key, force), connection)
 
     def get(self, id: str) -> Job:
-        """The state of a job. Raises `NotFound` if there is none."""
-        return Job.from_json(self.request("GET", f"/v1/jobs/{quote(id, safe='')}"))
+        """Returns the current state of a job. Raises `NotFound` if there is no such job."""
+        return _result(self._run(operations.get, id))
 
     def wait(self, id: str, timeout: Duration | None = None) -> Job:
         """Waits until a job has completed, and returns it with its `result`.
 
         Raises `JobFailed` if it is dead or cancelled, and `WaitTimeout` if it hasn't ended after `timeout`.
         """
-        give_up = None if timeout is None else time.monotonic() + seconds(timeout)
-        while True:
-            left = MAX_WAIT if give_up is None else max(0.0, min(MAX_WAIT, give_up - time.monotonic()))
-            path = f"/v1/jobs/{quote(id, safe='')}?wait={round(left * 1000)}ms"
-            job = Job.from_json(self.request("GET", path, timeout=left + self.timeout))
-            if job.status == "completed":
-                return job
-            if job.has_ended:
-                raise JobFailed(job)
-            if give_up is not None and time.monotonic() >= give_up:
-                raise WaitTimeout(f"job {id} is {job.status} after {timeout}")
-            # A daemon that is stopping responds immediately.
-            time.sleep(0.05)
+        return _result(self._run(operations.wait, id, timeout))
 
     def cancel(self, id: str) -> None:
-        """Cancels a job. If it runs, its handler is told to stop. Raises `WrongState` if it has ended."""
-        self.request("POST", f"/v1/jobs/{quote(id, safe='')}/cancel", {}, repeat=False)
+        """Cancels a job, and tells its handler to stop if it is running. Raises `WrongState` if it has ended."""
+        _result(self._run(operations.change, id, "cancel"))
 
     def retry(self, id: str) -> None:
-        """Runs a failed, dead or cancelled job again, now. Raises `WrongState` if it is in another state."""
-        self.request("POST", f"/v1/jobs/{quote(id, safe='')}/retry", {}, repeat=False)
+        """Runs a failed, dead or cancelled job again now. Raises `WrongState` if it has another status."""
+        _result(self._run(operations.change, id, "retry"))
 
     def request(
         self,
@@ -110,47 +120,105 @@ class Client:
         timeout: float | None = None,
         repeat: bool = True,
     ) -> Any:
-        """Any request of the HTTP API, such as `request("GET", "/v1/jobs", params={"status": "dead"})`.
+        """Sends any request of the HTTP API, such as `request("GET", "/v1/jobs", params={"status": "dead"})`.
 
-        With `repeat`, it may be sent more than once if the response doesn't arrive.
+        Returns the parsed JSON response. With `repeat`, the request is sent again if no response arrives.
         """
-        target = f"{path}?{urlencode(params, doseq=True)}" if params else path
-        timeout = self.timeout if timeout is None else timeout
-        give_up = time.monotonic() + timeout
-        for pause in pauses(max_delay=1):
-            left = max(0.1, give_up - time.monotonic())
-            try:
-                return self.send(self._pool, method, target, body, headers, left)
-            except (ConnectionFailed, Unavailable) as error:
-                pause = max(pause, getattr(error, "retry_after", None) or 0)
-                if not repeat or time.monotonic() + pause > give_up:
-                    raise
-            time.sleep(pause)
-
-    def send(
-        self,
-        connection: Connection | Pool,
-        method: str,
-        target: str,
-        body: Any,
-        headers: Mapping[str, str] | None,
-        timeout: float,
-    ) -> Any:
-        """Sends a request once."""
-        content = None if body is None else json.dumps(body).encode()
-        kind = {} if content is None else {"Content-Type": "application/json"}
-        try:
-            response = connection.send(method, target, content, {**self._headers, **kind, **(headers or {})}, timeout)
-        except (OSError, HTTPException) as error:
-            reason = str(error) or type(error).__name__
-            raise ConnectionFailed(f"no response from {self.url}: {reason}. Is the daemon running?") from error
-        if response.status >= 400:
-            raise api_error(response.status, response.body, response.retry_after)
-        try:
-            return json.loads(response.body) if response.body else None
-        except ValueError as error:
-            raise ConnectionFailed(f"{self.url} responds, but is not a jobq daemon") from error
+        return _result(self._run(operations.request, method, path, _body(body), params, headers, timeout, repeat))
 
     def close(self) -> None:
-        """Closes idle connections. The client can still be used."""
-        self._pool.close()
+        """Does nothing: all clients share their connections, which close after five idle seconds."""
+
+    def _add(self, call: Call, connection: object) -> list[Enqueued]:
+        if connection is None:
+            return _result(self._submit(call))
+        check_for_sql(call)
+        return drivers.insert(connection, self._table, call.jobs)
+
+
+class AsyncClient(BaseClient):
+    """A client for asyncio, with the methods of `Client`. It works with any event loop, and needn't be closed.
+
+    Cancelling a call doesn't affect other calls. If its request was already sent, the job may still be added.
+    """
+
+    async def enqueue(
+        self,
+        type: str | JobType[P],
+        payload: P | None = None,
+        *,
+        connection: object = None,
+        idempotency_key: str | None = None,
+        force: bool = False,
+        **options: Unpack[JobOptions],
+    ) -> Enqueued:
+        """See `Client.enqueue`. `connection` is from aiosqlite, psycopg, asyncpg or SQLAlchemy's asyncio extension."""
+        job = NewJob(type, payload, ref=None, **options)
+        return (await self._add(Call([job], False, idempotency_key, force), connection))[0]
+
+    async def enqueue_many(
+        self,
+        jobs: Iterable[NewJob],
+        *,
+        connection: object = None,
+        idempotency_key: str | None = None,
+        force: bool = False,
+    ) -> list[Enqueued]:
+        """See `Client.enqueue_many`."""
+        return await self._add(Call(list(jobs), True, idempotency_key, force), connection)
+
+    async def get(self, id: str) -> Job:
+        """See `Client.get`."""
+        return await asyncio.wrap_future(self._run(operations.get, id))
+
+    async def wait(self, id: str, timeout: Duration | None = None) -> Job:
+        """See `Client.wait`."""
+        return await asyncio.wrap_future(self._run(operations.wait, id, timeout))
+
+    async def cancel(self, id: str) -> None:
+        """See `Client.cancel`."""
+        await asyncio.wrap_future(self._run(operations.change, id, "cancel"))
+
+    async def retry(self, id: str) -> None:
+        """See `Client.retry`."""
+        await asyncio.wrap_future(self._run(operations.change, id, "retry"))
+
+    async def request(
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        *,
+        params: Mapping[str, Any] | None = None,
+        headers: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+        repeat: bool = True,
+    ) -> Any:
+        """See `Client.request`."""
+        future = self._run(operations.request, method, path, _body(body), params, headers, timeout, repeat)
+        return await asyncio.wrap_future(future)
+
+    async def _add(self, call: Call, connection: object) -> list[Enqueued]:
+        if connection is None:
+            return await asyncio.wrap_future(self._submit(call))
+        check_for_sql(call)
+        return await drivers.insert_async(connection, self._table, call.jobs)
+
+
+def check_for_sql(call: Call) -> None:
+    if call.idempotency_key is not None:
+        raise TypeError("`idempotency_key` needs the daemon: with `connection=`, use `key` and `unique_for` instead")
+    validate(call.jobs, by_sql=True)
+
+
+def _body(body: Any) -> bytes | None:
+    return None if body is None else encode(body, "body")
+
+
+def _result(future: Future[T]) -> T:
+    try:
+        return future.result()
+    except BaseException:
+        # After a KeyboardInterrupt, the operation would otherwise continue in the background.
+        future.cancel()
+        raise

@@ -17,6 +17,8 @@ def seconds(duration: Duration) -> float:
         if not re.fullmatch(rf"\s*({_PART.pattern})+", duration):
             raise ValueError(f'{duration!r} is not a duration: expected one such as "10s", "1h 30m" or "7d"')
         value = sum(float(number) * _UNITS[unit] for number, unit in _PART.findall(duration))
+    elif isinstance(duration, bool):
+        raise ValueError(f'{duration!r} is not a duration: expected seconds, a timedelta, or text such as "10s"')
     else:
         value = float(duration)
     if not 0 <= value < float("inf"):

@@ -1,6 +1,6 @@
-"""What can go wrong with a request. Each `code` of the HTTP API has a class."""
+"""The exceptions of this package. Each error `code` of the HTTP API has a class."""
 
-import json
+from collections.abc import Mapping
 from typing import Any
 
 from .job import Job
@@ -9,17 +9,41 @@ from .job import Job
 class JobqError(Exception):
     """Base class of all errors of this package."""
 
+    outcome_unknown = False
+    """Whether the request may have taken effect despite the error."""
+
+    @property
+    def may_have_been_added(self) -> bool:
+        """For an error of `enqueue` or `enqueue_many`: false if it is certain that nothing was added."""
+        return self.outcome_unknown
+
+
+class EncodingError(JobqError, TypeError, ValueError):
+    """A value can't be encoded as JSON, or a payload doesn't match its declared type."""
+
+
+class QueueNotFound(JobqError):
+    """The database of a `connection=` doesn't contain the queue's table."""
+
 
 class ConnectionFailed(JobqError):
-    """The daemon didn't respond: it doesn't run, or the network is down."""
+    """The daemon didn't respond: it isn't running, or the network is down."""
+
+
+class UnexpectedResponse(ConnectionFailed):
+    """Something other than the daemon responded, such as a proxy with a redirect or a login page."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
 
 
 class WaitTimeout(JobqError, TimeoutError):
-    """The job has not ended in time. It goes on."""
+    """The job didn't end in time. It isn't cancelled."""
 
 
 class JobFailed(JobqError):
-    """The job that was waited for is dead or was cancelled."""
+    """The awaited job is dead or was cancelled."""
 
     def __init__(self, job: Job) -> None:
         super().__init__(f"job {job.id} is {job.status}: {job.error}")
@@ -27,24 +51,26 @@ class JobFailed(JobqError):
 
 
 class ApiError(JobqError):
-    """The daemon refused the request."""
+    """The request was refused."""
 
-    def __init__(self, status: int, problem: dict[str, Any], retry_after: float | None = None) -> None:
-        detail, hint = problem.get("detail") or f"HTTP status {status}", problem.get("hint")
-        items = "".join(f"\n  job {item['index']}: {item['detail']}" for item in problem.get("errors", []))
-        super().__init__(f"{detail}{items}" + (f" ({hint})" if hint else ""))
+    def __init__(self, status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> None:
         self.status = status
         self.code: str = problem.get("code", "")
-        self.detail: str = detail
-        self.hint: str | None = hint
-        # Of many jobs, those that are wrong: `index` from 0, and `detail`.
-        self.errors: list[dict[str, Any]] = problem.get("errors", [])
-        # Seconds until it is worth trying again.
+        """The error code of the HTTP API. It is empty if a proxy responded instead of the daemon."""
+        self.detail: str = problem.get("detail") or f"HTTP status {status}"
+        self.hint: str | None = problem.get("hint")
+        self.errors: list[dict[str, Any]] = problem.get("errors") or []
+        """The invalid jobs of a bulk request, each with its `index` (from 0) and `detail`."""
+        self.types: list[str] = problem.get("types") or []
+        """The job types for which a claim was refused."""
         self.retry_after = retry_after
+        """Seconds to wait before trying again."""
+        items = "".join(f"\n  job {item['index']}: {item['detail']}" for item in self.errors)
+        super().__init__(f"{self.detail}{items}" + (f" ({self.hint})" if self.hint else ""))
 
 
 class BadRequest(ApiError):
-    """A field or a value is wrong; the message names it."""
+    """A field or a value is invalid. The message names it."""
 
 
 class Unauthorized(ApiError):
@@ -52,39 +78,48 @@ class Unauthorized(ApiError):
 
 
 class Forbidden(ApiError):
-    """The token doesn't allow this, or the daemon isn't known by the name in the URL."""
+    """The token doesn't allow this, or the host name in the URL isn't one of the daemon's `hosts`."""
 
 
 class NotFound(ApiError):
-    """There is no such job."""
+    """There is no such job or job type."""
 
 
 class WrongState(ApiError):
-    """The state of the job forbids it."""
+    """The job's status doesn't allow this."""
 
 
 class KeyConflict(ApiError):
-    """The idempotency key was used for another request."""
+    """The idempotency key was used for a different request."""
 
 
 class LeaseLost(ApiError):
-    """The attempt is over: its job was cancelled, has timed out, or runs elsewhere."""
+    """The attempt is over: the job was cancelled, has timed out, or is running elsewhere."""
 
 
 class TooLarge(ApiError):
-    """The payload or the result is too long."""
+    """The payload or the result is too large."""
 
 
 class TooManyRequests(ApiError):
-    """Too many jobs wait; see `retry_after`."""
+    """Too many jobs are waiting. See `retry_after`."""
 
 
 class Unavailable(ApiError):
-    """Not now: the daemon is stopping, its disk is full, or its database has failed; see `retry_after`."""
+    """The daemon is stopping, its disk is full, or its database has failed. See `retry_after`."""
+
+
+class DatabaseLocked(ApiError):
+    """Another connection holds SQLite's write lock, possibly the caller's own. Use `connection=` in a transaction."""
+
+    def __init__(self, status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> None:
+        hint = "to enqueue inside your own transaction, pass its connection as `connection=`"
+        super().__init__(status, {**problem, "hint": hint}, retry_after)
 
 
 _BY_CODE: dict[str, type[ApiError]] = {
     "bad_request": BadRequest,
+    "duplicate_step": BadRequest,
     "unauthorized": Unauthorized,
     "forbidden": Forbidden,
     "not_found": NotFound,
@@ -94,17 +129,13 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "too_large": TooLarge,
     "too_many_requests": TooManyRequests,
     "timeout": Unavailable,
+    "database_locked": DatabaseLocked,
 }
 
 
-def api_error(status: int, body: bytes, retry_after: str | None) -> ApiError:
-    """The error of a response. A proxy may respond with something other than JSON."""
-    try:
-        problem = json.loads(body)
-    except ValueError:
-        problem = None
-    if not isinstance(problem, dict):
-        problem = {}
-    wait = float(retry_after) if retry_after and retry_after.isdecimal() else None
-    kind = _BY_CODE.get(problem.get("code", ""), Unavailable if status >= 500 else ApiError)
-    return kind(status, problem, wait)
+def api_error(status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> ApiError:
+    """Returns the error for a response. `problem` is empty if the response came from a proxy."""
+    by_status = Unavailable if status >= 500 else TooLarge if status == 413 else ApiError
+    error = _BY_CODE.get(problem.get("code", ""), by_status)(status, problem, retry_after)
+    error.outcome_unknown = status >= 500 and not isinstance(error, DatabaseLocked)
+    return error

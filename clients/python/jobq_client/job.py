@@ -11,17 +11,13 @@ Status = Literal["pending", "running", "completed", "failed", "dead", "cancelled
 
 @dataclass(frozen=True)
 class Enqueued:
-    """What became of a job that was enqueued."""
+    """The result of enqueueing a job."""
 
     id: str
-    """If another job holds the key, the id of that one."""
+    """The id of the new job or, if its unique key is already held, of the holder."""
     added: bool
     replaced: bool
     """Whether the job that holds the key has the new payload and time."""
-
-    @classmethod
-    def from_json(cls, raw: Mapping[str, Any]) -> "Enqueued":
-        return cls(raw["id"], raw["added"], raw["replaced"])
 
 
 @dataclass(frozen=True)
@@ -44,7 +40,7 @@ class Job:
     attempts: int
     """How many attempts have ended."""
     max_attempts: int | None
-    """`None`: that of the type."""
+    """`None` if the limit of the job type applies."""
     created_at: datetime
     scheduled_at: datetime
     started_at: datetime | None
@@ -67,16 +63,16 @@ class Job:
             id=raw["id"],
             type=raw["type"],
             status=raw["status"],
-            payload=value(raw["payload"]),
-            result=value(raw["result"]),
+            payload=parse_stored(raw["payload"]),
+            result=parse_stored(raw["result"]),
             error=raw["error"],
             priority=raw["priority"],
             attempts=raw["attempts"],
             max_attempts=raw["max_attempts"],
-            created_at=instant(raw["created_at"]),
-            scheduled_at=instant(raw["scheduled_at"]),
-            started_at=raw["started_at"] and instant(raw["started_at"]),
-            completed_at=raw["completed_at"] and instant(raw["completed_at"]),
+            created_at=_instant(raw["created_at"]),
+            scheduled_at=_instant(raw["scheduled_at"]),
+            started_at=raw["started_at"] and _instant(raw["started_at"]),
+            completed_at=raw["completed_at"] and _instant(raw["completed_at"]),
             key=raw["unique_key"],
             group=raw["group_key"],
             tags=raw["tags"] or {},
@@ -85,7 +81,7 @@ class Job:
         )
 
 
-def value(text: str | None) -> Any:
+def parse_stored(text: str | None) -> Any:
     """Parses a payload or result. Handlers in other languages may return text that isn't JSON: it stays as it is."""
     try:
         return None if text is None else json.loads(text)
@@ -93,6 +89,6 @@ def value(text: str | None) -> Any:
         return text
 
 
-def instant(text: str) -> datetime:
-    # Python 3.10 doesn't know the `Z`.
+def _instant(text: str) -> datetime:
+    # Python 3.10 doesn't accept the `Z`.
     return datetime.fromisoformat(text.replace("Z", "+00:00"))

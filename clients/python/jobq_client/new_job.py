@@ -1,78 +1,97 @@
 """Jobs to be enqueued."""
 
-from __future__ import annotations
-
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, TypedDict
+from typing import Any, TypedDict
+
+from typing_extensions import Unpack
 
 from .duration import Duration, milliseconds
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack  # known to every type checker; not needed to run
+from .encoding import encode
+from .job_type import JobType, P
 
 
 class JobOptions(TypedDict, total=False):
-    """The options of a new job. Without one, the settings of its type apply."""
+    """The options of a new job. The settings of its type apply to those that are left out."""
 
     in_: Duration
-    """Start this much later."""
+    """Start after this delay."""
     at: datetime
-    """Start at this time. A time without a zone is local."""
+    """Start at this time. A naive datetime is local time."""
     priority: int
-    """Higher runs first: -32768 to 32767."""
+    """From -32768 to 32767. Higher runs first."""
     max_attempts: int
     timeout: Duration
-    """Time limit of each attempt."""
+    """The time limit of each attempt."""
     key: str
-    """Unique key: while an unfinished job of this type holds it, nothing is added."""
+    """A unique key. While an unfinished job of the same type holds it, nothing is added."""
     replace: bool
-    """Take the place of the job that waits with this key."""
+    """Replace the waiting job that holds the key."""
     max_wait: Duration
-    """With `replace`: start at the latest this long after the job was first enqueued."""
+    """With `replace`: start no later than this long after the job was first enqueued."""
     unique_for: Duration
-    """Hold the key this long, even if the job completes before."""
+    """Hold the key for this long, even if the job completes sooner."""
     group: str
-    """Jobs of a type take turns by group."""
+    """The groups of a type take turns."""
     tags: Mapping[str, str]
-    """Names with values, by which the job can be found."""
+    """Names and values by which the job can be found."""
     start_within: Duration
     """Cancel the job if it hasn't started this long after it is due."""
     after: Sequence[str]
     """Start when the jobs with these ids have completed."""
     after_settled: Sequence[str]
-    """Start when the jobs with these ids have ended, however they did."""
+    """Start when the jobs with these ids have ended, whatever the outcome."""
     traceparent: str
-    """Continue this trace (W3C Trace Context)."""
-
-
-class NewJob:
-    """One of many jobs for `Client.enqueue_many`. Later ones can refer to its `ref` in `after` and `after_settled`."""
-
-    def __init__(
-        self, type: str, payload: Any = None, *, ref: str | None = None, **options: Unpack[JobOptions]
-    ) -> None:
-        unknown = options.keys() - JobOptions.__annotations__.keys()
-        if unknown:
-            raise TypeError(f"a job has no option {', '.join(sorted(unknown))}")
-        self.fields: dict[str, Any] = {"type": type}
-        if payload is not None:
-            self.fields["payload"] = payload
-        if ref is not None:
-            self.fields["ref"] = ref
-        for name, value in options.items():
-            if value is not None:
-                self.fields[name.rstrip("_")] = _json(name, value)
+    """The W3C Trace Context of the trace that the job continues."""
 
 
 _DURATIONS = {"in_", "timeout", "max_wait", "unique_for", "start_within"}
 
 
-def _json(name: str, value: Any) -> Any:
+class NewJob:
+    """A job for `enqueue_many`. Later jobs of the same call can name its `ref` in `after` and `after_settled`.
+
+    The payload is encoded at once, so later changes to it have no effect. It defaults to `{}`.
+    """
+
+    def __init__(
+        self,
+        type: str | JobType[P],
+        payload: P | None = None,
+        *,
+        ref: str | None = None,
+        **options: Unpack[JobOptions],
+    ) -> None:
+        if unknown := options.keys() - JobOptions.__annotations__.keys():
+            raise TypeError(f"a job has no option {', '.join(sorted(unknown))}")
+        self.type = type.name if isinstance(type, JobType) else type
+        self.payload = b"{}" if payload is None else encode(payload, "payload")
+        """As JSON."""
+        if isinstance(type, JobType):
+            type.decode(self.payload)
+        self.ref = ref
+        self.options = {name: _normalize(name, value) for name, value in options.items() if value is not None}
+        """With durations in milliseconds."""
+        fields = {name.rstrip("_"): f"{v}ms" if name in _DURATIONS else v for name, v in self.options.items()}
+        head = encode({"type": self.type, **fields, **({} if ref is None else {"ref": ref})}, "job")
+        self.json = b'%s,"payload":%s}' % (head[:-1], self.payload)
+        """The job as the HTTP API takes it."""
+
+    def parents(self) -> dict[str, bool]:
+        """Maps the id or ref of each parent to whether any outcome satisfies the dependency."""
+        settled = dict.fromkeys(self.options.get("after_settled", ()), True)
+        return settled | dict.fromkeys(self.options.get("after", ()), False)
+
+
+def _normalize(name: str, value: Any) -> Any:
     if name in _DURATIONS:
-        return f"{milliseconds(value)}ms"
+        return milliseconds(value)
     if isinstance(value, datetime):
-        return value.astimezone().isoformat(timespec="milliseconds")
-    if isinstance(value, str) and name in ("after", "after_settled"):
-        return [value]
-    return value
+        return value.astimezone()
+    if name in ("after", "after_settled"):
+        return [value] if isinstance(value, str) else list(value)
+    return dict(value) if name == "tags" else value
+
+
+def json_array(jobs: Iterable[NewJob]) -> bytes:
+    return b"[%s]" % b",".join(job.json for job in jobs)

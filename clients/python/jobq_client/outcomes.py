@@ -1,10 +1,10 @@
-"""What a handler raises to end its attempt in another way than with a result."""
+"""Exceptions that a handler raises to choose how its attempt ends."""
 
 from .duration import Duration, seconds
 
 
 class Retry(Exception):
-    """The attempt has failed. The job runs again after this time, or else after the backoff of its type."""
+    """Fails the attempt. The job runs again after `after`, which defaults to the backoff of its type."""
 
     def __init__(self, message: str = "", *, after: Duration | None = None) -> None:
         super().__init__(message)
@@ -12,11 +12,11 @@ class Retry(Exception):
 
 
 class Fatal(Exception):
-    """The attempt has failed, and another one would too: the job is dead at once."""
+    """Fails the job without further attempts."""
 
 
 class Snooze(Exception):
-    """Not now, but no failure: the job runs again after this time, and the attempt isn't counted."""
+    """Runs the job again after `delay`, without counting the attempt."""
 
     def __init__(self, delay: Duration) -> None:
         super().__init__(f"snoozed for {delay}")

@@ -18,7 +18,7 @@ class Proxy:
 
     def lose(self, path: str, *parts: Literal["request", "response"]) -> None:
         """Closes the connection instead of passing on this part of the next request to this path, and so on."""
-        self._to_lose = [(f"{path} ".encode(), part) for part in parts]
+        self._to_lose = [(path.encode(), part) for part in parts]
 
     def has_lost_all(self) -> bool:
         return not self._to_lose

@@ -1,0 +1,1 @@
+"""Requests to the daemon. Everything here runs on an event loop in a background thread."""

@@ -1,0 +1,1 @@
+"""Enqueues jobs with SQL, on a database connection of the application."""

@@ -1,0 +1,96 @@
+"""Clients for tests, which record jobs instead of enqueueing them. They need no daemon or database."""
+
+import json
+import threading
+import uuid
+from collections.abc import Awaitable, Callable, Mapping
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from .client import AsyncClient, BaseClient, Client, check_for_sql
+from .errors import JobqError, api_error
+from .http.enqueuer import Call
+from .job import Enqueued
+from .job_type import JobType
+from .new_job import NewJob, json_array
+from .validation import validate
+
+__all__ = ["AsyncRecordingClient", "RecordedJob", "RecordingClient"]
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class RecordedJob:
+    id: str
+    type: str
+    payload: Any
+    """The payload as an untyped handler would get it: encoded as JSON, then parsed."""
+    options: Mapping[str, Any]
+    """The `JobOptions` that were passed, with durations in milliseconds and refs replaced by ids."""
+
+
+class _Recorder(BaseClient):
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.jobs: list[RecordedJob] = []
+        """The enqueued jobs, oldest first. They never run, so each holds its unique key until `clear`."""
+        self._replays: dict[str, tuple[bytes, list[Enqueued]]] = {}
+        self._lock = threading.Lock()
+
+    def payloads(self, type: str | JobType[T]) -> list[T]:
+        """Returns the payloads of the jobs of one type, oldest first. A `JobType` decodes them to its class."""
+        if isinstance(type, JobType):
+            return [type.decode(json.dumps(job.payload)) for job in self.jobs if job.type == type.name]
+        return [job.payload for job in self.jobs if job.type == type]
+
+    def clear(self) -> None:
+        """Forgets all jobs and idempotency keys."""
+        self.jobs.clear()
+        self._replays.clear()
+
+    def _record(self, call: Call, connection: object) -> list[Enqueued]:
+        if connection is None:
+            validate(call.jobs, by_sql=False)
+        else:
+            check_for_sql(call)
+        key, body = call.idempotency_key or str(uuid.uuid4()), json_array(call.jobs)
+        with self._lock:
+            if key not in self._replays:
+                refs: dict[str | None, str] = {}
+                self._replays[key] = body, [self._record_job(job, refs) for job in call.jobs]
+            first_body, results = self._replays[key]
+        if first_body != body:
+            raise api_error(409, {"code": "key_conflict", "detail": f"`{key}` was used for a different request"})
+        return results
+
+    def _record_job(self, job: NewJob, refs: dict[str | None, str]) -> Enqueued:
+        options, key = dict(job.options), job.options.get("key")
+        for name in options.keys() & {"after", "after_settled"}:
+            options[name] = [refs.get(parent, parent) for parent in options[name]]
+        holder = next((old for old in self.jobs if key and (old.type, old.options.get("key")) == (job.type, key)), None)
+        id = refs[job.ref] = holder.id if holder else str(uuid.uuid4())
+        recorded = RecordedJob(id, job.type, json.loads(job.payload), options)
+        if holder is None:
+            self.jobs.append(recorded)
+        elif options.get("replace"):
+            self.jobs[self.jobs.index(holder)] = recorded
+        return Enqueued(id, added=holder is None, replaced=bool(holder and options.get("replace")))
+
+    def _run(self, operation: Callable[..., Awaitable[T]], *args: object) -> Future[T]:
+        raise JobqError("a recording client can only enqueue: inspect its `jobs`, or use a real client and daemon")
+
+
+class RecordingClient(_Recorder, Client):
+    """A `Client` that validates and encodes jobs, and appends them to `jobs`. It never uses a `connection`."""
+
+    def _add(self, call: Call, connection: object) -> list[Enqueued]:
+        return self._record(call, connection)
+
+
+class AsyncRecordingClient(_Recorder, AsyncClient):
+    """The `AsyncClient` counterpart of `RecordingClient`."""
+
+    async def _add(self, call: Call, connection: object) -> list[Enqueued]:
+        return self._record(call, connection)

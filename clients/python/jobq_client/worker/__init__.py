@@ -1,0 +1,151 @@
+"""Runs jobs with functions of the application."""
+
+import asyncio
+import logging
+import os
+import signal
+import socket
+import threading
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+from typing import Any, Protocol, TypeVar, overload
+
+from ..client import AsyncClient, BaseClient, Client
+from ..duration import Duration, seconds
+from ..job_type import JobType, P
+from ..threads import LoopThread
+from .handler import Handler
+from .running import AsyncRunningJob, RunningJob
+from .supervisor import Settings, Supervisor
+
+H = TypeVar("H", bound=Callable[[Any], object])
+R = TypeVar("R")
+
+log = logging.getLogger("jobq")
+
+
+class _TypedDecorator(Protocol[P]):
+    @overload
+    def __call__(
+        self, handler: Callable[[AsyncRunningJob[P]], Awaitable[R]], /
+    ) -> Callable[[AsyncRunningJob[P]], Awaitable[R]]: ...
+    @overload
+    def __call__(self, handler: Callable[[RunningJob[P]], R], /) -> Callable[[RunningJob[P]], R]: ...
+
+
+class Worker:
+    """Claims jobs and runs up to `concurrency` at once: `def` handlers in threads, `async def` handlers as tasks.
+
+    When the worker is stopped, running jobs get `grace` to finish. The rest are handed back, and run again later.
+
+    A handler is cancelled when its job times out or loses its lease. If it is still running `cancel_grace` later, the
+    worker stops as above and then **ends the process** with status 1, so run it under a supervisor that restarts it.
+    """
+
+    def __init__(
+        self,
+        client: Client | AsyncClient,
+        *,
+        concurrency: int = 8,
+        name: str | None = None,
+        grace: Duration = 30,
+        cancel_grace: Duration = 10,
+    ) -> None:
+        if not isinstance(client, BaseClient):
+            raise TypeError(f"the client is {client!r}: expected a Client or an AsyncClient")
+        if not isinstance(concurrency, int) or not 1 <= concurrency <= 1000:
+            raise ValueError(f"concurrency is {concurrency!r}: expected an integer from 1 to 1000")
+        self.name = name or f"{socket.gethostname()}-{os.getpid()}"
+        self._settings = Settings(client.endpoint, self.name, concurrency, seconds(grace), seconds(cancel_grace))
+        self._handlers: dict[str, Handler] = {}
+        self._io: LoopThread | None = None
+        self._supervisor: Supervisor | None = None
+        self._is_stopped = False
+
+    @overload
+    def job(self, type: str) -> Callable[[H], H]: ...
+    @overload
+    def job(self, type: JobType[P]) -> _TypedDecorator[P]: ...
+    def job(self, type: str | JobType[P]) -> Any:
+        """Returns a decorator that registers the handler of a job type. The handler's return value is the result.
+
+        With a `JobType`, or a parameter annotated as `RunningJob[Invoice]`, the payload is decoded and validated first.
+        A job with an invalid payload is dead at once.
+        """
+        if not isinstance(type, (str, JobType)):
+            raise TypeError('`job` takes the job type: write `@worker.job("TYPE")`')
+
+        def register(function: H) -> H:
+            handler = Handler(type, function)
+            if self._io:
+                raise RuntimeError(f"the handler of `{handler.type}` comes too late: register it before `run`")
+            if handler.type in self._handlers:
+                raise ValueError(f"`{handler.type}` already has a handler")
+            self._handlers[handler.type] = handler
+            return function
+
+        return register
+
+    def run(self) -> None:
+        """Works until `stop` is called or, in the main thread, until SIGTERM or SIGINT. A worker can run only once.
+
+        Raises `ApiError` if the daemon refuses the token or, at startup, all of the job types.
+        """
+        with self._stop_on_signals():
+            self._start(None).result()
+
+    async def run_async(self) -> None:
+        """Like `run`, but async handlers run on the current event loop, and no signal handlers are installed.
+
+        Cancelling this call stops the worker gracefully.
+        """
+        done = asyncio.wrap_future(self._start(asyncio.get_running_loop()))
+        cancellation = None
+        while not done.done():
+            try:
+                await asyncio.wait([done])
+            except asyncio.CancelledError as error:
+                cancellation = error
+                self.stop()
+        done.result()
+        if cancellation:
+            raise cancellation
+
+    def stop(self) -> None:
+        """Begins a graceful shutdown, and returns at once. A second call ends the grace period. It is thread-safe."""
+        self._is_stopped = True
+        if self._io:
+            self._io.call(self._stop_supervisor)
+
+    def _stop_supervisor(self) -> None:
+        if self._supervisor:
+            self._supervisor.stop()
+
+    def _start(self, handler_loop: asyncio.AbstractEventLoop | None) -> Future[None]:
+        if not self._handlers:
+            raise ValueError("the worker has no handlers: decorate a function with `@worker.job(TYPE)`")
+        if self._io:
+            raise RuntimeError("a worker can run only once: create another one")
+        io = self._io = LoopThread("jobq-supervisor")
+
+        async def supervise() -> None:
+            if not self._is_stopped:
+                self._supervisor = Supervisor(self._settings, self._handlers, io, handler_loop)
+                log.info("%s works on %s", self.name, ", ".join(self._handlers))
+                await self._supervisor.run()
+
+        done = io.submit(supervise())
+        done.add_done_callback(lambda _: io.stop())
+        return done
+
+    @contextmanager
+    def _stop_on_signals(self) -> Iterator[None]:
+        is_main = threading.current_thread() is threading.main_thread()
+        numbers = (signal.SIGTERM, signal.SIGINT) if is_main else ()
+        previous = {number: signal.signal(number, lambda *_: self.stop()) for number in numbers}
+        try:
+            yield
+        finally:
+            for number, handler in previous.items():
+                signal.signal(number, handler)

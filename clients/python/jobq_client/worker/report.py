@@ -1,0 +1,49 @@
+"""How an attempt has ended, as the request that reports it."""
+
+import traceback
+from dataclasses import dataclass
+from typing import Literal
+
+import msgspec
+
+from ..encoding import printable
+from ..outcomes import Fatal, Retry, Snooze
+
+# The most characters of an error.
+MAX_ERROR_LEN = 4000
+
+
+@dataclass(frozen=True)
+class Report:
+    action: Literal["complete", "fail", "snooze"]
+    fields: dict[str, object]
+
+    def body(self, lease: str) -> bytes:
+        return msgspec.json.encode({"lease": lease, **self.fields})
+
+
+def completed(result: bytes, follow_ups: bytes | None) -> Report:
+    """Takes the result and the array of follow-up jobs as JSON."""
+    jobs = {"enqueue": msgspec.Raw(follow_ups)} if follow_ups else {}
+    return Report("complete", {"result": msgspec.Raw(result), **jobs})
+
+
+def snoozed(delay: float) -> Report:
+    return Report("snooze", {"for_ms": round(delay * 1000)})
+
+
+def raised(error: BaseException) -> Report:
+    if isinstance(error, Snooze):
+        return snoozed(error.delay)
+    text = _describe(error.__cause__, str(error)) if isinstance(error, (Retry, Fatal)) else _describe(error)
+    delay = round(error.after * 1000) if isinstance(error, Retry) and error.after is not None else None
+    return Report("fail", {"error": printable(text), "retry": not isinstance(error, Fatal), "retry_in_ms": delay})
+
+
+def _describe(error: BaseException | None, message: str = "") -> str:
+    """Returns a headline, followed by as much of the end of the traceback as fits."""
+    if error is None:
+        return message[:MAX_ERROR_LEN]
+    headline = (message or "".join(traceback.format_exception_only(error)).strip())[: MAX_ERROR_LEN // 2]
+    trace = "".join(traceback.format_exception(error)).strip()
+    return f"{headline}\n{trace[-(MAX_ERROR_LEN - len(headline) - 1) :]}"

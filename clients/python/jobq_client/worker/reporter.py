@@ -1,0 +1,148 @@
+"""Tells the daemon about attempts: their leases, logs, progress, steps and outcomes."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+import msgspec
+
+from ..errors import ApiError, ConnectionFailed, JobqError, LeaseLost, TooLarge, UnexpectedResponse
+from ..http.backoff import delays
+from ..http.batcher import MAX_ITEM_BYTES, Batcher
+from ..http.transport import LARGE_BODY, Transport, json_as, no_content
+from ..outcomes import Fatal
+from .attempt import Attempt, CancelReason
+from .report import Report, raised
+
+T = TypeVar("T")
+
+log = logging.getLogger("jobq")
+
+# The most leases in one renewal.
+MAX_RENEWED = 1000
+
+# The most characters of a log line. Also, a request takes no further line once it has this many.
+MAX_LOG_CHARS = 50_000
+
+# How often the connection may break while a large body is sent before its size is blamed.
+MAX_BROKEN_UPLOADS = 5
+
+
+@dataclass
+class _Ended:
+    lease: str
+    reason: CancelReason
+
+
+@dataclass
+class _Renewed:
+    ended: list[_Ended]
+
+
+@dataclass
+class _Completed:
+    errors: list[dict[str, Any] | None]
+
+
+_parse_renewed, _parse_completed = json_as(_Renewed), json_as(_Completed)
+
+
+def is_transient(error: JobqError) -> bool:
+    """Whether a worker should try again. An error page of a proxy says nothing about the request, except for 413."""
+    if not isinstance(error, ApiError):
+        return True
+    return error.status >= 500 or error.status == 408 or not (error.code or isinstance(error, TooLarge))
+
+
+class Reporter:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+        self._completions = Batcher(self._complete_batch)
+
+    async def renew(self, attempts: Sequence[Attempt], timeout: float) -> None:
+        """Renews the leases, and cancels the attempts whose lease is over."""
+        for start in range(0, len(attempts), MAX_RENEWED):
+            by_lease = {attempt.job.lease: attempt for attempt in attempts[start : start + MAX_RENEWED]}
+            body = msgspec.json.encode({"leases": list(by_lease)})
+            renewed = await self._transport.send("POST", "/v1/work/renew", body, _parse_renewed, timeout=timeout)
+            for ended in renewed.ended:
+                by_lease[ended.lease].cancel(ended.reason)
+
+    async def send_updates(self, attempt: Attempt) -> None:
+        """Sends the log lines and the progress that haven't been sent yet. Never raises."""
+        async with attempt.sending:
+            lines, progress = [attempt.lines.popleft() for _ in range(len(attempt.lines))], attempt.progress
+            try:
+                while lines:
+                    count = _lines_per_request(lines)
+                    await self._update(attempt, "log", {"lines": lines[:count]})
+                    del lines[:count]
+                if progress and progress is not attempt.sent_progress:
+                    await self._update(attempt, "progress", {"percent": progress.percent, "message": progress.message})
+            except LeaseLost:
+                pass  # The next renewal says why.
+            except JobqError as error:
+                log.warning("the log or progress of %s was refused: %s", attempt, error)
+            attempt.sent_progress = progress
+
+    async def report(self, attempt: Attempt, report: Report) -> None:
+        """Reports the outcome, however long that takes. If the result is refused, fails the job instead."""
+        if attempt.has_updates() or attempt.sending.locked():
+            await self.send_updates(attempt)
+        body = report.body(attempt.job.lease)
+        if report.action == "complete" and "enqueue" not in report.fields and len(body) <= MAX_ITEM_BYTES:
+            is_recorded: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+            self._completions.add((body, is_recorded), len(body))
+            if await is_recorded:
+                return
+        try:
+            await self.post(attempt, report.action, body, no_content)
+        except JobqError as error:
+            log.warning("the outcome of %s wasn't recorded: %s", attempt, error)
+            if report.action == "complete" and not isinstance(error, LeaseLost) and not is_transient(error):
+                # Another attempt would repeat the work, and be refused in the same way.
+                await self.report(attempt, raised(Fatal(f"the result was refused: {error}")))
+
+    async def post(self, attempt: Attempt, action: str, body: bytes, parse: Callable[[bytes | None], T]) -> T:
+        """Repeats a request about an attempt until the daemon responds or the attempt is cancelled."""
+        backoff, broken_uploads = delays(max_delay=2), 0
+        while True:
+            try:
+                return await self._transport.send("POST", f"/v1/work/{action}", body, parse)
+            except JobqError as error:
+                if not is_transient(error) or attempt.cancel_reason:
+                    raise
+                is_broken = isinstance(error, ConnectionFailed) and not isinstance(error, UnexpectedResponse)
+                broken_uploads += is_broken and error.outcome_unknown and len(body) > LARGE_BODY
+                if broken_uploads == MAX_BROKEN_UPLOADS:
+                    detail = f"the connection broke {broken_uploads} times while sending {len(body)} bytes"
+                    hint = "store large data elsewhere, or raise the body size limit of the proxy"
+                    raise TooLarge(413, {"detail": detail, "hint": hint}) from error
+                log.warning("%s: `%s` failed, retrying: %s", attempt, action, error)
+            await asyncio.sleep(next(backoff))
+
+    async def _update(self, attempt: Attempt, action: str, fields: dict[str, object]) -> None:
+        await self.post(attempt, action, msgspec.json.encode({"lease": attempt.job.lease, **fields}), no_content)
+
+    async def _complete_batch(self, items: list[tuple[bytes, asyncio.Future[bool]]]) -> None:
+        """Tells each item whether it was recorded. Reports can be repeated, so the others are then sent on their own."""
+        body = b'{"completions":[%s]}' % b",".join(item for item, _ in items)
+        try:
+            response = await self._transport.send("POST", "/v1/work/complete/batch", body, _parse_completed)
+            recorded = [error is None for _, error in zip(items, response.errors, strict=True)]
+        except (JobqError, ValueError):
+            recorded = [False] * len(items)
+        for (_, future), is_recorded in zip(items, recorded, strict=True):
+            if not future.cancelled():
+                future.set_result(is_recorded)
+
+
+def _lines_per_request(lines: list[dict[str, str]]) -> int:
+    characters = 0
+    for count, line in enumerate(lines, 1):
+        characters += len(line["message"])
+        if characters >= MAX_LOG_CHARS:
+            return count
+    return len(lines)
