@@ -33,5 +33,5 @@ report({
   durability: `WAL, synchronous=${setting.toUpperCase()}`,
   seconds,
   deliveries,
-  notes: `${producerApart ? "a producer process and a worker process" : "one process"}, ${outstanding} enqueues at once, 1 external worker with concurrency ${CONCURRENCY}`,
+  notes: `${producerApart ? "a producer process and a worker process" : "one process"}, ${outstanding} enqueues at once (the client batches them), 1 external worker with concurrency ${CONCURRENCY}`,
 });
