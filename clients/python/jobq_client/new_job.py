@@ -77,10 +77,10 @@ class NewJob:
         self.json = b'%s,"payload":%s}' % (head[:-1], self.payload)
         """The job as the HTTP API takes it."""
 
-    def parents(self) -> dict[str, bool]:
-        """Maps the id or ref of each parent to whether any outcome satisfies the dependency."""
-        settled = dict.fromkeys(self.options.get("after_settled", ()), True)
-        return settled | dict.fromkeys(self.options.get("after", ()), False)
+    def parents(self) -> list[tuple[str, bool]]:
+        """Returns the id or ref of each parent, with whether any outcome satisfies it. Those of `after` come last."""
+        kinds = {"after_settled": True, "after": False}
+        return [(parent, any_end) for name, any_end in kinds.items() for parent in self.options.get(name, ())]
 
 
 def _normalize(name: str, value: Any) -> Any:

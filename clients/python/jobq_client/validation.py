@@ -54,7 +54,7 @@ def _problems(job: NewJob) -> Iterator[str]:
             yield f"`{name}` is invalid: expected a string of 1 to {max_bytes} bytes without NUL"
     if "at" in options and not isinstance(options["at"], datetime):
         yield "`at` is invalid: expected a datetime"
-    if not all(_is_text(parent, 255) for parent in job.parents()):
+    if not all(_is_text(parent, 255) for parent, _ in job.parents()):
         yield "`after` or `after_settled` is invalid: expected job ids as strings"
     if "traceparent" in options and not _matches(_TRACEPARENT, options["traceparent"]):
         yield "`traceparent` is invalid: expected a W3C Trace Context header"

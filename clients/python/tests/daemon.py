@@ -1,16 +1,19 @@
 """A daemon in a directory of its own, and a program with a worker."""
 
+import logging
 import os
 import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
-from jobq_client import Client
+from jobq_client import Client, Job, JobFailed, Worker
 
 # How long anything may take on a slow machine. Nothing that works comes near it.
 WAIT_TIMEOUT = 600.0
@@ -20,6 +23,7 @@ SETTINGS = """
 listen = "127.0.0.1:{port}"
 
 [queue]
+database = "{database}"
 durability = "normal"
 
 [worker]
@@ -33,20 +37,24 @@ handler = "external"
 
 [jobs.other]
 handler = "external"
+
+[jobs.django-default]
+handler = "external"
+max_attempts = 2
 """
 
 
 class Daemon:
     """Listens at the same address after each start."""
 
-    def __init__(self) -> None:
+    def __init__(self, database: str = "jobq.db") -> None:
         self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
         self.path = Path(self._dir.name)
         self._reservation = reserve_port()
         self.port: int = self._reservation.getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
         (self.path / "plugins").mkdir()
-        (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port))
+        (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port, database=database))
         self.client = Client(self.url, timeout=WAIT_TIMEOUT)
         self.start()
 
@@ -70,7 +78,6 @@ class Daemon:
         self.process.wait()
 
     def close(self) -> None:
-        self.client.close()
         self.process.terminate()
         self.process.wait()
         self._reservation.close()
@@ -88,26 +95,52 @@ class DaemonTest(unittest.TestCase):
         cls.daemon = Daemon()
         cls.addClassCleanup(cls.daemon.close)
         cls.client = cls.daemon.client
+        # The tests provoke the warnings.
+        logging.getLogger("jobq").setLevel(logging.CRITICAL)
+
+    def start(self, handler: Callable[[Any], Any], client: Client | None = None, **options: Any) -> Worker:
+        """Runs a worker for the type `work` until the end of the test."""
+        worker = Worker(client or self.client, **{"grace": 0, **options})
+        worker.job("work")(handler)
+        return self.run_worker(worker)
+
+    def run_worker(self, worker: Worker) -> Worker:
+        thread = threading.Thread(target=worker.run)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(worker.stop)
+        return worker
+
+    def ended(self, id: str) -> Job:
+        try:
+            return self.client.wait(id, timeout=WAIT_TIMEOUT)
+        except JobFailed as failed:
+            return failed.job
+
+    def tagged(self, tag: str) -> list[str]:
+        """Returns the ids of the jobs with a tag, given as `name=value`."""
+        return [job["id"] for job in self.client.request("GET", "/v1/jobs", params={"tag": tag})["jobs"]]
 
 
 class Program:
     """`tests/program.py` in a process of its own."""
 
-    def __init__(self, daemon: Daemon, grace: str) -> None:
+    def __init__(self, daemon: Daemon, grace: str, cancel_grace: str = "10s", concurrency: int = 1) -> None:
         self.process = subprocess.Popen(
-            [sys.executable, "-m", "tests.program", grace],
+            [sys.executable, "-m", "tests.program", str(concurrency), grace, cancel_grace],
             env={**os.environ, "JOBQ_URL": daemon.url},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
             text=True,
         )
 
-    def wait_for_line(self, end: str) -> None:
+    def wait_for_line(self, part: str) -> None:
         assert self.process.stdout
         for line in self.process.stdout:
-            if line.rstrip().endswith(end):
+            if part in line:
                 return
-        raise AssertionError(f"the program has ended without the line `{end}`")
+        raise AssertionError(f"the program has ended without printing `{part}`")
 
     def go_on(self) -> None:
         assert self.process.stdin

@@ -1,19 +1,40 @@
-"""A worker that finishes its job when it may read a line. Its grace is the argument."""
+"""A worker whose handlers behave as the payload says. The arguments are `concurrency`, `grace` and `cancel_grace`."""
 
+import asyncio
 import logging
+import re
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
-from jobq_client import Client, RunningJob, Worker
+from jobq_client import AsyncRunningJob, Client, RunningJob, Worker
 
 logging.basicConfig(stream=sys.stdout, level=logging.INFO)
-worker = Worker(Client(), concurrency=1, grace=sys.argv[1])
+worker = Worker(Client(), concurrency=int(sys.argv[1]), grace=sys.argv[2], cancel_grace=sys.argv[3])
+never = threading.Event()
 
 
 @worker.job("work")
 def work(job: RunningJob) -> str:
     print(f"begun {job.id}", flush=True)
+    if job.payload == "wait in a pool":
+        ThreadPoolExecutor().submit(never.wait).result()
+    if job.payload == "hold the GIL":
+        re.fullmatch("(a+)+b", "a" * 100)
     sys.stdin.readline()
     return "finished"
+
+
+@worker.job("other")
+async def other(job: AsyncRunningJob) -> None:
+    if job.payload == "block the loop":
+        never.wait()
+    if job.payload == "wait in a thread":
+        await asyncio.to_thread(never.wait)
+    while True:
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
 
 
 worker.run()

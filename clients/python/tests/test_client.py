@@ -1,20 +1,28 @@
+import sqlite3
+import subprocess
+import sys
 import threading
+from contextlib import closing
 from datetime import datetime, timedelta, timezone
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from unittest.mock import patch
 
 from jobq_client import (
     BadRequest,
     Client,
     ConnectionFailed,
+    DatabaseLocked,
     JobFailed,
     JobOptions,
     NewJob,
     NotFound,
+    TooLarge,
+    UnexpectedResponse,
     WaitTimeout,
     WrongState,
 )
 
-from .daemon import DaemonTest, reserve_port
+from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port
 from .proxy import Proxy
 
 
@@ -68,7 +76,6 @@ class ClientTest(DaemonTest):
         self.addCleanup(proxy.close)
         proxy.lose("/v1/jobs?", "request", "response")
         client = Client(proxy.url)
-        self.addCleanup(client.close)
         added = client.enqueue("work", in_="1h", tags={"test": "lost"})
         self.assertTrue(proxy.has_lost_all())
         jobs = self.client.request("GET", "/v1/jobs", params={"tag": "test=lost"})["jobs"]
@@ -120,3 +127,54 @@ class ClientTest(DaemonTest):
         with patch.dict("os.environ", {"JOBQ_URL": self.daemon.url, "JOBQ_TOKEN": "secret"}):
             client = Client()
         self.assertEqual(client.url, self.daemon.url)
+        self.assertEqual(client.endpoint.token, "secret")
+
+    def test_invalid_settings_are_refused(self) -> None:
+        for url in ("", "127.0.0.1:7440", "ftp://host", "http://host:port", "http://a:b@host", "http://host?x"):
+            with self.subTest(url), self.assertRaises(ValueError):
+                Client(url)
+        with self.assertRaisesRegex(ValueError, "newline"):
+            Client(token="secret\n")
+        with self.assertRaisesRegex(ValueError, "table"):
+            Client(table='jobs"; --')
+
+    def test_a_payload_that_is_too_large_is_refused(self) -> None:
+        with self.assertRaises(TooLarge) as refused:
+            self.client.enqueue("work", "x" * 30_000_000)
+        self.assertFalse(refused.exception.may_have_been_added)
+
+    def test_an_enqueue_behind_the_callers_own_lock_adds_nothing(self) -> None:
+        with closing(sqlite3.connect(self.daemon.path / "jobq.db", timeout=WAIT_TIMEOUT)) as db:
+            db.execute("BEGIN IMMEDIATE")
+            with patch("jobq_client.http.enqueuer.MAX_LOCK_TIMEOUT", 0.1):
+                with self.assertRaisesRegex(DatabaseLocked, "connection=") as refused:
+                    self.client.enqueue("work", tags={"test": "locked"})
+        self.assertFalse(refused.exception.may_have_been_added)
+        later = self.client.enqueue("work", in_="1h", tags={"test": "locked"})
+        self.assertEqual(self.tagged("test=locked"), [later.id])
+
+    def test_only_the_daemons_response_counts_as_success(self) -> None:
+        class Impostor(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.send_response(status)
+                self.send_header("Location", f"{daemon_url}{self.path}")
+                self.end_headers()
+                self.wfile.write(body)
+
+            def log_message(self, *args: object) -> None: ...
+
+        daemon_url = self.daemon.url
+        server = self.enterContext(HTTPServer(("127.0.0.1", 0), Impostor))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        client = Client(f"http://127.0.0.1:{server.server_port}", timeout=WAIT_TIMEOUT)
+        for status, body in [(308, b""), (302, b""), (200, b""), (200, b"<html>"), (200, b"{}"), (204, b"")]:
+            with self.subTest(status=status, body=body), self.assertRaises(UnexpectedResponse):
+                # An enqueue would retry all but the redirects until its timeout.
+                client.enqueue("work") if status >= 300 else client.cancel("1")
+
+    def test_a_client_works_across_forks_and_after_the_main_thread_has_ended(self) -> None:
+        url = self.daemon.url.replace("127.0.0.1", "localhost")
+        subprocess.run([sys.executable, "-m", "tests.forking", url], check=True, timeout=WAIT_TIMEOUT)
+        self.assertEqual(len(self.tagged("test=fork")), 8)

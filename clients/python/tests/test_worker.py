@@ -1,17 +1,18 @@
 import contextvars
 import logging
+import signal
 import threading
 from collections import Counter
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timezone
+from decimal import Decimal
 from typing import Any
+from unittest.mock import patch
 
 from jobq_client import (
     BadRequest,
     Client,
     Fatal,
-    Job,
-    JobFailed,
     JobLogHandler,
     NewJob,
     Retry,
@@ -25,28 +26,6 @@ from .proxy import Proxy
 
 
 class WorkerTest(DaemonTest):
-    @classmethod
-    def setUpClass(cls) -> None:
-        super().setUpClass()
-        # The tests provoke them.
-        logging.getLogger("jobq").setLevel(logging.CRITICAL)
-
-    def start(self, handler: Callable[[RunningJob], Any], client: Client | None = None, **options: Any) -> Worker:
-        """Runs a worker until the end of the test."""
-        worker = Worker(client or self.client, **{"grace": 0, **options})
-        worker.job("work")(handler)
-        thread = threading.Thread(target=worker.run)
-        thread.start()
-        self.addCleanup(thread.join)
-        self.addCleanup(worker.stop)
-        return worker
-
-    def ended(self, id: str) -> Job:
-        try:
-            return self.client.wait(id, timeout=WAIT_TIMEOUT)
-        except JobFailed as failed:
-            return failed.job
-
     def test_a_handler_gets_its_job_and_returns_the_result(self) -> None:
         seen: list[RunningJob] = []
 
@@ -190,7 +169,6 @@ class WorkerTest(DaemonTest):
         self.addCleanup(proxy.close)
         proxy.lose("/v1/work/log", "request")
         client = Client(proxy.url)
-        self.addCleanup(client.close)
         self.start(handler, client)
         id = self.client.enqueue("work").id
         wait_until("the progress is shown", lambda: self.client.get(id).progress is not None)
@@ -271,7 +249,6 @@ class WorkerTest(DaemonTest):
         self.addCleanup(proxy.close)
         attempts = []
         client = Client(proxy.url)
-        self.addCleanup(client.close)
         self.start(lambda job: attempts.append(job.attempt), client)
         proxy.lose("/v1/work/complete", "request", "response")
         id = self.client.enqueue("work").id
@@ -316,10 +293,83 @@ class WorkerTest(DaemonTest):
         self.start(lambda job: job.attempt)
         self.assertEqual(self.ended(id).result, 1)
 
-    def test_a_type_that_is_not_external_ends_the_worker(self) -> None:
+    def test_a_worker_that_can_serve_no_type_ends(self) -> None:
         worker = Worker(self.client)
         worker.job("no_such_type")(lambda job: None)
         with self.assertRaisesRegex(BadRequest, "no_such_type"):
             worker.run()
         with self.assertRaisesRegex(ValueError, "no handlers"):
             Worker(self.client).run()
+
+    def test_a_refused_type_is_served_once_the_daemon_accepts_it(self) -> None:
+        self.enterContext(patch("jobq_client.worker.claimer.REFUSED_TYPE_DELAY", 0.05))
+        worker = Worker(self.client)
+        worker.job("work")(lambda job: "served")
+        worker.job("later")(lambda job: "served later")
+        with self.assertLogs("jobq", "ERROR") as logs:
+            self.run_worker(worker)
+            self.assertEqual(self.ended(self.client.enqueue("work").id).result, "served")
+            with open(self.daemon.path / "jobq.toml", "a") as settings:
+                settings.write('[jobs.later]\nhandler = "external"\n')
+            self.daemon.process.send_signal(signal.SIGHUP)
+            self.assertEqual(self.ended(self.client.enqueue("later", force=True).id).result, "served later")
+        self.assertEqual(["later" in line for line in logs.output], [True])
+
+    def test_a_step_returns_the_same_value_in_every_attempt(self) -> None:
+        values = []
+
+        def handler(job: RunningJob) -> None:
+            values.append(job.step("charge", lambda: (Decimal("1.10"), datetime(2030, 1, 2, tzinfo=timezone.utc))))
+            if job.attempt == 1:
+                raise Retry(after=0)
+
+        self.start(handler)
+        self.ended(self.client.enqueue("work").id)
+        self.assertEqual(values, [["1.10", "2030-01-02T00:00:00.000Z"]] * 2)
+
+    def test_a_step_that_cannot_be_stored_ends_the_job_even_if_its_error_is_caught(self) -> None:
+        def handler(job: RunningJob) -> None:
+            try:
+                job.step("charge", lambda: {1} if job.payload == "set" else "x" * 300_000)
+            except Exception as error:
+                raise Retry from error
+
+        self.start(handler)
+        for payload in ("set", "large"):
+            job = self.ended(self.client.enqueue("work", payload).id)
+            self.assertEqual((job.status, job.attempts), ("dead", 1))
+            self.assertIn("step `charge` can't be stored", job.error or "")
+
+    def test_a_result_that_is_too_large_fails_its_job_and_frees_the_slot(self) -> None:
+        self.start(lambda job: "x" * job.payload, concurrency=1)
+        jobs = [self.ended(self.client.enqueue("work", size).id) for size in (30_000_000, 2_000_000, 1)]
+        self.assertEqual([(job.status, job.attempts) for job in jobs], [("dead", 1), ("dead", 1), ("completed", 1)])
+        self.assertIn("the result was refused", jobs[0].error or "")
+
+    def test_a_handler_that_leaves_its_work_undone_does_not_complete(self) -> None:
+        async def send() -> None: ...
+
+        def handler(job: RunningJob) -> object:
+            if job.payload == "step":
+                return job.step("send", send)
+            return send() if job.payload == "coroutine" else (line for line in "text")
+
+        self.start(handler)
+        for payload in ("step", "coroutine", "generator"):
+            job = self.ended(self.client.enqueue("work", payload).id)
+            self.assertEqual((job.status, job.attempts), ("dead", 1))
+            self.assertIn("instead of doing its work", job.error or "")
+
+    def test_a_lost_lease_affects_no_other_completion_of_its_batch(self) -> None:
+        together = threading.Barrier(9)
+
+        def handler(job: RunningJob) -> None:
+            together.wait(WAIT_TIMEOUT)
+            together.wait(WAIT_TIMEOUT)
+
+        self.start(handler)
+        ids = [job.id for job in self.client.enqueue_many(NewJob("work") for _ in range(8))]
+        together.wait(WAIT_TIMEOUT)
+        self.client.cancel(ids[3])
+        together.wait(WAIT_TIMEOUT)
+        self.assertEqual([self.ended(id).status == "completed" for id in ids], [id != ids[3] for id in ids])

@@ -102,8 +102,9 @@ class Inserter:
         for job in jobs:
             result = yield from self._add(job)
             if result.added:
-                for parent, any_end in job.parents().items():
-                    yield from self._add_dependency(result.id, refs.get(parent, parent), any_end)
+                parents = {refs.get(parent, parent): any_end for parent, any_end in job.parents()}
+                for parent, any_end in parents.items():
+                    yield from self._add_dependency(result.id, parent, any_end)
             refs[job.ref] = result.id
             results.append(result)
         return results
@@ -194,5 +195,6 @@ def _is_missing_table(error: BaseException | None) -> bool:
     """Django and SQLAlchemy wrap the driver's exception."""
     if error is None:
         return False
-    is_missing = getattr(error, "sqlstate", None) in ("42P01", "3F000") or str(error).startswith("no such table")
+    code = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+    is_missing = code in ("42P01", "3F000") or str(error).startswith("no such table")
     return is_missing or _is_missing_table(error.__cause__)

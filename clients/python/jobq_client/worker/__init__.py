@@ -141,9 +141,19 @@ class Worker:
 
     @contextmanager
     def _stop_on_signals(self) -> Iterator[None]:
+        pid = os.getpid()
+
+        def on_signal(number: int, _frame: object) -> None:
+            if os.getpid() == pid:
+                self.stop()
+            else:
+                # A process that a handler has forked inherits this function, but has no worker to stop.
+                signal.signal(number, signal.SIG_DFL)
+                signal.raise_signal(number)
+
         is_main = threading.current_thread() is threading.main_thread()
         numbers = (signal.SIGTERM, signal.SIGINT) if is_main else ()
-        previous = {number: signal.signal(number, lambda *_: self.stop()) for number in numbers}
+        previous = {number: signal.signal(number, on_signal) for number in numbers}
         try:
             yield
         finally:

@@ -106,13 +106,13 @@ class Reporter:
                 await self.report(attempt, raised(Fatal(f"the result was refused: {error}")))
 
     async def post(self, attempt: Attempt, action: str, body: bytes, parse: Callable[[bytes | None], T]) -> T:
-        """Repeats a request about an attempt until the daemon responds or the attempt is cancelled."""
+        """Repeats a request about an attempt until the daemon responds or the lease is over."""
         backoff, broken_uploads = delays(max_delay=2), 0
         while True:
             try:
                 return await self._transport.send("POST", f"/v1/work/{action}", body, parse)
             except JobqError as error:
-                if not is_transient(error) or attempt.cancel_reason:
+                if not is_transient(error) or attempt.cancel_reason not in (None, "stopping"):
                     raise
                 is_broken = isinstance(error, ConnectionFailed) and not isinstance(error, UnexpectedResponse)
                 broken_uploads += is_broken and error.outcome_unknown and len(body) > LARGE_BODY

@@ -26,7 +26,9 @@ class Command(BaseCommand):
         if not queues or (backend.queues and not queues <= backend.queues):
             raise CommandError(f"name the queues with --queue; QUEUES in the settings is {sorted(backend.queues)}")
         try:
-            worker = Worker(backend.client, **{name: options[name] for name in ("concurrency", "grace", "cancel_grace")})
+            worker = Worker(
+                backend.client, **{name: options[name] for name in ("concurrency", "grace", "cancel_grace")}
+            )
             backend.register(worker, sorted(queues))
             self.stdout.write(f"{worker.name} runs the tasks of: {', '.join(sorted(queues))}")
             worker.run()

@@ -1,0 +1,97 @@
+import asyncio
+import threading
+from decimal import Decimal
+from typing import Any
+
+from jobq_client import AsyncClient, AsyncRunningJob, JobFailed, NewJob, Retry, Worker
+
+from .daemon import WAIT_TIMEOUT, DaemonTest
+
+
+class AsyncTest(DaemonTest):
+    def test_one_client_serves_several_event_loops(self) -> None:
+        client = AsyncClient(self.daemon.url, timeout=WAIT_TIMEOUT)
+        (added,) = asyncio.run(client.enqueue_many([NewJob("other", [1])]))
+        asyncio.run(client.cancel(added.id))
+        with self.assertRaises(JobFailed):
+            asyncio.run(client.wait(added.id))
+        asyncio.run(client.retry(added.id))
+        self.assertEqual(asyncio.run(client.get(added.id)).payload, [1])
+        self.assertEqual(asyncio.run(client.request("GET", f"/v1/jobs/{added.id}"))["status"], "pending")
+
+    def test_concurrent_steps_run_once_and_keep_their_own_follow_ups(self) -> None:
+        ran = []
+
+        async def handler(job: AsyncRunningJob) -> Any:
+            both = asyncio.Event()
+
+            async def work(name: str) -> Decimal:
+                ran.append(name)
+                both.set() if len(ran) > 1 else await both.wait()
+                job.enqueue("other", tags={name: job.id})
+                if name == "fails" and job.attempt == 1:
+                    raise Retry(after=0)
+                return Decimal("1.10")
+
+            steps = job.step("passes", lambda: work("passes")), job.step("fails", lambda: work("fails"))
+            values = await asyncio.gather(*steps, return_exceptions=True)
+            if isinstance(values[1], Retry):
+                raise values[1]
+            return values
+
+        self.start(handler)
+        job = self.ended(self.client.enqueue("work").id)
+        self.assertEqual((job.result, sorted(ran)), (["1.10", "1.10"], ["fails", "fails", "passes"]))
+        self.assertEqual([len(self.tagged(f"{name}={job.id}")) for name in ("passes", "fails")], [1, 1])
+
+    def test_a_step_that_is_not_awaited_fails_the_job(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            job.step("forgotten", lambda: None).close()
+
+        self.start(handler)
+        job = self.ended(self.client.enqueue("work").id)
+        self.assertEqual(job.status, "dead")
+        self.assertIn("before step `forgotten` had finished", job.error or "")
+
+    def test_a_handler_is_cancelled_at_its_timeout_and_cannot_complete_then(self) -> None:
+        async def handler(job: AsyncRunningJob) -> str:
+            try:
+                if job.payload == "hang":
+                    await asyncio.Event().wait()
+            except asyncio.CancelledError:
+                reasons.append(job.cancel_reason)
+            return "done"
+
+        reasons: list[str | None] = []
+        self.start(handler, concurrency=1)
+        late = self.client.enqueue("work", "hang", timeout="1s", max_attempts=1).id
+        self.assertEqual(self.ended(self.client.enqueue("work").id).result, "done")
+        self.assertEqual((self.ended(late).status, reasons), ("dead", ["timed_out"]))
+
+    def test_run_async_uses_the_callers_loop_and_hands_jobs_back_when_cancelled(self) -> None:
+        async def main() -> str:
+            client, begun = AsyncClient(self.daemon.url, timeout=WAIT_TIMEOUT), asyncio.Event()
+            worker = Worker(client, grace=0, cancel_grace=WAIT_TIMEOUT)
+
+            @worker.job("work")
+            async def handler(job: AsyncRunningJob) -> None:
+                begun.set()
+                try:
+                    await asyncio.Event().wait()
+                finally:
+                    await client.get(job.id)
+                    cleaned_up_in.append(threading.current_thread())
+
+            running = asyncio.create_task(worker.run_async())
+            added = await client.enqueue("work")
+            await begun.wait()
+            running.cancel()
+            with self.assertRaises(asyncio.CancelledError):
+                await running
+            self.assertEqual(cleaned_up_in, [threading.current_thread()])
+            return added.id
+
+        cleaned_up_in: list[threading.Thread] = []
+        job = self.client.get(asyncio.run(main()))
+        self.assertEqual((job.status, job.attempts), ("pending", 0))
+        self.client.cancel(job.id)

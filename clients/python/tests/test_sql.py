@@ -1,0 +1,202 @@
+import asyncio
+import sqlite3
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from datetime import datetime, timezone
+from functools import wraps
+from typing import Any
+
+import psycopg
+
+from jobq_client import AsyncClient, BadRequest, JobqError, NewJob, NotFound, QueueNotFound, WrongState
+
+from .daemon import WAIT_TIMEOUT, Daemon, DaemonTest, wait_until
+from .libraries import POSTGRES, SQLITE, Library, connect
+from .postgres import postgres
+
+TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+
+
+def with_each_library(test: Callable[[Any, Library, str], None]) -> Callable[[Any], None]:
+    """Also passes a name that is unique to the run, for keys and tags."""
+
+    @wraps(test)
+    def run(self: "SqliteTest") -> None:
+        for name in self.libraries:
+            with self.subTest(name), connect(name, self.database) as library:
+                test(self, library, f"{test.__name__} {name}")
+
+    return run
+
+
+class SqliteTest(DaemonTest):
+    libraries = SQLITE
+    database: str
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.database = str(cls.daemon.path / "jobq.db")
+
+    def autocommit(self) -> Any:
+        return self.enterContext(closing(sqlite3.connect(self.database, WAIT_TIMEOUT, isolation_level=None)))
+
+    @with_each_library
+    def test_a_job_exists_only_if_its_transaction_commits(self, db: Library, name: str) -> None:
+        tags = {"test": name}
+        db.enqueue_many(NewJob("other", tags=tags, ref="a"), NewJob("other", tags=tags, after=["a"]))
+        db.enqueue("other", tags=tags)
+        db.end("rollback")
+        kept = db.enqueue("other", tags=tags)
+        self.assertEqual(self.tagged(f"test={name}"), [])
+        db.end("commit")
+        self.assertEqual(self.tagged(f"test={name}"), [kept.id])
+
+    @with_each_library
+    def test_options_mean_the_same_as_over_http(self, db: Library, name: str) -> None:
+        payload = {"text": "ä 100% :type \0", "n": 2**70}
+        options: dict[str, Any] = {"priority": -3, "max_attempts": 7, "timeout": 90, "group": "g", "tags": {"a": "é"}}
+        options |= {"at": datetime(2100, 1, 2, 3, 4, 5, 678000, timezone.utc), "start_within": "1h"}
+        by_sql = db.enqueue("other", payload, traceparent=TRACE, **options)
+        delayed = db.enqueue("other", in_="40d", key=name, unique_for="1h")
+        db.end("commit")
+        by_http = self.client.enqueue("other", payload, traceparent=TRACE, **options)
+        first, second = ({**self.client.get(job.id).raw, "id": "", "created_at": ""} for job in (by_sql, by_http))
+        self.assertEqual(first, second)
+        job = self.client.get(delayed.id)
+        held_for = datetime.fromisoformat(job.raw["unique_until"]) - job.scheduled_at
+        self.assertEqual(held_for.total_seconds(), 3600 - 40 * 86_400)
+
+    @with_each_library
+    def test_a_held_key_returns_its_holder_and_keeps_the_transaction(self, db: Library, name: str) -> None:
+        first, second = db.enqueue("other", key=name), db.enqueue("other", key=name)
+        db.end("commit")
+        self.assertEqual((first.added, second.added, second.id), (True, False, first.id))
+        self.assertEqual(self.client.get(first.id).key, name)
+
+    @with_each_library
+    def test_a_failed_call_adds_nothing_and_keeps_the_transaction(self, db: Library, name: str) -> None:
+        cancelled = self.client.enqueue("other").id
+        self.client.cancel(cancelled)
+        kept = db.enqueue("other", tags={"test": name})
+        with self.assertRaises(NotFound):
+            db.enqueue_many(NewJob("other", tags={"test": name}), NewJob("other", after=["missing"]))
+        with self.assertRaises(WrongState):
+            db.enqueue("other", tags={"test": name}, after=[cancelled])
+        db.end("commit")
+        self.assertEqual(self.tagged(f"test={name}"), [kept.id])
+
+    def test_a_missing_table_is_explained(self) -> None:
+        for name in self.libraries:
+            with self.subTest(name), connect(name, self.database, table="missing") as db:
+                with self.assertRaisesRegex(QueueNotFound, "jobq enqueue --bulk"):
+                    db.enqueue()
+
+    def test_dependencies_and_lasting_keys_hold_when_the_jobs_run(self) -> None:
+        db = self.autocommit()
+        parent, child = self.client.enqueue_many(
+            [
+                NewJob("work", "parent", ref="p", key="k", unique_for="1h"),
+                NewJob("work", "child", after=["p"], priority=9),
+            ],
+            connection=db,
+        )
+        order = []
+        self.start(lambda job: order.append(job.payload), concurrency=1)
+        self.ended(child.id)
+        self.assertEqual(order, ["parent", "child"])
+        self.assertEqual(self.client.enqueue("work", key="k", connection=db).id, parent.id)
+
+    def test_in_autocommit_mode_a_failed_call_adds_nothing(self) -> None:
+        db, tags = self.autocommit(), {"test": "autocommit"}
+        with self.assertRaises(NotFound):
+            self.client.enqueue("other", tags=tags, after=["missing"], connection=db)
+        kept = self.client.enqueue("other", tags=tags, connection=db)
+        self.assertEqual(self.tagged("test=autocommit"), [kept.id])
+
+    def test_a_savepoint_takes_back_only_its_own_jobs(self) -> None:
+        db, tags = self.autocommit(), {"test": "savepoint"}
+        db.execute("BEGIN")
+        kept = self.client.enqueue("other", tags=tags, connection=db)
+        db.execute("SAVEPOINT mine")
+        self.client.enqueue("other", tags=tags, after=[kept.id], connection=db)
+        db.execute("ROLLBACK TO mine")
+        db.execute("COMMIT")
+        self.assertEqual(self.tagged("test=savepoint"), [kept.id])
+
+    def test_what_the_daemon_refuses_is_refused(self) -> None:
+        db = self.autocommit()
+        cases: list[dict[str, Any]] = [
+            {"type": "a b"},
+            {"priority": 40_000},
+            {"priority": 1.5},
+            {"max_attempts": 0},
+            {"timeout": 0},
+            {"key": ""},
+            {"key": 1},
+            {"unique_for": 1},
+            {"max_wait": 0},
+            {"start_within": "1ms"},
+            {"at": datetime.now(), "in_": 0},
+            {"tags": {"a": 1}},
+            {"tags": {"jobq.hook": "x"}},
+            {"traceparent": "x"},
+        ]
+        for options in cases:
+            for connection in (None, db):
+                with self.subTest(options, connection=connection), self.assertRaises(BadRequest):
+                    self.client.enqueue(**{"type": "other", **options}, connection=connection)
+
+    def test_what_needs_the_daemon_or_another_client_is_refused(self) -> None:
+        db = self.autocommit()
+        with self.assertRaisesRegex(JobqError, "`replace` needs the daemon"):
+            self.client.enqueue("other", key="k", replace=True, connection=db)
+        with self.assertRaisesRegex(TypeError, "`idempotency_key` needs the daemon"):
+            self.client.enqueue("other", idempotency_key="k", connection=db)
+        with self.assertRaisesRegex(TypeError, "Cursor: expected a connection"):
+            self.client.enqueue("other", connection=db.cursor())
+        with self.assertRaisesRegex(TypeError, "need `Client`"):
+            asyncio.run(AsyncClient().enqueue("other", connection=db))
+
+
+class PostgresTest(SqliteTest):
+    libraries = POSTGRES
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.database = cls.enterClassContext(postgres())
+        cls.daemon = Daemon(cls.database)
+        cls.addClassCleanup(cls.daemon.close)
+        cls.client = cls.daemon.client
+
+    def autocommit(self) -> Any:
+        return self.enterContext(psycopg.connect(self.database, autocommit=True))
+
+    def test_the_documented_grants_are_enough(self) -> None:
+        admin = self.autocommit()
+        admin.execute("""
+            CREATE ROLE app LOGIN;
+            GRANT USAGE ON SCHEMA jobq TO app;
+            GRANT INSERT (type, payload, priority, max_attempts, timeout_ms, scheduled_at, group_key, unique_key,
+              unique_until, start_by, tags, traceparent) ON jobq.jobs TO app;
+            GRANT SELECT (id, type, status, unique_key, unique_until) ON jobq.jobs TO app;
+        """)
+        job = NewJob("other", in_=1, key="role", unique_for=9, start_within=9, tags={"a": "b"}, group="g", timeout=1)
+        with connect("psycopg", self.database.replace("postgres@", "app@")) as db:
+            first, second = db.enqueue_many(job, job)
+            db.end("commit")
+            admin.execute("GRANT SELECT (seq) ON jobq.jobs TO app; GRANT INSERT ON jobq.jobs__after TO app")
+            child = db.enqueue("other", after=[first.id])
+            db.end("commit")
+        self.assertEqual((second.id, self.client.get(child.id).raw["waiting"]), (first.id, "blocked"))
+
+    def test_a_key_that_another_transaction_commits_meanwhile_returns_its_job(self) -> None:
+        admin = self.autocommit()
+        with ThreadPoolExecutor() as pool, connect("psycopg", self.database) as db:
+            first = db.enqueue("other", key="race")
+            second = pool.submit(self.client.enqueue, "other", key="race", connection=self.autocommit())
+            waiting = "SELECT 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid'"
+            wait_until("the second call waits", lambda: admin.execute(waiting).fetchone())
+            db.end("commit")
+            self.assertEqual((second.result().id, second.result().added), (first.id, False))
