@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     fn bar(label: &str, amount: &str) -> (String, Amount) {
-        (label.into(), Amount::parse(amount).unwrap())
+        (label.into(), Amount::new(amount.parse().unwrap()).unwrap())
     }
 
     fn widths(bars: &[(String, Amount)]) -> Vec<String> {

@@ -66,7 +66,7 @@ mod tests {
         for (text, shown) in
             [("0", "0.00"), ("-999.5", "-999.50"), ("1000", "1,000.00"), ("-1234567.89", "-1,234,567.89")]
         {
-            assert_eq!(money(Amount::parse(text).unwrap()), shown);
+            assert_eq!(money(Amount::new(text.parse().unwrap()).unwrap()), shown);
         }
         assert_eq!([count(0), count(999), count(1_000_000)], ["0", "999", "1,000,000"]);
     }

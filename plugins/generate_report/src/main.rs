@@ -1,8 +1,9 @@
 //! An HTML report of a CSV file of sales: the handler `generate_report`.
 //!
-//! It is an ordinary program that knows nothing of jobq: the payload comes on stdin, the result goes to stdout,
-//! and what goes wrong is said on stderr with exit status 1. `{"path": "sales.csv", "title": "November"}` asks for a file in `/data`;
-//! the report is left in `/reports`, a directory that jobq.toml grants for writing.
+//! It is an ordinary program that knows nothing of jobq: it reads the payload from stdin, prints the result to stdout and
+//! errors to stderr. It exits with 2 if its input is invalid, and with 1 if another attempt may succeed.
+//!
+//! `{"path": "sales.csv", "title": "November"}` reads a file in `/data` and writes the report to `/reports`.
 
 mod bars;
 mod html;
@@ -11,12 +12,12 @@ mod report;
 mod reports;
 
 use std::env;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::ExitCode;
 
-use sales::{By, Totals, add_up};
+use sales::{By, Failure, Totals, add_up};
 
 use crate::payload::Payload;
 
@@ -34,32 +35,31 @@ struct Written {
 }
 
 fn main() -> ExitCode {
-    let done = run().and_then(|result| writeln!(io::stdout(), "{result}").map_err(|error| error.to_string()));
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(message) => {
-            eprintln!("{message}");
-            ExitCode::FAILURE
-        }
+    let Err(failure) = run() else { return ExitCode::SUCCESS };
+    eprintln!("{failure}");
+    match failure {
+        Failure::Retry(_) => ExitCode::from(1),
+        Failure::Fatal(_) => ExitCode::from(2),
     }
 }
 
-fn run() -> Result<String, String> {
-    let mut json = String::new();
-    io::stdin().read_to_string(&mut json).map_err(|error| format!("failed to read the payload from stdin: {error}"))?;
-    let payload = Payload::parse(&json)?;
-    let file = payload.file_name(env::var("JOBQ_JOB_ID").ok().as_deref())?;
+fn run() -> Result<(), Failure> {
+    let json = io::read_to_string(io::stdin())
+        .map_err(|error| Failure::Retry(format!("failed to read the payload from stdin: {error}")))?;
+    let payload = Payload::parse(&json).map_err(Failure::Fatal)?;
+    let file = payload.file_name(env::var("JOBQ_JOB_ID").ok().as_deref()).map_err(Failure::Fatal)?;
 
     let totals = read(&payload)?;
     let page = report::page(&payload.title(), &totals);
-    reports::write(Path::new(REPORTS), &file, &page)?;
+    reports::write(Path::new(REPORTS), &file, &page).map_err(Failure::Retry)?;
 
     let written = Written { file, rows: totals.all.rows, total: totals.all.total.to_string(), bytes: page.len() };
-    serde_json::to_string(&written).map_err(|error| error.to_string())
+    let print = || writeln!(io::stdout(), "{}", serde_json::to_string(&written)?);
+    print().map_err(|error| Failure::Retry(format!("failed to print the result: {error}")))
 }
 
-fn read(payload: &Payload) -> Result<Totals, String> {
-    let (file, _) = payload.path.open().map_err(|failure| failure.to_string())?;
-    add_up(file, By::Month, |_| ControlFlow::Continue(()))
-        .map_err(|failure| failure.in_file(payload.path.as_str()).to_string())
+fn read(payload: &Payload) -> Result<Totals, Failure> {
+    let (file, _) = payload.path.open()?;
+    add_up(file, &payload.options(), By::Month, |_| ControlFlow::Continue(()))
+        .map_err(|failure| failure.in_file(payload.path.as_str()))
 }

@@ -1,21 +1,37 @@
-//! The payload. Unknown fields are ignored, so that an application can add its own.
+//! The payload.
 
-use sales::Granted;
-use serde::de::{Deserialize, Deserializer, Error};
+use sales::{ColumnNames, DateFormat, DecimalSeparator, Delimiter, Encoding, Granted, Options};
 
 #[derive(Debug, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Payload {
     /// The file, relative to [`sales::ROOT`].
-    #[serde(deserialize_with = "granted")]
     pub(crate) path: Granted,
     title: Option<String>,
     /// The name of the report; by default that of the job.
     file: Option<String>,
+    // The fields of `Options`. With `flatten`, serde's errors wouldn't name the invalid field or the valid ones.
+    delimiter: Option<Delimiter>,
+    encoding: Option<Encoding>,
+    #[serde(default)]
+    columns: ColumnNames,
+    date_format: Option<DateFormat>,
+    decimal_separator: Option<DecimalSeparator>,
 }
 
 impl Payload {
     pub(crate) fn parse(json: &str) -> Result<Payload, String> {
         serde_json::from_str(json).map_err(|error| format!("bad payload: {error}"))
+    }
+
+    pub(crate) fn options(&self) -> Options {
+        Options {
+            delimiter: self.delimiter,
+            encoding: self.encoding,
+            columns: self.columns.clone(),
+            date_format: self.date_format.clone(),
+            decimal_separator: self.decimal_separator,
+        }
     }
 
     pub(crate) fn title(&self) -> String {
@@ -36,10 +52,6 @@ impl Payload {
     }
 }
 
-fn granted<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Granted, D::Error> {
-    Granted::path(&String::deserialize(deserializer)?).map_err(D::Error::custom)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -53,9 +65,9 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_ignored() {
-        let payload = Payload::parse(r#"{"path": "x", "customer": {"id": 42}, "title": "November"}"#).unwrap();
-        assert_eq!(payload.title(), "November");
+    fn an_unknown_field_is_refused() {
+        let error = Payload::parse(r#"{"path": "x", "titel": "November"}"#).unwrap_err();
+        assert!(error.starts_with("bad payload: unknown field `titel`, expected one of `path`, `title`"), "{error}");
     }
 
     #[test]
@@ -72,7 +84,7 @@ mod tests {
     #[test]
     fn a_report_is_a_plain_file_of_its_directory() {
         for file in ["../x.html", "a/b.html", ".x.html", "x.htm", "", "x\0.html", "é.html"] {
-            let payload = Payload { path: Granted::path("x").unwrap(), title: None, file: Some(file.into()) };
+            let payload = Payload::parse(&serde_json::json!({"path": "x", "file": file}).to_string()).unwrap();
             let message = payload.file_name(None).unwrap_err();
             assert_eq!(
                 message,

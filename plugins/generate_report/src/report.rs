@@ -79,14 +79,15 @@ fn table<M: std::fmt::Display>(months: &BTreeMap<M, MonthTotal>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Cursor;
     use std::ops::ControlFlow;
 
-    use sales::{By, add_up};
+    use sales::{By, Options, add_up};
 
     use super::*;
 
     fn page_of(title: &str, csv: &str) -> String {
-        page(title, &add_up(csv.as_bytes(), By::Month, |_| ControlFlow::Continue(())).unwrap())
+        page(title, &add_up(Cursor::new(csv), &Options::default(), By::Month, |_| ControlFlow::Continue(())).unwrap())
     }
 
     #[test]

@@ -1,9 +1,7 @@
 //! Totals of a CSV file of sales: the handler `process_csv`.
 //!
 //! `{"path": "sales.csv", "format": "monthly"}` asks for a file in `/data`, the directory that jobq.toml grants.
-//! Its columns are `date` (YYYY-MM-DD), `category`, `amount` (of the whole line, exact, negative for a refund)
-//! and perhaps `quantity`; their order is free, and other columns may stand between them.
-//! The file passes through once and is never held in memory.
+//! The crate `sales` reads the file, and docs/plugins.md lists the options.
 
 mod payload;
 mod summary;
@@ -53,7 +51,6 @@ mod tests {
                 r#"{"path": "a.csv", "format": "weekly"}"#,
                 "bad payload at `format`: unknown variant `weekly`, expected `monthly` or `category` at line 1 column 36",
             ),
-            (r#"{"path": "a.csv", "fromat": "monthly"}"#, "bad payload: missing field `format` at line 1 column 38"),
             (
                 r#"{"path": "../a.csv", "format": "monthly"}"#,
                 r#"bad payload at `path`: "../a.csv" leads out of /data at line 1 column 19"#,
@@ -64,10 +61,15 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_ignored() {
-        let payload = r#"{"path": "sales.csv", "format": "monthly", "customer": {"id": 42}}"#;
-        let answer = Fake::new().run(process, payload);
-        assert!(matches!(&answer, Err(Error::Retry(message)) if message.contains("no directory")), "{answer:?}");
+    fn no_field_is_ignored() {
+        for (field, expected) in [
+            (r#""seperator": ";""#, "unknown field `seperator`, expected one of `path`, `format`, `delimiter`"),
+            (r#""format": "category""#, "duplicate field `format`"),
+            (r#""columns": {"price": "Price"}"#, "at `columns.price`: unknown field"),
+        ] {
+            let result = Fake::new().run(process, &format!(r#"{{"path": "a.csv", "format": "monthly", {field}}}"#));
+            assert!(matches!(&result, Err(Error::Fatal(message)) if message.contains(expected)), "{result:?}");
+        }
     }
 
     #[test]

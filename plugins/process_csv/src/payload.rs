@@ -1,14 +1,32 @@
-//! The payload. Unknown fields are ignored, so that an application can add its own.
+//! The payload.
 
-use sales::{By, Granted};
-use serde::de::{Deserializer, Error};
+use sales::{By, ColumnNames, DateFormat, DecimalSeparator, Delimiter, Encoding, Granted, Options};
 
-#[derive(Debug, PartialEq, Eq, serde::Deserialize)]
+#[derive(Debug, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Payload {
-    /// The file, relative to [`sales::ROOT`]; a path that begins with it is fine too.
-    #[serde(deserialize_with = "granted")]
+    /// The file, relative to [`sales::ROOT`] or starting with it.
     pub(crate) path: Granted,
     pub(crate) format: Format,
+    // The fields of `Options`. With `flatten`, serde's errors wouldn't name the invalid field or the valid ones.
+    delimiter: Option<Delimiter>,
+    encoding: Option<Encoding>,
+    #[serde(default)]
+    columns: ColumnNames,
+    date_format: Option<DateFormat>,
+    decimal_separator: Option<DecimalSeparator>,
+}
+
+impl Payload {
+    pub(crate) fn options(&self) -> Options {
+        Options {
+            delimiter: self.delimiter,
+            encoding: self.encoding,
+            columns: self.columns.clone(),
+            date_format: self.date_format.clone(),
+            decimal_separator: self.decimal_separator,
+        }
+    }
 }
 
 /// What to add up by.
@@ -28,11 +46,6 @@ impl Format {
             Format::Category => By::Category,
         }
     }
-}
-
-fn granted<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Granted, D::Error> {
-    let path: String = serde::Deserialize::deserialize(deserializer)?;
-    Granted::path(&path).map_err(D::Error::custom)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! From a file to the result of the job.
 
-use std::io::Read;
+use std::io::{Read, Seek};
 use std::ops::ControlFlow;
 
 use jobq_guest::Context;
@@ -18,9 +18,14 @@ pub(crate) struct Summary {
 }
 
 /// Adds up a file of `size` bytes, shows how far it has come, and stops when the job is cancelled.
-pub(crate) fn summarize(file: impl Read, size: u64, payload: &Payload, ctx: &Context) -> Result<Summary, Failure> {
+pub(crate) fn summarize(
+    file: impl Read + Seek,
+    size: u64,
+    payload: &Payload,
+    ctx: &Context,
+) -> Result<Summary, Failure> {
     let mut shown = 0;
-    let totals = add_up(file, payload.format.by(), |Progress { rows, bytes }| {
+    let totals = add_up(file, &payload.options(), payload.format.by(), |Progress { rows, bytes }| {
         if ctx.is_cancelled() {
             return ControlFlow::Break(());
         }
@@ -36,8 +41,9 @@ pub(crate) fn summarize(file: impl Read, size: u64, payload: &Payload, ctx: &Con
 
 #[cfg(test)]
 mod tests {
+    use std::io::Cursor;
+
     use jobq_guest::testing::Fake;
-    use sales::Granted;
 
     use super::*;
 
@@ -51,8 +57,8 @@ date,category,amount,quantity
 ";
 
     fn run(fake: &Fake, file: &str, format: Format) -> Result<Summary, Failure> {
-        let payload = Payload { path: Granted::path("sales.csv").unwrap(), format };
-        summarize(file.as_bytes(), file.len() as u64, &payload, &fake.context())
+        let payload = serde_json::from_value(serde_json::json!({"path": "sales.csv", "format": format})).unwrap();
+        summarize(Cursor::new(file), file.len() as u64, &payload, &fake.context())
     }
 
     #[test]
@@ -94,10 +100,10 @@ date,category,amount,quantity
 
     #[test]
     fn shows_progress_and_stops_when_the_job_is_cancelled() {
-        let file = format!("date,category,amount\n{}", "2026-01-01,A,1\n".repeat(5_500));
-        let fake = Fake::new().cancelled_after(2);
+        let file = format!("date,category,amount\n{}", "2026-01-01,A,1\n".repeat(55_000));
+        let fake = Fake::new().cancelled_after(5);
         let failure = run(&fake, &file, Format::Monthly).unwrap_err();
-        assert_eq!(failure, Failure::Fatal("cancelled after 3000 rows".into()));
-        assert_eq!(fake.progress(), [(18, "1000 rows".into()), (36, "2000 rows".into())]);
+        assert_eq!(failure, Failure::Fatal("cancelled after 6000 rows".into()));
+        assert_eq!(fake.progress(), [(7, "1000 rows".into()), (15, "5000 rows".into())]);
     }
 }

@@ -1,19 +1,18 @@
 //! The bad lines of a file, the first few of which make up the failure.
 
 use crate::failure::Failure;
-use crate::sales::BadLine;
 
 /// Enough to see what is wrong with a file.
 const MAX: usize = 20;
 
 #[derive(Default)]
-pub(crate) struct BadLines(Vec<BadLine>);
+pub(crate) struct BadLines(Vec<Failure>);
 
 impl BadLines {
     /// Keeps a line; fails when there are enough.
-    pub(crate) fn push(&mut self, bad: BadLine) -> Result<(), Failure> {
+    pub(crate) fn push(&mut self, bad: Failure) -> Result<(), Failure> {
         self.0.push(bad);
-        if self.0.len() == MAX { Err(self.failure("read no further than these")) } else { Ok(()) }
+        if self.0.len() == MAX { Err(self.failure("stopped reading")) } else { Ok(()) }
     }
 
     /// Fails if there are any.
@@ -25,7 +24,7 @@ impl BadLines {
         let count = self.0.len();
         let mut message = format!("{count} bad {}, {outcome}", if count == 1 { "line" } else { "lines" });
         for bad in &self.0 {
-            message += &format!("\n  line {}: {}", bad.line, bad.wrong);
+            message += &format!("\n  {bad}");
         }
         Failure::Fatal(message)
     }

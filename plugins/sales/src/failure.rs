@@ -1,17 +1,23 @@
 //! The two ways in which an attempt fails.
 
-use std::fmt;
+use std::{fmt, io};
 
 /// Why there are no totals.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// May pass: try again later.
+    /// A later attempt may succeed.
+    #[error("{0}")]
     Retry(String),
-    /// Will be the same next time.
+    /// The input must be corrected.
+    #[error("{0}")]
     Fatal(String),
 }
 
 impl Failure {
+    pub(crate) fn at(line: u64, problem: impl fmt::Display) -> Failure {
+        Failure::Fatal(format!("line {line}: {problem}"))
+    }
+
     /// The same, with the name of the file in front.
     pub fn in_file(self, path: &str) -> Failure {
         match self {
@@ -21,11 +27,15 @@ impl Failure {
     }
 }
 
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Failure::Retry(message) | Failure::Fatal(message)) = self;
-        f.write_str(message)
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Failure {
+        Failure::Retry(format!("failed to read the file: {error}"))
     }
 }
 
-impl std::error::Error for Failure {}
+/// Quotes text from the file for a message, shortened to `limit` characters.
+pub(crate) fn excerpt(text: &str, limit: usize) -> String {
+    let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
+    let start: String = chars.by_ref().take(limit).collect();
+    format!("`{start}{}`", if chars.next().is_some() { "…" } else { "" })
+}

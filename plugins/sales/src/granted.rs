@@ -9,8 +9,17 @@ use crate::failure::Failure;
 pub const ROOT: &str = "/data";
 
 /// The path of a file, relative to [`ROOT`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(try_from = "String")]
 pub struct Granted(String);
+
+impl TryFrom<String> for Granted {
+    type Error = String;
+
+    fn try_from(path: String) -> Result<Granted, String> {
+        Granted::path(&path)
+    }
+}
 
 impl Granted {
     /// Takes a path relative to [`ROOT`], or one that begins with it; the error says what is wrong with any other.

@@ -1,107 +1,96 @@
-//! Hands a file to the CSV reader line by line.
-//!
-//! The `csv` crate counts lines too, but blank lines and CRLF put it off,
-//! and a quote that is never closed makes it take the rest of the file for one record.
+//! Decodes a file and splits it at LF, CRLF and CR.
 
-use std::io::{BufRead, BufReader, Error, ErrorKind, Read, Result};
+use std::io::{self, Read};
 
-/// More than any honest record.
-const MAX_RECORD: usize = 1 << 20;
+use encoding_rs::{Decoder, DecoderResult};
 
-const BUFFER: usize = 64 << 10;
+use crate::encoding::Encoding;
+use crate::failure::Failure;
 
-/// No `read` goes beyond the end of a line, so the CSV reader never holds more than the record it is at.
+/// The limit on a record, in bytes.
+pub(crate) const MAX_RECORD: usize = 1 << 20;
+
+pub(crate) const CHUNK: usize = 64 << 10;
+
+/// Reads [`CHUNK`] bytes, or fewer at the end of the file.
+pub(crate) fn read_chunk(file: &mut impl Read) -> io::Result<Vec<u8>> {
+    let mut chunk = Vec::with_capacity(CHUNK);
+    file.take(CHUNK as u64).read_to_end(&mut chunk)?;
+    Ok(chunk)
+}
+
 pub(crate) struct Lines<R> {
-    source: BufReader<R>,
-    /// Bytes handed out.
-    bytes: u64,
-    /// Line of the next byte.
-    line: u64,
-    /// Where the current record begins.
-    record_line: u64,
-    /// Bytes of the current record.
-    record_bytes: usize,
+    file: R,
+    decoder: Decoder,
+    /// Decoded text, of which `text[position..]` is unread.
+    text: String,
+    position: usize,
+    /// What follows `text`.
+    rest: Rest,
+    /// The number of the line that was returned last, from 1.
+    pub(crate) number: u64,
+    pub(crate) bytes_read: u64,
+}
+
+#[derive(PartialEq)]
+enum Rest {
+    Unread,
+    Malformed,
+    Nothing,
+}
+
+pub(crate) struct Line<'a> {
+    /// Without the line break.
+    pub(crate) text: &'a str,
+    pub(crate) is_terminated: bool,
 }
 
 impl<R: Read> Lines<R> {
-    pub(crate) fn new(source: R) -> Lines<R> {
-        Lines { source: BufReader::with_capacity(BUFFER, source), bytes: 0, line: 1, record_line: 1, record_bytes: 0 }
+    pub(crate) fn new(file: R, Encoding(encoding): Encoding) -> Lines<R> {
+        let decoder = encoding.new_decoder_with_bom_removal();
+        Lines { file, decoder, text: String::new(), position: 0, rest: Rest::Unread, number: 0, bytes_read: 0 }
     }
 
-    /// Says that what is read from here on is another record.
-    pub(crate) fn begin_record(&mut self) {
-        self.record_bytes = 0;
-        self.record_line = self.line;
+    pub(crate) fn next(&mut self) -> Result<Option<Line<'_>>, Failure> {
+        self.number += 1;
+        let (length, line_break) = loop {
+            let unread = &self.text.as_bytes()[self.position..];
+            let length = unread.iter().position(|byte| matches!(byte, b'\n' | b'\r' | 0)).unwrap_or(unread.len());
+            match (&unread[length..], &self.rest) {
+                _ if length > MAX_RECORD => return Err(Failure::at(self.number, "is longer than 1 MiB")),
+                ([0, ..], _) => {
+                    let problem = "contains a NUL character; the file is damaged, or needs another `encoding`";
+                    return Err(Failure::at(self.number, problem));
+                }
+                ([] | [b'\r'], Rest::Unread) => self.decode_more()?,
+                ([], Rest::Malformed) => {
+                    let name = self.decoder.encoding().name();
+                    let problem = format!("is not valid {name}; the file is damaged, or needs another `encoding`");
+                    return Err(Failure::at(self.number, problem));
+                }
+                ([], Rest::Nothing) if length == 0 => return Ok(None),
+                ([], Rest::Nothing) => break (length, 0),
+                ([b'\r', b'\n', ..], _) => break (length, 2),
+                _ => break (length, 1),
+            }
+        };
+        let start = self.position;
+        self.position += length + line_break;
+        Ok(Some(Line { text: &self.text[start..start + length], is_terminated: line_break > 0 }))
     }
 
-    /// The line where the current record begins; blank lines before it do not count as a part of it.
-    pub(crate) fn record_line(&self) -> u64 {
-        self.record_line
-    }
-
-    pub(crate) fn bytes_read(&self) -> u64 {
-        self.bytes
-    }
-}
-
-impl<R: Read> Read for Lines<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        if self.record_bytes > MAX_RECORD {
-            return Err(Error::new(
-                ErrorKind::InvalidData,
-                "is longer than 1 MiB; is there a quote that nothing closes?",
-            ));
-        }
-        let available = self.source.fill_buf()?;
-        let rest_of_line = available.iter().position(|byte| *byte == b'\n').map_or(available.len(), |at| at + 1);
-        let chunk = &available[..rest_of_line.min(buffer.len())];
-        let (length, blank, ends_line) = (chunk.len(), matches!(chunk, b"\n" | b"\r\n"), chunk.ends_with(b"\n"));
-        buffer[..length].copy_from_slice(chunk);
-        self.source.consume(length);
-        self.bytes += length as u64;
-        if self.record_bytes == 0 {
-            self.record_line = self.line;
-        }
-        if self.record_bytes > 0 || !blank {
-            self.record_bytes += length;
-        }
-        self.line += u64::from(ends_line);
-        Ok(length)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(lines: &mut Lines<&[u8]>) -> String {
-        let mut buffer = [0; 16];
-        let length = lines.read(&mut buffer).unwrap();
-        String::from_utf8_lossy(&buffer[..length]).into_owned()
-    }
-
-    #[test]
-    fn a_read_ends_where_the_line_ends() {
-        let mut lines = Lines::new(&b"ab\ncd"[..]);
-        assert_eq!([read(&mut lines), read(&mut lines), read(&mut lines)], ["ab\n", "cd", ""]);
-        assert_eq!(lines.bytes_read(), 5);
-    }
-
-    #[test]
-    fn a_record_begins_after_the_blank_lines() {
-        let mut lines = Lines::new(&b"\n\r\na\nb\n"[..]);
-        assert_eq!([read(&mut lines), read(&mut lines), read(&mut lines)], ["\n", "\r\n", "a\n"]);
-        assert_eq!(lines.record_line(), 3);
-        lines.begin_record();
-        assert_eq!(read(&mut lines), "b\n");
-        assert_eq!(lines.record_line(), 4);
-    }
-
-    #[test]
-    fn a_record_without_end_is_an_error() {
-        let mut lines = Lines::new(std::io::repeat(b'x'));
-        let error = std::io::copy(&mut lines, &mut std::io::sink()).unwrap_err();
-        assert_eq!(error.kind(), ErrorKind::InvalidData);
-        assert!(lines.bytes_read() < 2 * MAX_RECORD as u64);
+    fn decode_more(&mut self) -> io::Result<()> {
+        let chunk = read_chunk(&mut self.file)?;
+        self.bytes_read += chunk.len() as u64;
+        self.text.drain(..self.position);
+        self.position = 0;
+        self.text.reserve(self.decoder.max_utf8_buffer_length_without_replacement(chunk.len()).unwrap_or_default());
+        self.rest = match self.decoder.decode_to_string_without_replacement(&chunk, &mut self.text, chunk.is_empty()).0
+        {
+            DecoderResult::InputEmpty if chunk.is_empty() => Rest::Nothing,
+            DecoderResult::InputEmpty => Rest::Unread,
+            DecoderResult::Malformed(..) | DecoderResult::OutputFull => Rest::Malformed,
+        };
+        Ok(())
     }
 }

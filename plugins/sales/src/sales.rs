@@ -1,303 +1,164 @@
-//! The lines of a sales file, one at a time.
+//! Turns the records below the header into sales, and checks that they are consistent with each other.
 
-use std::io::{ErrorKind, Read};
-
-use csv::{ByteRecord, Reader, ReaderBuilder};
+use std::io::Read;
 
 use crate::amount::Amount;
-use crate::failure::Failure;
-use crate::lines::Lines;
-use crate::month::Month;
+use crate::candidates::Candidates;
+use crate::date::{DateFormat, Month};
+use crate::failure::{Failure, excerpt};
+use crate::header::Header;
+use crate::number::{DecimalSeparator, Number};
+use crate::options::Options;
+use crate::records::{Record, Records};
 
-/// One line of the file.
-#[derive(Debug, PartialEq, Eq)]
+const MAX_CATEGORY: usize = 100;
+
+/// One row of the file.
 pub(crate) struct Sale<'a> {
     pub(crate) month: Month,
     pub(crate) category: &'a str,
     pub(crate) amount: Amount,
-    /// None where the file has no such column.
+    /// `None` if the file has no such column.
     pub(crate) quantity: Option<i32>,
 }
 
-/// A line that is no sale.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BadLine {
-    pub(crate) line: u64,
-    pub(crate) wrong: String,
+pub(crate) struct SaleParser<'a> {
+    header: &'a Header,
+    dates: Candidates<DateFormat>,
+    numbers: Candidates<DecimalSeparator>,
+    /// The number of fields of the first valid row.
+    width: Option<usize>,
+    /// The first currency next to an amount.
+    symbol: Option<String>,
+    /// The first value of the currency column.
+    currency: Option<String>,
+    /// The number of amounts so far, and the fewest decimals that any of them had.
+    decimals: (u64, u32),
 }
 
-/// A sales file that is being read.
-pub(crate) struct Sales<R> {
-    reader: Reader<Lines<R>>,
-    columns: Columns,
-    record: ByteRecord,
-}
-
-const MAX_CATEGORY: usize = 100;
-
-impl<R: Read> Sales<R> {
-    /// Reads the header.
-    pub(crate) fn open(file: R) -> Result<Sales<R>, Failure> {
-        let mut reader = ReaderBuilder::new().has_headers(false).flexible(true).from_reader(Lines::new(file));
-        let mut record = ByteRecord::new();
-        if !read_record(&mut reader, &mut record)? {
-            return Err(Failure::Fatal("the file is empty, not even a header".into()));
-        }
-        let columns = Columns::find(&record)
-            .map_err(|wrong| Failure::Fatal(format!("line {}: {wrong}", reader.get_ref().record_line())))?;
-        Ok(Sales { reader, columns, record })
-    }
-
-    /// Reads the next line; none is left, it is a sale, or it is a bad line.
-    pub(crate) fn next(&mut self) -> Result<Option<Result<Sale<'_>, BadLine>>, Failure> {
-        if !read_record(&mut self.reader, &mut self.record)? {
-            return Ok(None);
-        }
-        let line = self.reader.get_ref().record_line();
-        Ok(Some(self.columns.sale(&self.record).map_err(|wrong| BadLine { line, wrong })))
-    }
-
-    /// Bytes of the file that were read.
-    pub(crate) fn bytes_read(&self) -> u64 {
-        self.reader.get_ref().bytes_read()
-    }
-}
-
-fn read_record<R: Read>(reader: &mut Reader<Lines<R>>, record: &mut ByteRecord) -> Result<bool, Failure> {
-    reader.get_mut().begin_record();
-    reader.read_byte_record(record).map_err(|error| {
-        let at = format!("line {}", reader.get_ref().record_line());
-        match error.into_kind() {
-            csv::ErrorKind::Io(error) if error.kind() == ErrorKind::InvalidData => {
-                Failure::Fatal(format!("{at}: {error}"))
+impl<'a> SaleParser<'a> {
+    /// Reads as many records as it takes to settle the formats of dates and numbers.
+    pub(crate) fn infer(
+        header: &'a Header,
+        mut records: Records<impl Read>,
+        options: &Options,
+    ) -> Result<Self, Failure> {
+        let mut dates = Candidates::dates(options.date_format.clone());
+        let mut numbers = Candidates::numbers(options.decimal_separator);
+        let (columns, mut record) = (&header.columns, Record::default());
+        while (dates.settled().is_none() || numbers.settled().is_none()) && records.read(&mut record)? {
+            dates.narrow(record.field(columns.date));
+            let indexes = [Some(columns.amount), columns.quantity].into_iter().flatten();
+            for number in indexes.filter_map(|index| Number::split(record.field(index))) {
+                numbers.narrow(number.digits);
             }
-            csv::ErrorKind::Io(error) => Failure::Retry(format!("failed to read on from {at}: {error}")),
-            other => Failure::Fatal(format!("{at}: {other:?}")),
         }
-    })
-}
+        Ok(SaleParser { header, dates, numbers, width: None, symbol: None, currency: None, decimals: (0, u32::MAX) })
+    }
 
-/// Where the columns stand.
-struct Columns {
-    date: usize,
-    category: usize,
-    amount: usize,
-    quantity: Option<usize>,
-    count: usize,
-}
+    /// The error names the first problem of the row.
+    pub(crate) fn parse<'r>(&mut self, record: &'r Record) -> Result<Sale<'r>, String> {
+        self.check_shape(record)?;
+        let columns = &self.header.columns;
+        let month = field(record, columns.date, "date", |text| self.dates.month(text))?;
+        let category = field(record, columns.category, "category", category)?;
+        let amount = field(record, columns.amount, "amount", |text| self.amount(text, record))?;
+        let quantity = columns.quantity.map(|index| field(record, index, "quantity", |text| self.quantity(text)));
+        let quantity = quantity.transpose()?;
+        if let Some(index) = columns.currency {
+            field(record, index, "currency", |text| {
+                check_currency(&mut self.currency, text).map_err(|problem| problem + &opt_out("currency"))
+            })?;
+        }
+        Ok(Sale { month, category, amount, quantity })
+    }
 
-impl Columns {
-    fn find(header: &ByteRecord) -> Result<Columns, String> {
-        let names: Vec<String> =
-            header.iter().map(|name| String::from_utf8_lossy(name).trim().to_ascii_lowercase()).collect();
-        let find = |wanted: &str| -> Result<Option<usize>, String> {
-            let mut places = (0..names.len()).filter(|place| names[*place] == wanted);
-            match (places.next(), places.next()) {
-                (_, Some(_)) => Err(format!("the header names `{wanted}` twice")),
-                (place, None) => Ok(place),
-            }
+    fn check_shape(&mut self, record: &Record) -> Result<(), String> {
+        let (header, count) = (self.header, record.len());
+        if record.source.lines().nth(1).is_some()
+            && record.source.lines().filter(|line| header.looks_like_sale(line)).count() > 1
+        {
+            return Err("has a quoted field that contains other rows; close its quote".into());
+        }
+        // Some exports end only the header, or only the rows, with a delimiter. An unquoted `12,50` looks the same.
+        let may_be_split = || {
+            record.field(header.columns.amount).ends_with(|c: char| c.is_ascii_digit())
+                && !record.field(header.columns.amount).contains(['.', ','])
+                && record.field(header.columns.amount + 1).starts_with(|c: char| c.is_ascii_digit())
         };
-        let need = |wanted: &str| {
-            find(wanted)?
-                .ok_or_else(|| format!("the header has no column `{wanted}`, only {}", clip(&names.join(", "))))
+        let is_padded = || {
+            count >= header.named_len()
+                && record.fields().skip(header.named_len()).all(str::is_empty)
+                && !may_be_split()
         };
-        Ok(Columns {
-            date: need("date")?,
-            category: need("category")?,
-            amount: need("amount")?,
-            quantity: find("quantity")?,
-            count: names.len(),
-        })
+        let (other, expected) = match self.width {
+            Some(width) if width != header.len() => ("the first row", width),
+            None if count != header.len() && is_padded() => ("the first row", count),
+            _ => ("the header", header.len()),
+        };
+        if count != expected {
+            let remedy =
+                if count < expected { "it may be truncated" } else { "quote values that contain the delimiter" };
+            return Err(format!("has {count} fields, but {other} has {expected}; {remedy}"));
+        }
+        self.width = Some(count);
+        Ok(())
     }
 
-    /// Takes a record for a sale; the error names everything that is wrong with it.
-    fn sale<'a>(&self, record: &'a ByteRecord) -> Result<Sale<'a>, String> {
-        if record.len() != self.count {
-            return Err(format!("has {} fields, the header has {}", record.len(), self.count));
+    fn amount(&mut self, text: &str, record: &Record) -> Result<Amount, String> {
+        let (value, symbol) = self.numbers.number(text)?;
+        check_currency(&mut self.symbol, symbol.unwrap_or_default())?;
+        // Google Sheets and Numbers omit the last line break, so its absence alone doesn't indicate truncation.
+        let (count, fewest) = self.decimals;
+        let ends_file = !record.is_terminated && self.header.columns.amount + 1 == record.len();
+        if ends_file && record.source.trim_end().ends_with(text) && count >= 2 && value.scale() < fewest {
+            return Err("has fewer decimals than all other amounts and ends the file, which may be truncated; \
+                        if it is complete, add a line break"
+                .into());
         }
-        let mut wrong = Vec::new();
-        let month = field(record, self.date, "date", &mut wrong, Month::of);
-        let category = field(record, self.category, "category", &mut wrong, category);
-        let amount = field(record, self.amount, "amount", &mut wrong, Amount::parse);
-        let quantity = self.quantity.map(|place| field(record, place, "quantity", &mut wrong, quantity));
-        match (month, category, amount, quantity) {
-            (Some(month), Some(category), Some(amount), None) => Ok(Sale { month, category, amount, quantity: None }),
-            (Some(month), Some(category), Some(amount), Some(quantity @ Some(_))) => {
-                Ok(Sale { month, category, amount, quantity })
-            }
-            _ => Err(wrong.join("; ")),
-        }
+        self.decimals = (count + 1, fewest.min(value.scale()));
+        Ok(Amount::new(value).ok_or("is too large")?)
     }
-}
 
-fn field<'a, T>(
-    record: &'a ByteRecord,
-    place: usize,
-    name: &str,
-    wrong: &mut Vec<String>,
-    parse: impl Fn(&'a str) -> Result<T, &'static str>,
-) -> Option<T> {
-    let text = std::str::from_utf8(&record[place]).map_err(|_| "is not UTF-8");
-    match text.and_then(|text| parse(text.trim())) {
-        Ok(value) => Some(value),
-        Err(what) => {
-            wrong.push(format!("{name} {} {what}", clip(&String::from_utf8_lossy(&record[place]))));
-            None
-        }
+    fn quantity(&self, text: &str) -> Result<i32, String> {
+        let problem = match self.numbers.number(text) {
+            Ok((value, None)) if value.is_integer() => return i32::try_from(value).map_err(|_| "is too large".into()),
+            Ok(_) => "is not a whole number",
+            Err(_) if text.is_empty() => "is empty",
+            Err(problem) => problem,
+        };
+        Err(format!("{problem}{}", opt_out("quantity")))
     }
 }
 
-fn category(text: &str) -> Result<&str, &'static str> {
+/// Parses a field; the error names and quotes it.
+fn field<'r, T>(
+    record: &'r Record,
+    index: usize,
+    role: &str,
+    parse: impl FnOnce(&'r str) -> Result<T, String>,
+) -> Result<T, String> {
+    let text = record.field(index);
+    parse(text).map_err(|problem| format!("{role} {} {problem}", excerpt(text, 40)))
+}
+
+fn category(text: &str) -> Result<&str, String> {
     match text.len() {
-        0 => Err("is empty"),
+        0 => Err("is empty; fill it in, or choose another column with `columns`".into()),
         1..=MAX_CATEGORY => Ok(text),
-        _ => Err("is longer than 100 bytes"),
+        _ => Err(format!("is longer than {MAX_CATEGORY} bytes; choose another column with `columns`")),
     }
 }
 
-fn quantity(text: &str) -> Result<i32, &'static str> {
-    text.parse().map_err(|_| "is not a whole number")
+/// Fails if `currency` differs from the `first` one, which it sets.
+fn check_currency(first: &mut Option<String>, currency: &str) -> Result<(), String> {
+    if currency.is_empty() || first.get_or_insert_with(|| currency.into()).eq_ignore_ascii_case(currency) {
+        return Ok(());
+    }
+    let first = excerpt(first.as_deref().unwrap_or_default(), 40);
+    Err(format!("can't be added to earlier amounts in {first}; split the file by currency"))
 }
 
-/// Quotes text of the file for a message, which must not become as long as the file.
-fn clip(text: &str) -> String {
-    match text.char_indices().nth(40) {
-        Some((end, _)) => format!("`{}…`", text[..end].escape_debug()),
-        None => format!("`{}`", text.escape_debug()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn open(file: &[u8]) -> Result<Sales<&[u8]>, Failure> {
-        Sales::open(file)
-    }
-
-    /// Each line as its number or text.
-    fn read(file: &[u8]) -> Vec<String> {
-        let mut sales = open(file).unwrap();
-        let mut seen = Vec::new();
-        while let Some(sale) = sales.next().unwrap() {
-            seen.push(match sale {
-                Ok(sale) => {
-                    let quantity = sale.quantity.map_or(String::new(), |quantity| format!(" x{quantity}"));
-                    format!("{} {} {}{quantity}", sale.month, sale.category, sale.amount)
-                }
-                Err(bad) => format!("line {}: {}", bad.line, bad.wrong),
-            });
-        }
-        assert_eq!(sales.bytes_read(), file.len() as u64);
-        seen
-    }
-
-    #[test]
-    fn reads_lines() {
-        assert_eq!(
-            read(b"date,category,amount\n2026-01-05,Books,12.50\n2026-02-01,Garden,-3\n"),
-            ["2026-01 Books 12.50", "2026-02 Garden -3.00"]
-        );
-    }
-
-    #[test]
-    fn columns_stand_in_any_order_among_others() {
-        assert_eq!(
-            read(b"Shop, AMOUNT ,quantity,Date,note,category\nA,1.5,2,2026-01-05,,Books\n"),
-            ["2026-01 Books 1.50 x2"]
-        );
-    }
-
-    #[test]
-    fn spreadsheets_write_crlf_a_byte_order_mark_and_no_last_line_end() {
-        assert_eq!(
-            read("\u{feff}date,category,amount\r\n2026-01-05,Café,1\r\n2026-01-06,Café,2".as_bytes()),
-            ["2026-01 Café 1.00", "2026-01 Café 2.00"]
-        );
-    }
-
-    #[test]
-    fn quotes_hold_commas_quotes_and_line_ends() {
-        assert_eq!(
-            read(b"date,category,amount\n\"2026-01-05\",\"Toys, \"\"games\"\"\nand more\",\"1\"\n"),
-            ["2026-01 Toys, \"games\"\nand more 1.00"]
-        );
-    }
-
-    #[test]
-    fn a_bad_line_is_named_by_its_number_in_the_file() {
-        for end in ["\n", "\r\n"] {
-            let file = [
-                "",
-                "date,category,amount,quantity",
-                "2026-01-05,\"two",
-                "lines\",1,1",
-                "",
-                "",
-                "2026-01-05,Books,1",
-                "05.01.2026,,1e3,few",
-                "2026-01-05,Books,1,1",
-                "2026-13-05,Books,1,1",
-            ];
-            assert_eq!(
-                read(file.join(end).as_bytes())[1..],
-                [
-                    "line 7: has 3 fields, the header has 4",
-                    "line 8: date `05.01.2026` is not written as YYYY-MM-DD; category `` is empty; \
-                     amount `1e3` is not a decimal number such as -1234.50; quantity `few` is not a whole number",
-                    "2026-01 Books 1.00 x1",
-                    "line 10: date `2026-13-05` is not a day of the calendar",
-                ]
-            );
-        }
-    }
-
-    #[test]
-    fn text_of_the_file_is_clipped_and_escaped_in_messages() {
-        let amount = "9".repeat(1000);
-        let line = &read(format!("date,category,amount\n2026-01-05,Books,{amount}\n").as_bytes())[0];
-        assert_eq!(*line, format!("line 2: amount `{}…` is too large", "9".repeat(40)));
-        let line = &read(b"date,category,amount\n2026-01-05,\xff\x00,1\n")[0];
-        assert_eq!(*line, "line 2: category `\u{fffd}\\0` is not UTF-8");
-    }
-
-    #[test]
-    fn a_header_without_the_columns_is_fatal() {
-        for (file, message) in [
-            ("", "the file is empty, not even a header"),
-            ("\n\n", "the file is empty, not even a header"),
-            ("date,category\n", "line 1: the header has no column `amount`, only `date, category`"),
-            ("\n2026-01-05,Books,1\n", "line 2: the header has no column `date`, only `2026-01-05, books, 1`"),
-            ("date,date,category,amount\n", "line 1: the header names `date` twice"),
-        ] {
-            assert_eq!(open(file.as_bytes()).err(), Some(Failure::Fatal(message.into())));
-        }
-    }
-
-    #[test]
-    fn a_quote_that_is_never_closed_does_not_fill_the_memory() {
-        let mut file = b"date,category,amount\n2026-01-05,\"Books,1\n".to_vec();
-        file.resize(4 << 20, b'x');
-        let mut sales = open(&file).unwrap();
-        let failure = sales.next().unwrap_err();
-        assert_eq!(
-            failure,
-            Failure::Fatal("line 2: is longer than 1 MiB; is there a quote that nothing closes?".into())
-        );
-    }
-
-    #[test]
-    fn a_disk_that_fails_is_worth_another_attempt() {
-        struct Broken;
-
-        impl Read for Broken {
-            fn read(&mut self, _: &mut [u8]) -> std::io::Result<usize> {
-                Err(std::io::Error::other("the disk is gone"))
-            }
-        }
-
-        let mut sales = Sales::open(b"date,category,amount\n".chain(Broken)).unwrap();
-        let failure = sales.next().unwrap_err();
-        assert_eq!(failure, Failure::Retry("failed to read on from line 2: the disk is gone".into()));
-    }
+fn opt_out(role: &str) -> String {
+    format!(" (to ignore this column, set `columns` to {{\"{role}\": null}})")
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::amount::Amount;
+use crate::date::Month;
 use crate::failure::Failure;
-use crate::month::Month;
 use crate::sales::Sale;
 
 /// Months times categories. Their JSON fits the default limit of a result, 1 MiB.
