@@ -13,11 +13,13 @@
 
 mod format;
 mod payload;
+mod scans;
 mod shrink;
 mod source;
 
 use jobq_guest::{Context, Result, fatal, log};
 
+use crate::format::Format;
 use crate::payload::Payload;
 use crate::source::Source;
 
@@ -49,9 +51,14 @@ fn thumbnail(payload: Payload, ctx: &Context) -> Result<Thumbnail> {
     if images.path(&output)? == images.path(input)? {
         return Err(fatal(format!("`output` is the image itself, {input}")));
     }
+    if payload.quality.is_some() && format != Format::Jpeg {
+        return Err(fatal(format!(
+            "`quality` has no effect on the PNG {output}; remove it, or set `output` to a .jpg file"
+        )));
+    }
     let small = shrink::shrink(source.pixels, source.orientation, (payload.max_width.0, payload.max_height.0));
     let (width, height) = (small.width(), small.height());
-    let encoded = format.encode(small, payload.quality, source.profile).map_err(fatal)?;
+    let encoded = format.encode(small, payload.quality.unwrap_or_default(), source.profile).map_err(fatal)?;
     images.write(&output, &encoded)?;
 
     let bytes = encoded.len();
@@ -185,11 +192,11 @@ mod tests {
         fs::write(dir.join("a.gif"), "GIF89a\x01\x00\x01\x00").unwrap();
         fs::write(dir.join("start.jpg"), b"\xff\xd8\xff\xe0\x00\x10JFIF").unwrap();
         for (input, starts) in [
-            ("text.jpg", "text.jpg: is no image; this handler reads JPEG and PNG"),
-            ("empty.png", "empty.png: is no image; "),
+            ("text.jpg", "text.jpg: is not an image; this handler reads JPEG and PNG"),
+            ("empty.png", "empty.png: is not an image; "),
             ("a.gif", "a.gif: is a .gif; this handler reads JPEG and PNG"),
-            ("half.png", "half.png: is broken: "),
-            ("start.jpg", "start.jpg: is broken: "),
+            ("half.png", "half.png: is damaged or incomplete"),
+            ("start.jpg", "start.jpg: is damaged or incomplete"),
             ("../half.png", "\"../half.png\" leads out of /images"),
         ] {
             let answer = run(&dir, &format!(r#"{{"input": "{input}"}}"#));
@@ -216,6 +223,15 @@ mod tests {
             (
                 r#"{"input": "a.png", "output": "a.gif"}"#,
                 "bad payload at `output`: \"a.gif\" should end in .jpg, .jpeg or .png at line 1 column 37",
+            ),
+            (
+                r#"{"input": "a.png", "width": 9}"#,
+                "bad payload at `width`: unknown field `width`, expected one of `input`, `output`, `max_width`, \
+                 `max_height`, `quality` at line 1 column 26",
+            ),
+            (
+                r#"{"input": "a.png", "quality": 50}"#,
+                "`quality` has no effect on the PNG a.thumb.png; remove it, or set `output` to a .jpg file",
             ),
             (r#"{"input": "a.png", "output": "./a.png"}"#, "`output` is the image itself, a.png"),
             (r#"{"input": "a.png", "output": "../a.png"}"#, "\"../a.png\" leads out of /images"),
@@ -245,7 +261,7 @@ mod tests {
         fs::remove_dir_all(dir).unwrap();
     }
 
-    /// The start of a PNG in RGB, up to its first pixels.
+    /// An RGB PNG without pixel data.
     fn png_header(width: u32, height: u32) -> Vec<u8> {
         let mut header = b"IHDR".to_vec();
         header.extend(width.to_be_bytes());
@@ -256,6 +272,8 @@ mod tests {
         png.extend(crc32(&header).to_be_bytes());
         png.extend(b"\x00\x00\x00\x00IDAT");
         png.extend(crc32(b"IDAT").to_be_bytes());
+        png.extend(b"\x00\x00\x00\x00IEND");
+        png.extend(crc32(b"IEND").to_be_bytes());
         png
     }
 

@@ -1,10 +1,11 @@
-//! The payload. Unknown fields are ignored, so that an application can add its own.
+//! The payload.
 
 use serde::Deserialize;
 
 use crate::format::Format;
 
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Payload {
     pub(crate) input: String,
     #[serde(default)]
@@ -14,8 +15,7 @@ pub(crate) struct Payload {
     #[serde(default)]
     pub(crate) max_height: Side,
     /// Of a JPEG.
-    #[serde(default)]
-    pub(crate) quality: Quality,
+    pub(crate) quality: Option<Quality>,
 }
 
 impl Payload {

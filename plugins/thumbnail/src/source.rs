@@ -1,97 +1,188 @@
-//! The image that is read: what it is, how big it will be, and its pixels.
+//! Decodes the source image, and refuses one that is damaged.
 
 use std::fs::File;
-use std::io::{self, BufReader};
+use std::io::{Cursor, Read};
 
+use image::codecs::png::PngDecoder;
 use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageError, ImageReader, Limits};
-use jobq_guest::{Error, Result, fatal, retry};
+use image::{DynamicImage, GrayImage, ImageDecoder, Limits, RgbImage};
+use jobq_guest::{fatal, retry};
+use zune_jpeg::JpegDecoder;
+use zune_jpeg::zune_core::bytestream::ZCursor;
+use zune_jpeg::zune_core::colorspace::ColorSpace;
+use zune_jpeg::zune_core::options::DecoderOptions;
 
 use crate::format::Format;
+use crate::scans;
 
-/// Bytes of pixels that are taken. A file of a few kilobytes can claim any number of them.
-pub(crate) const MAX_DECODED: u64 = 160 << 20;
+/// The limit on decoded pixels, in bytes. A file of a few kilobytes can claim any size.
+const MAX_DECODED: u64 = 160 << 20;
 
-/// Bytes of a file that are taken: a JPEG is read whole before it is decoded.
+/// The limit on the file, in bytes. It is read into memory.
 const MAX_FILE: u64 = 48 << 20;
 
-/// Bytes of a colour profile that a thumbnail repeats.
+/// The largest colour profile that is copied to a thumbnail, in bytes.
 const MAX_PROFILE: usize = 64 << 10;
 
 pub(crate) struct Source {
     pub(crate) format: Format,
     pub(crate) pixels: DynamicImage,
-    /// How the picture is to be turned before it stands upright.
+    /// The transformation that makes the picture upright.
     pub(crate) orientation: Orientation,
     pub(crate) profile: Option<Vec<u8>>,
 }
 
+#[derive(Debug, thiserror::Error)]
+enum Unreadable {
+    #[error("is not an image; this handler reads JPEG and PNG")]
+    NoImage,
+    #[error("is a .{0}; this handler reads JPEG and PNG")]
+    Format(&'static str),
+    #[error("is {width} × {height}, which takes {bytes} bytes to decode, more than {MAX_DECODED}")]
+    TooBig { width: u32, height: u32, bytes: u64 },
+    #[error("is damaged or incomplete ({0}); upload or export it again")]
+    Damaged(String),
+}
+
 impl Source {
-    /// Reads an image; errors name it as `name`.
-    pub(crate) fn read(name: &str, file: File) -> Result<Source> {
+    /// Reads an image; errors call it `name`.
+    pub(crate) fn read(name: &str, mut file: File) -> jobq_guest::Result<Source> {
         let size = file.metadata()?.len();
         if size > MAX_FILE {
             return Err(fatal(format!("{name}: has {size} bytes, more than {MAX_FILE}")));
         }
-        decode(file).map_err(|unreadable| unreadable.answer(name))
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes).map_err(|error| retry(format!("{name}: failed to read it: {error}")))?;
+        decode(&bytes).map_err(|error| fatal(format!("{name}: {error}")))
     }
 }
 
-fn decode(file: File) -> std::result::Result<Source, Unreadable> {
-    let mut reader = ImageReader::new(BufReader::new(file)).with_guessed_format()?;
-    let Some(format) = reader.format() else { return Err(Unreadable::NoImage) };
-    let Some(format) = Format::of_image(format) else {
-        return Err(Unreadable::Format(format.extensions_str().first().copied().unwrap_or("other")));
+fn decode(file: &[u8]) -> Result<Source, Unreadable> {
+    let format = image::guess_format(file).map_err(|_| Unreadable::NoImage)?;
+    let mut source = match Format::of_image(format) {
+        Some(Format::Jpeg) => decode_jpeg(file)?,
+        Some(Format::Png) => decode_png(file)?,
+        None => return Err(Unreadable::Format(format.extensions_str().first().copied().unwrap_or("other"))),
     };
+    // Thumbnails are RGB, so a grey or CMYK profile doesn't describe them.
+    source.profile.take_if(|profile| profile.len() > MAX_PROFILE || profile.get(16..20) != Some(b"RGB "));
+    Ok(source)
+}
+
+fn decode_jpeg(file: &[u8]) -> Result<Source, Unreadable> {
+    // By default, the decoder fills in whatever is missing with grey.
+    let options = DecoderOptions::default().set_strict_mode(true).set_max_width(usize::MAX).set_max_height(usize::MAX);
+    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(file), options);
+    decoder.decode_headers().map_err(damaged)?;
+    let info = decoder.info().ok_or_else(|| damaged("no header"))?;
+    let (width, height) = (info.width.into(), info.height.into());
+    let is_grey = decoder.input_colorspace() == Some(ColorSpace::Luma);
+    let (colors, channels) = if is_grey { (ColorSpace::Luma, 1) } else { (ColorSpace::RGB, 3) };
+    check_size((width, height), u64::from(width) * u64::from(height) * channels)?;
+    if info.sof.is_progressive() && !scans::are_complete(file, info.components) {
+        return Err(damaged("scans are missing"));
+    }
+
+    decoder.set_options(options.jpeg_set_out_colorspace(colors));
+    let samples = decoder.decode().map_err(damaged)?;
+    let pixels = if is_grey {
+        GrayImage::from_raw(width, height, samples).map(DynamicImage::from)
+    } else {
+        RgbImage::from_raw(width, height, samples).map(DynamicImage::from)
+    };
+    let orientation = decoder.exif().and_then(|exif| Orientation::from_exif_chunk(exif));
+    Ok(Source {
+        format: Format::Jpeg,
+        pixels: pixels.ok_or_else(|| damaged("too few pixels"))?,
+        orientation: orientation.unwrap_or(Orientation::NoTransforms),
+        profile: decoder.icc_profile(),
+    })
+}
+
+fn decode_png(file: &[u8]) -> Result<Source, Unreadable> {
+    // `image` stops at the last pixel and skips damaged metadata, so first verify the checksum of every chunk.
+    let mut options = png::DecodeOptions::default();
+    options.set_skip_ancillary_crc_failures(false);
+    let verifier = png::Decoder::new_with_options(Cursor::new(file), options);
+    verifier.read_info().and_then(|mut reader| reader.finish()).map_err(damaged)?;
+
     let mut limits = Limits::no_limits();
     limits.max_alloc = Some(MAX_DECODED);
-    reader.limits(limits);
-    let mut decoder = reader.into_decoder()?;
-    if decoder.total_bytes() > MAX_DECODED {
-        let (width, height) = decoder.dimensions();
-        return Err(Unreadable::TooBig { width, height, bytes: decoder.total_bytes() });
+    let mut decoder = PngDecoder::with_limits(Cursor::new(file), limits).map_err(damaged)?;
+    check_size(decoder.dimensions(), decoder.total_bytes())?;
+    Ok(Source {
+        format: Format::Png,
+        orientation: decoder.orientation().map_err(damaged)?,
+        profile: decoder.icc_profile().map_err(damaged)?,
+        pixels: DynamicImage::from_decoder(decoder).map_err(damaged)?,
+    })
+}
+
+fn check_size((width, height): (u32, u32), bytes: u64) -> Result<(), Unreadable> {
+    if bytes > MAX_DECODED { Err(Unreadable::TooBig { width, height, bytes }) } else { Ok(()) }
+}
+
+fn damaged(error: impl ToString) -> Unreadable {
+    Unreadable::Damaged(error.to_string().trim().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    /// The files that `fixtures/generate.py` wrote with Pillow.
+    fn fixtures(extension: &str) -> Vec<(String, Vec<u8>)> {
+        let paths = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures")).unwrap();
+        let files: Vec<_> = paths
+            .map(|entry| entry.unwrap().path())
+            .filter(|path| path.extension().is_some_and(|other| other == extension))
+            .map(|path| (path.display().to_string(), fs::read(path).unwrap()))
+            .collect();
+        assert!(!files.is_empty());
+        files
     }
-    let orientation = decoder.orientation()?;
-    let profile = decoder.icc_profile()?.filter(|profile| profile.len() <= MAX_PROFILE);
-    let pixels = DynamicImage::from_decoder(decoder)?;
-    Ok(Source { format, pixels, orientation, profile })
-}
 
-enum Unreadable {
-    NoImage,
-    /// Its usual extension.
-    Format(&'static str),
-    TooBig {
-        width: u32,
-        height: u32,
-        bytes: u64,
-    },
-    Image(ImageError),
-}
-
-impl<E: Into<ImageError>> From<E> for Unreadable {
-    fn from(error: E) -> Unreadable {
-        Unreadable::Image(error.into())
-    }
-}
-
-impl Unreadable {
-    fn answer(self, name: &str) -> Error {
-        match self {
-            Unreadable::NoImage => fatal(format!("{name}: is no image; this handler reads JPEG and PNG")),
-            Unreadable::Format(other) => fatal(format!("{name}: is a .{other}; this handler reads JPEG and PNG")),
-            Unreadable::TooBig { width, height, bytes } => fatal(format!(
-                "{name}: is {width} × {height}, which takes {bytes} bytes to decode, more than {MAX_DECODED}"
-            )),
-            Unreadable::Image(ImageError::IoError(error)) if !is_of_the_image(&error) => {
-                retry(format!("{name}: failed to read it: {error}"))
+    #[test]
+    fn intact_files_are_decoded_even_with_trailing_data() {
+        for (name, mut file) in [fixtures("jpg"), fixtures("png")].concat() {
+            // Phones append videos and other metadata.
+            for trailer in ["", "ftypmp42"] {
+                file.extend(trailer.bytes());
+                let pixels = decode(&file).unwrap_or_else(|error| panic!("{name}: {error}")).pixels.into_rgb8();
+                assert_eq!(pixels.dimensions(), (40, 24), "{name}");
+                assert!(pixels.get_pixel(0, 0)[0] < 60 && pixels.get_pixel(39, 23)[0] > 180, "{name}");
             }
-            Unreadable::Image(error) => fatal(format!("{name}: is broken: {error}")),
         }
     }
-}
 
-/// A file that ends too early is an error of reading, but the next attempt will find the same.
-fn is_of_the_image(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData | io::ErrorKind::Other)
+    #[test]
+    fn every_truncation_is_refused() {
+        for (name, file) in [fixtures("jpg"), fixtures("png")].concat() {
+            let accepted: Vec<_> = (0..file.len()).filter(|length| decode(&file[..*length]).is_ok()).collect();
+            assert!(accepted.is_empty(), "{name}, {} bytes: {accepted:?}", file.len());
+        }
+    }
+
+    #[test]
+    fn a_truncated_jpeg_is_refused_despite_an_end_marker_or_padding() {
+        for (name, file) in fixtures("jpg") {
+            let start = &file[..file.len() * 3 / 4];
+            for end in [&b"\xff\xd9"[..], &[0; 2000]] {
+                assert!(decode(&[start, end].concat()).is_err(), "{name} + {} bytes", end.len());
+            }
+        }
+    }
+
+    #[test]
+    fn every_changed_byte_of_a_png_is_refused() {
+        for (name, mut file) in fixtures("png") {
+            for at in 0..file.len() {
+                file[at] ^= 0x10;
+                assert!(decode(&file).is_err(), "{name}, byte {at}");
+                file[at] ^= 0x10;
+            }
+        }
+    }
 }
