@@ -19,8 +19,8 @@ fn project() -> TestProject {
     for name in ["process_csv", "send_email", "generate_report", "flaky", "thumbnail", "webhook"] {
         project.plugin_bytes(name, &fs::read(plugins.join(format!("{name}.wasm"))).unwrap());
     }
-    for dir in ["examples/data", "examples/images", "examples/outbox", "examples/reports"] {
-        fs::create_dir_all(project.path(dir)).unwrap();
+    for dir in ["attachments", "data", "images", "outbox", "reports"] {
+        fs::create_dir_all(project.path("examples").join(dir)).unwrap();
     }
     for file in ["examples/request.json", "examples/data/sales.csv", "examples/images/sunset.jpg"] {
         fs::copy(repository(file), project.path(file)).unwrap();
@@ -91,9 +91,8 @@ fn check_finds_no_problems_and_notes_the_webhook() {
     assert!(output.stdout.contains("0 problems, 1 note") && note.contains("http"), "{output:?}");
 }
 
-/// An application adds what it wants to its payloads, such as the id of its customer.
 #[test]
-fn they_ignore_unknown_fields() {
+fn an_unknown_field_is_fatal() {
     let project = project();
     let daemon = project.daemon();
     let extra = r#""customer": {"id": 42}"#;
@@ -103,9 +102,30 @@ fn they_ignore_unknown_fields() {
         ("process_csv", r#""path": "sales.csv", "format": "monthly", "#),
         ("generate_report", r#""path": "sales.csv", "#),
         ("thumbnail", r#""input": "sunset.jpg", "#),
+        ("webhook", r#""url": "https://hooks.example.org", "body": 1, "#),
     ] {
-        let id = project.enqueue(job_type, &format!("{{{fields}{extra}}}"), &[]);
-        project.await_status(&id, "completed");
+        assert_fatal(&project, job_type, &format!("{{{fields}{extra}}}"), "unknown field `customer`");
     }
     daemon.stop();
+}
+
+#[test]
+fn damaged_input_is_fatal() {
+    let project = project();
+    let csv = "date,amount,category\n2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,C\n";
+    fs::write(project.path("examples/data/open.csv"), csv).unwrap();
+    let jpeg = fs::read(repository("examples/images/sunset.jpg")).unwrap();
+    fs::write(project.path("examples/images/half.jpg"), &jpeg[..jpeg.len() / 2]).unwrap();
+    let daemon = project.daemon();
+    assert_fatal(&project, "process_csv", r#"{"path": "open.csv", "format": "monthly"}"#, "line 2: has a quote");
+    assert_fatal(&project, "generate_report", r#"{"path": "open.csv"}"#, "line 2: has a quote");
+    assert_fatal(&project, "thumbnail", r#"{"input": "half.jpg"}"#, "is damaged or incomplete");
+    daemon.stop();
+}
+
+fn assert_fatal(project: &TestProject, job_type: &str, payload: &str, error: &str) {
+    let id = project.enqueue(job_type, payload, &[]);
+    let job = project.await_status(&id, "dead");
+    assert_eq!(job["attempts"], 1, "{job}");
+    assert!(job.to_string().contains(error), "{job}");
 }

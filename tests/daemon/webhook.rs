@@ -64,3 +64,21 @@ fn a_webhook_is_retried_as_the_receiver_asks_with_the_same_key_and_a_signature()
     }
     daemon.stop();
 }
+
+#[test]
+fn a_receiver_cannot_delay_a_retry_beyond_the_limit() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let origin = format!("http://{}", listener.local_addr().unwrap());
+    let project = TestProject::new(&format!("[jobs.webhook]\nhttp = [\"{origin}\"]\nmax_retry_after = \"1s\"\n"));
+    project.plugin_bytes("webhook", &std::fs::read(jobq_harness::plugins().join("webhook.wasm")).unwrap());
+    let daemon = project.daemon();
+    let id = project.enqueue("webhook", &json!({"url": origin, "body": 1}).to_string(), &["--max-attempts", "2"]);
+
+    let (mut stream, _) = listener.accept().unwrap();
+    receive(&stream);
+    stream.write_all(b"HTTP/1.1 503 Busy\r\nretry-after: 9999999999\r\ncontent-length: 0\r\n\r\n").unwrap();
+    // The second attempt fails too, which ends the job.
+    drop((stream, listener));
+    assert_eq!(project.await_status(&id, "dead")["attempts"], 2);
+    daemon.stop();
+}

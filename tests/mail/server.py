@@ -53,7 +53,7 @@ async def main(authority: str) -> None:
     login = {"authenticator": authenticate, "auth_required": True, "auth_require_tls": False}
     loop = asyncio.get_running_loop()
     secure = await loop.create_server(lambda: SMTP(Mailbox(), hostname="mx.test", **login), "127.0.0.1", 0, ssl=tls)
-    plain = await loop.create_server(lambda: SMTP(Mailbox(), hostname="mx.test"), "127.0.0.1", 0)
+    plain = await loop.create_server(lambda: SMTP(Mailbox(), hostname="mx.test", data_size_limit=0), "127.0.0.1", 0)
     say({"secure": port(secure), "plain": port(plain)})
     await asyncio.gather(secure.serve_forever(), plain.serve_forever())
 

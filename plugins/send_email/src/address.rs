@@ -21,6 +21,9 @@ impl Mailbox {
         if text.contains(char::is_control) {
             return Err("has a line break or another control character in it".into());
         }
+        if has_encoded_word(text) {
+            return Err("contains an encoded word (=?…?=); write the name as plain text".into());
+        }
         let text = text.trim();
         let (name, address) = match text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
             Some((name, address)) => (plain_name(name.trim())?, address.trim()),
@@ -35,6 +38,11 @@ impl Mailbox {
     pub(crate) fn domain(&self) -> &str {
         self.address.rsplit_once('@').map_or("", |(_, domain)| domain)
     }
+}
+
+/// Whether a mail program may decode part of `text` (RFC 2047) into characters that were never checked.
+pub(crate) fn has_encoded_word(text: &str) -> bool {
+    text.split_once("=?").is_some_and(|(_, rest)| rest.contains("?="))
 }
 
 /// A name without its quotes.
@@ -176,6 +184,7 @@ mod tests {
             ("Ana <ana@example.com", "should be written as Name <name@example.com>"),
             ("ana@example.com\r\nBcc: all@example.com", "has a line break or another control character in it"),
             ("ana\n <ana@example.com>", "has a line break or another control character in it"),
+            ("=?utf-8?q?=0D=0A?= <a@example.com>", "contains an encoded word (=?…?=); write the name as plain text"),
             ("ana@example.com\0", "has a line break or another control character in it"),
             ("\"Ana <ana@example.com>", "has a quote in its name that nothing closes"),
             ("\"Ana\" x <ana@example.com>", "has something behind the closing quote of its name"),

@@ -1,14 +1,18 @@
-//! The payload. Unknown fields are ignored, so that an application can add its own.
+//! The payload.
 
 use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 
-use crate::address::Mailbox;
+use crate::address::{Mailbox, has_encoded_word};
+use crate::attachment::Attachment;
 
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Email {
+    /// Replaces MAIL_FROM, if the settings allow it.
+    pub(crate) from: Option<Mailbox>,
     #[serde(deserialize_with = "mailboxes")]
     pub(crate) to: Vec<Mailbox>,
     #[serde(default, deserialize_with = "mailboxes")]
@@ -16,16 +20,18 @@ pub(crate) struct Email {
     /// Stands in the file, for `sendmail -t` to read and take out.
     #[serde(default, deserialize_with = "mailboxes")]
     pub(crate) bcc: Vec<Mailbox>,
-    #[serde(default, deserialize_with = "mailboxes")]
+    #[serde(default, alias = "replyTo", deserialize_with = "mailboxes")]
     pub(crate) reply_to: Vec<Mailbox>,
     pub(crate) subject: String,
     #[serde(alias = "body")]
     pub(crate) text: Option<String>,
     pub(crate) html: Option<String>,
+    #[serde(default)]
+    pub(crate) attachments: Vec<Attachment>,
 }
 
 impl Email {
-    /// Says what makes this no e-mail, though each part of it is well.
+    /// Checks what the types of the fields can't express.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         if self.recipients() == 0 {
             return Err("there is no recipient: `to`, `cc` and `bcc` are all empty");
@@ -35,6 +41,9 @@ impl Email {
         }
         if self.subject.contains(char::is_control) {
             return Err("`subject` has a line break or another control character in it");
+        }
+        if has_encoded_word(&self.subject) {
+            return Err("`subject` contains an encoded word (=?…?=); write it as plain text");
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use mail_builder::MessageBuilder;
 use mail_builder::headers::address::Address;
 
 use crate::address::Mailbox;
+use crate::attachment::Loaded;
 use crate::email::Email;
 
 /// What does not come from the payload.
@@ -25,7 +26,7 @@ pub(crate) enum Bcc {
 }
 
 /// Writes a message. Its lines end with CRLF and hold nothing but ASCII.
-pub(crate) fn compose(email: &Email, envelope: &Envelope<'_>, bcc: Bcc) -> String {
+pub(crate) fn compose(email: &Email, attachments: Vec<Loaded>, envelope: &Envelope<'_>, bcc: Bcc) -> Vec<u8> {
     let Envelope { from, job_id, date } = envelope;
     let seconds = date.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let mut message = MessageBuilder::new()
@@ -46,9 +47,12 @@ pub(crate) fn compose(email: &Email, envelope: &Envelope<'_>, bcc: Bcc) -> Strin
     if let Some(html) = &email.html {
         message = message.html_body(&**html);
     }
+    for Loaded { filename, content_type, content } in attachments {
+        message = message.attachment(content_type, filename, content);
+    }
     let mut written = Vec::new();
     message.serialize(&mut written);
-    String::from_utf8_lossy(&written).into_owned()
+    written
 }
 
 fn address(mailbox: &Mailbox) -> Address<'_> {
@@ -66,7 +70,8 @@ mod tests {
         email.check().unwrap();
         let from = Mailbox::parse("Tienda Ñ <noreply@shop.example>").unwrap();
         let date = UNIX_EPOCH + Duration::from_secs(1_796_000_000);
-        let message = compose(&email, &Envelope { from, job_id: "0193-7", date }, bcc);
+        let message =
+            String::from_utf8(compose(&email, Vec::new(), &Envelope { from, job_id: "0193-7", date }, bcc)).unwrap();
         assert!(message.is_ascii(), "{message}");
         assert!(message.replace("\r\n", "").find(['\r', '\n']).is_none(), "{message:?}");
         assert!(message.split("\r\n").all(|line| line.len() <= 78), "{message}");
@@ -113,7 +118,7 @@ mod tests {
     #[test]
     fn nothing_can_add_a_header() {
         let message = compose_json(
-            r#"{"to": "\"A, \\\" B\" <a@example.com>", "subject": "=?utf-8?q?x?= é", "text": "\r\n\r\n.\r\nBcc: x@example.com"}"#,
+            r#"{"to": "\"A, \\\" B\" <a@example.com>", "subject": "é", "text": "\r\n\r\n.\r\nBcc: x@example.com"}"#,
             Bcc::Hidden,
         );
         let (head, body) = message.split_once("\r\n\r\n").unwrap();

@@ -3,7 +3,7 @@
 //! What may pass is worth another attempt: replies that begin with 4, a broken connection, and whatever the settings can mend.
 //! What the server refuses for good is fatal: all recipients, or the message itself.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -19,7 +19,7 @@ const SHOWN: usize = 300;
 pub(crate) struct Mail<'a> {
     pub(crate) from: &'a str,
     pub(crate) recipients: Vec<&'a str>,
-    pub(crate) text: &'a str,
+    pub(crate) text: &'a [u8],
     /// Whether another attempt follows, for recipients that can't be served now.
     pub(crate) can_wait: bool,
 }
@@ -101,23 +101,12 @@ impl<C: Read + Write> Session<C> {
         Err(if may_pass { retry(reasons) } else { fatal(reasons) })
     }
 
-    fn data(&mut self, text: &str) -> Result<Reply> {
+    fn data(&mut self, text: &[u8]) -> Result<Reply> {
         let ready = self.command("DATA")?;
         if ready.code != 354 {
             return Err(ready.refusal("the message"));
         }
-        let mut lines = String::with_capacity(text.len() + 64);
-        for line in text.split_inclusive("\r\n") {
-            if line.starts_with('.') {
-                lines.push('.');
-            }
-            lines.push_str(line);
-        }
-        if !lines.ends_with("\r\n") {
-            lines.push_str("\r\n");
-        }
-        lines.push_str(".\r\n");
-        self.write(&lines)?;
+        write_data(self.connection.get_mut(), text).map_err(|error| broken(&error))?;
         let reply = self.reply()?;
         if reply.is_positive() { Ok(reply) } else { Err(reply.refusal("the message")) }
     }
@@ -158,6 +147,19 @@ impl<C: Read + Write> Session<C> {
             text.push('\n');
         }
     }
+}
+
+/// Writes a message with its leading dots doubled, and the line that ends it.
+fn write_data(connection: impl Write, text: &[u8]) -> io::Result<()> {
+    let mut output = BufWriter::new(connection);
+    for line in text.split_inclusive(|byte| *byte == b'\n') {
+        if line.starts_with(b".") {
+            output.write_all(b".")?;
+        }
+        output.write_all(line)?;
+    }
+    output.write_all(if text.ends_with(b"\r\n") { b".\r\n" } else { b"\r\n.\r\n" })?;
+    output.flush()
 }
 
 fn broken(error: &io::Error) -> Error {
@@ -239,7 +241,7 @@ mod tests {
         Mail {
             from: "shop@example.com",
             recipients: recipients.to_vec(),
-            text: "Subject: S\r\n\r\n.\r\n..x\r\n",
+            text: b"Subject: S\r\n\r\n.\r\n..x\r\n",
             can_wait: true,
         }
     }
