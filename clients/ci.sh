@@ -22,7 +22,15 @@ fi
 )
 (
   cd node
-  npm ci --no-audit --no-fund
+  npm ci --no-audit --no-fund --ignore-scripts
+  # better-sqlite3 is compiled once per version, without optimisation, against the headers of this Node.
+  addon=$tools/better-sqlite3-$(node -p "require('better-sqlite3/package.json').version + '-' + process.version").node
+  if [ ! -f "$addon" ]; then
+    CFLAGS=-O0 CXXFLAGS=-O0 npm_config_build_from_source=true npm_config_nodedir=$(node -p "path.join(process.execPath, '../..')") \
+      npm rebuild better-sqlite3
+    cp node_modules/better-sqlite3/build/Release/better_sqlite3.node "$addon"
+  fi
+  install -D "$addon" node_modules/better-sqlite3/build/Release/better_sqlite3.node
   npm run check
   npm test
 )

@@ -53,13 +53,18 @@ export class Client {
    * @throws {TypeError} if an option is unknown or invalid
    */
   constructor(urlOrOptions = {}, moreOptions = {}) {
-    const options = typeof urlOrOptions === 'string' || urlOrOptions instanceof URL ? { url: urlOrOptions } : urlOrOptions
-    for (const each of [options, moreOptions]) checkOptions('a client', each, ['url', 'token', 'timeout', 'table', 'schema'])
+    const options =
+      typeof urlOrOptions === 'string' || urlOrOptions instanceof URL ? { url: urlOrOptions } : urlOrOptions
+    for (const each of [options, moreOptions]) {
+      checkOptions('a client', each, ['url', 'token', 'timeout', 'table', 'schema'])
+    }
     const { url, token, timeout = '10s', table = 'jobs', schema = 'jobq' } = { ...options, ...moreOptions }
     this.#queue = { table, schema }
     for (const [option, name] of Object.entries(this.#queue)) {
       if (typeof name === 'string' && /^\w{1,48}$/.test(name)) continue
-      throw new TypeError(`${option} is ${name}: expected \`queue.${option}\` of jobq.toml, up to 48 letters, digits and _`)
+      throw new TypeError(
+        `${option} is ${name}: expected \`queue.${option}\` of jobq.toml, up to 48 letters, digits and _`,
+      )
     }
     this.url = String(url ?? (process.env.JOBQ_URL || 'http://127.0.0.1:7440'))
     /** @internal */
@@ -175,7 +180,9 @@ export class Client {
    * @internal
    */
   insert(jobs, connection) {
-    return isSqlite(connection) ? addToSqlite(connection, this.#queue, jobs) : addToPostgres(connection, this.#queue, jobs)
+    return isSqlite(connection)
+      ? addToSqlite(connection, this.#queue, jobs)
+      : addToPostgres(connection, this.#queue, jobs)
   }
 
   /**
@@ -200,7 +207,12 @@ export class Client {
     const giveUp = performance.now() + (options.timeout === undefined ? Infinity : milliseconds(options.timeout))
     while (true) {
       const wait = Math.round(Math.max(0, Math.min(MAX_WAIT, giveUp - performance.now())))
-      const request = { method: 'GET', path: `${pathOf(id)}?wait=${wait}ms`, isExpected: isJob, transport: this.#longPolls }
+      const request = {
+        method: 'GET',
+        path: `${pathOf(id)}?wait=${wait}ms`,
+        isExpected: isJob,
+        transport: this.#longPolls,
+      }
       const deadline = performance.now() + wait + this.api.timeout
       const job = jobOf(await this.api.retry(() => this.api.send(request, wait + this.api.timeout), { deadline }))
       if (job.status === 'completed') return job
@@ -249,7 +261,9 @@ export class Client {
       signal,
     }
     const send = (/** @type {number} */ left) => this.api.send(request, left)
-    return (await (repeat ? this.api.retry(send, { deadline: performance.now() + timeout, signal }) : send(timeout))) ?? null
+    return (
+      (await (repeat ? this.api.retry(send, { deadline: performance.now() + timeout, signal }) : send(timeout))) ?? null
+    )
   }
 }
 

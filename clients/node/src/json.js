@@ -67,7 +67,9 @@ function write(value, ancestors) {
     case 'bigint':
       return String(value)
     case 'number':
-      if (!Number.isFinite(value)) throw new Unencodable(`is ${value}, which JSON can't represent: use null or a string`)
+      if (!Number.isFinite(value)) {
+        throw new Unencodable(`is ${value}, which JSON can't represent: use null or a string`)
+      }
       // As plain digits, it would be decoded as an exact integer.
       return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value)
     case 'string':
@@ -140,7 +142,8 @@ export function decode(json) {
 }
 
 /** @param {string} text */
-const parseNumber = (text) => (/^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text))
+const parseNumber = (text) =>
+  /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text)
 
 /**
  * Joins items that are already encoded into a JSON array.

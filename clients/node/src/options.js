@@ -11,6 +11,8 @@ export function checkOptions(owner, options, names) {
     throw new TypeError(`the options of ${owner} must be an object, not ${inspect(options, { depth: 0 })}`)
   }
   for (const name of Object.keys(/** @type {object} */ (options))) {
-    if (names && !names.includes(name)) throw new TypeError(`${owner} has no option ${name}: expected ${names.join(', ')}`)
+    if (names && !names.includes(name)) {
+      throw new TypeError(`${owner} has no option ${name}: expected ${names.join(', ')}`)
+    }
   }
 }

@@ -97,7 +97,8 @@ export class RecordingClient extends Client {
   #record({ type, payload, options }) {
     /** @type {any} */
     const job = { id: randomUUID(), type, payload: decode(payload), options }
-    const holder = options.key != null && this.jobs.find((held) => held.type === type && held.options.key === options.key)
+    const holder =
+      options.key != null && this.jobs.find((held) => held.type === type && held.options.key === options.key)
     if (!holder) {
       this.jobs.push(job)
       return { id: job.id, added: true, replaced: false }

@@ -124,7 +124,9 @@ test('settings come from the environment', async (t) => {
 })
 
 test('the URL can be the first argument, and wrong arguments are errors', async () => {
-  for (const url of [daemon.url, new URL(daemon.url)]) await new Client(url, { timeout: WAIT_TIMEOUT }).request('GET', '/v1/status')
+  for (const url of [daemon.url, new URL(daemon.url)]) {
+    await new Client(url, { timeout: WAIT_TIMEOUT }).request('GET', '/v1/status')
+  }
   /** @type {any[]} */
   const wrong = [7440, null, { uri: daemon.url }, { token: 'a\nb' }, { timeout: 'soon' }, { table: 'a"b' }, 'ftp://a']
   for (const options of wrong) assert.throws(() => new Client(options), TypeError)
@@ -177,9 +179,8 @@ test('a response that is not from a daemon is an error', async (t) => {
   const answers = [[308, ''], [302, '{"id":"1","added":true}'], [200, ''], [200, '<h1>Log in</h1>'], [200, '{}']]
   for (const answer of answers) {
     const own = new Client((await relay(t, daemon.url, () => answer)).url, { timeout: WAIT_TIMEOUT })
-    for (const call of [() => own.enqueue('work'), () => own.enqueueMany([{ type: 'work' }]), () => own.get('1'), () => own.cancel('1')]) {
-      await assert.rejects(call, { name: 'UnexpectedResponse' })
-    }
+    const calls = [own.enqueue('work'), own.enqueueMany([{ type: 'work' }]), own.get('1'), own.cancel('1')]
+    await Promise.all(calls.map((call) => assert.rejects(call, { name: 'UnexpectedResponse' })))
   }
   const nobody = new Client(`http://127.0.0.1:${await reservePort()}`, { timeout: 0 })
   await assert.rejects(nobody.enqueue('work'), { name: 'ConnectionFailed', mayHaveBeenAdded: false })

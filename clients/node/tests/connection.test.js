@@ -56,7 +56,8 @@ function commonTests(fixture) {
     const traceparent = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`
     const options = { priority: -5, maxAttempts: 7, timeout: '90s', group: 'g', tags: { a: 'b' }, traceparent }
     const timed = { ...options, at: new Date('2100-01-02T03:04:05.678Z'), startWithin: '1d' }
-    const rows = await Promise.all([await enqueue('work', timed), await client.enqueue('work', {}, timed)].map(({ id }) => client.get(id)))
+    const added = [await enqueue('work', timed), await client.enqueue('work', {}, timed)]
+    const rows = await Promise.all(added.map(({ id }) => client.get(id)))
     const [bySql, byHttp] = rows.map(({ raw }) => ({ ...raw, id: null, created_at: null }))
     assert.deepEqual(bySql, byHttp)
     const { scheduledAt, raw } = await client.get((await enqueue('work', { in: '1h', key: 'times', uniqueFor: '2h' })).id)
@@ -73,7 +74,9 @@ function commonTests(fixture) {
     ]
     for (const options of invalid) await assert.rejects(client.enqueue('work', {}, options), BadRequest)
     const { id } = await transaction(async (connection) => {
-      for (const options of invalid) await assert.rejects(async () => offline.enqueue('work', {}, { ...options, connection }), BadRequest)
+      for (const options of invalid) {
+        await assert.rejects(async () => offline.enqueue('work', {}, { ...options, connection }), BadRequest)
+      }
       for (const options of [{ key: 'k', replace: true }, { idempotencyKey: 'k' }]) {
         await assert.rejects(async () => offline.enqueue('work', {}, { ...options, connection }), /needs the daemon/)
       }
@@ -113,7 +116,8 @@ function commonTests(fixture) {
 
   test('a missing table is explained', async () => {
     const client = new Client({ table: 'other' })
-    await assert.rejects(transaction((connection) => client.enqueue('work', {}, { connection })), /no queue .*"other": run `jobq run`/)
+    const adding = transaction((connection) => client.enqueue('work', {}, { connection }))
+    await assert.rejects(adding, /no queue .*"other": run `jobq run`/)
   })
 }
 

@@ -99,7 +99,7 @@ export async function addToPostgres(client, { schema, table }, jobs) {
   }
   if (jobs.length <= 1 && jobs.every(({ parents }) => parents.length === 0)) return runOnPostgres(client, dialect, jobs)
 
-  // Several writes need one transaction. Without the guard, those that follow a ROLLBACK would each commit on their own.
+  // Several writes need one transaction. Without the guard, those after a ROLLBACK would commit on their own.
   const transactionId = async () => (await client.query('SELECT txid_current()::text AS id', [])).rows[0].id
   const id = await transactionId()
   const checkTransaction = async () => {
@@ -109,11 +109,13 @@ export async function addToPostgres(client, { schema, table }, jobs) {
         'run BEGIN first, and await the call before COMMIT or ROLLBACK',
     )
   }
-  const results = await runOnPostgres(client, { ...dialect, guard: `txid_current() = ${id}` }, jobs).catch(async (error) => {
-    // After an error of the database, the transaction accepts no more statements.
-    if (error instanceof JobqError && error.cause === undefined) await checkTransaction()
-    throw error
-  })
+  const results = await runOnPostgres(client, { ...dialect, guard: `txid_current() = ${id}` }, jobs).catch(
+    async (error) => {
+      // After an error of the database, the transaction accepts no more statements.
+      if (error instanceof JobqError && error.cause === undefined) await checkTransaction()
+      throw error
+    },
+  )
   await checkTransaction()
   return results
 }

@@ -32,14 +32,17 @@ import { checkOptions } from '../options.js'
 /**
  * The job types that can be enqueued without a payload, which then is `{}`.
  * @template Jobs
- * @typedef {{ [Type in keyof Jobs & string]: {} extends Jobs[Type] ? Type : never }[keyof Jobs & string]} TypeWithoutPayload
+ * @typedef {{
+ *   [Type in keyof Jobs & string]: {} extends Jobs[Type] ? Type : never
+ * }[keyof Jobs & string]} TypeWithoutPayload
  */
 
 /**
  * One job of `enqueueMany`. Later ones can name its `ref` in `after` and `afterSettled`.
  * @template [Jobs=AnyJobs]
  * @typedef {JobOptions & { ref?: string } & {
- *   [Type in keyof Jobs & string]: { type: Type } & ({} extends Jobs[Type] ? { payload?: Jobs[Type] } : { payload: Jobs[Type] })
+ *   [Type in keyof Jobs & string]: { type: Type } &
+ *     ({} extends Jobs[Type] ? { payload?: Jobs[Type] } : { payload: Jobs[Type] })
  * }[keyof Jobs & string]} NewJob
  */
 

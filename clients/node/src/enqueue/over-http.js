@@ -15,15 +15,20 @@ import { jsonArray } from '../json.js'
  * @property {AbortSignal} [signal] stops waiting and rejects with the signal's reason; the job may still be added
  */
 
+/** @typedef {HttpOptions & { deadline?: number, transport?: import('../http/transport.js').Transport }} SendOptions */
+
 /** Enqueues jobs through the daemon, and batches concurrent calls. */
 export class HttpEnqueuer {
   #api
+  /** Batches have their own connections, so that they don't queue behind jobs that wait for a lock. */
+  #transport
   /** @type {Batcher<Enqueued>} */
   #batcher = new Batcher((calls) => this.#sendBatch(calls))
 
   /** @param {Api} api */
   constructor(api) {
     this.#api = api
+    this.#transport = api.newTransport()
   }
 
   /**
@@ -34,13 +39,14 @@ export class HttpEnqueuer {
   one(job, options) {
     // A job with a key or parents may have to wait for a lock, which would hold up the rest of its batch.
     const isPlain = job.options.key === undefined && job.parents.length === 0
-    const canBatch = isPlain && !options.force && options.idempotencyKey === undefined && this.#batcher.accepts(job.json)
+    const canBatch =
+      isPlain && !options.force && options.idempotencyKey === undefined && this.#batcher.accepts(job.json)
     return canBatch ? this.#batcher.add(job.json, options.signal) : this.#sendOne(job.json, options)
   }
 
   /**
    * @param {{ json: string }[]} jobs
-   * @param {HttpOptions & { deadline?: number }} options
+   * @param {SendOptions} options
    * @returns {Promise<Enqueued[]>}
    */
   async many(jobs, options) {
@@ -51,7 +57,7 @@ export class HttpEnqueuer {
 
   /**
    * @param {string} json
-   * @param {HttpOptions & { deadline?: number }} options
+   * @param {SendOptions} options
    */
   #sendOne(json, options) {
     return this.#post('/v1/jobs', json, isEnqueued, options)
@@ -60,16 +66,18 @@ export class HttpEnqueuer {
   /** @param {Call<Enqueued>[]} calls */
   async #sendBatch(calls) {
     const deadline = calls[calls.length - 1].time + this.#api.timeout
-    /** @param {Call<Enqueued>} call */
-    const sendAlone = ({ json, signal }) => this.#sendOne(json, { deadline, signal })
-    if (calls.length === 1) return calls[0].resolve(await sendAlone(calls[0]))
+    const options = { deadline, transport: this.#transport }
+    const [first] = calls
+    if (calls.length === 1) return first.resolve(await this.#sendOne(first.json, { ...options, signal: first.signal }))
     try {
-      const results = await this.many(calls, { deadline })
+      const results = await this.many(calls, options)
       calls.forEach((call, index) => call.resolve(results[index]))
     } catch (error) {
       if (!(error instanceof ApiError && error.status < 500 && !error.mayHaveBeenAdded)) throw error
       // The refusal may be due to a single job, which must not fail the others.
-      for (const call of calls) if (!call.signal?.aborted) call.resolve(sendAlone(call))
+      for (const { json, signal, resolve } of calls) {
+        if (!signal?.aborted) resolve(this.#sendOne(json, { deadline, signal }))
+      }
     }
   }
 
@@ -78,14 +86,16 @@ export class HttpEnqueuer {
    * @param {string} path
    * @param {string} body
    * @param {(body: any) => unknown} isExpected
-   * @param {HttpOptions & { deadline?: number }} options
+   * @param {SendOptions} options
    */
-  async #post(path, body, isExpected, { idempotencyKey = randomUUID(), force, signal, deadline }) {
-    const request = { body, headers: { 'idempotency-key': idempotencyKey }, isExpected, signal }
+  async #post(path, body, isExpected, { idempotencyKey = randomUUID(), force, signal, deadline, transport }) {
+    const request = { body, headers: { 'idempotency-key': idempotencyKey }, isExpected, signal, transport }
     let mayHaveBeenAdded = false
     /** @param {number} timeout */
     const send = async (timeout) => {
-      const query = `lock_timeout=${Math.max(50, Math.round(timeout / 2))}ms${force ? '&force=true' : ''}`
+      // The daemon checks this limit once a second, and must respond before the request times out.
+      const lockTimeout = Math.round(Math.max(50, Math.min(timeout / 2, timeout - 1500)))
+      const query = `lock_timeout=${lockTimeout}ms${force ? '&force=true' : ''}`
       try {
         return await this.#api.send({ ...request, path: `${path}?${query}` }, timeout)
       } catch (error) {
@@ -119,10 +129,10 @@ function isOutcomeUnknown(error) {
 function withOutcome(error, mayHaveBeenAdded) {
   const { message, stack } = error
   error.mayHaveBeenAdded = mayHaveBeenAdded
-  error.message += mayHaveBeenAdded
-    ? '\nThe job may have been added. With an `idempotencyKey`, such a call is safe to repeat.'
-    : '\nNothing was added.'
-  if (error instanceof DatabaseLocked) error.message += ' To enqueue inside your own transaction, pass `{ connection }`.'
+  const isLocked = error instanceof DatabaseLocked
+  if (mayHaveBeenAdded) error.message += '\nThe job may have been added. An `idempotencyKey` makes retries safe.'
+  else if (!isLocked) error.message += '\nNothing was added.'
+  if (isLocked) error.message += '\nTo enqueue inside your own transaction, pass `{ connection }`.'
   error.stack = stack?.replace(message, () => error.message)
   return error
 }

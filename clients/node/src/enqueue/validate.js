@@ -48,7 +48,9 @@ const RULES = {
 function problemOf({ type, options, parents }) {
   if (!NAME.test(type)) return `\`${type}\` is not a job type: expected ${NAME_RULE}`
   for (const [name, value] of Object.entries(options)) {
-    if (value != null && RULES[name]?.[0](value) === false) return `\`${name}\` is not valid: expected ${RULES[name][1]}`
+    if (value != null && RULES[name]?.[0](value) === false) {
+      return `\`${name}\` is not valid: expected ${RULES[name][1]}`
+    }
   }
   if (options.at != null && options.in != null) return 'both `at` and `in` are given: expected one of them'
   if (options.key == null && options.uniqueFor != null) return '`uniqueFor` needs a `key`'

@@ -52,9 +52,12 @@ export class Api {
     this.timeout = timeout
   }
 
-  /** Creates a separate pool, for requests that must neither queue behind others nor hold them up. */
-  newTransport() {
-    return new Transport(this.#origin)
+  /**
+   * Creates a separate pool, for requests that must neither queue behind others nor hold them up.
+   * @param {number} [connections] default: unlimited
+   */
+  newTransport(connections) {
+    return new Transport(this.#origin, connections)
   }
 
   /**

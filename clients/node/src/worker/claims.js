@@ -75,7 +75,9 @@ export class Claims {
    */
   #refuse(types, error) {
     const news = types.filter((type) => !this.#logged.has(type))
-    if (news.length > 0) this.#logger.error(`${this.#worker} can't work on ${news.join(', ')} for now: ${error.message}`)
+    if (news.length > 0) {
+      this.#logger.error(`${this.#worker} can't work on ${news.join(', ')} for now: ${error.message}`)
+    }
     for (const type of types) {
       this.#refused.add(type)
       this.#logged.add(type)

@@ -13,9 +13,13 @@ import { jsonArray } from '../json.js'
 const LARGE_BODY = 1 << 20
 const MAX_LARGE_UPLOADS = 5
 
+/** Reports have their own connections, so that they don't queue behind what the application or its handlers send. */
+const MAX_CONNECTIONS = 64
+
 /** Sends the requests of `/v1/work` that concern one attempt. */
 export class Reporter {
   #api
+  #transport
   #logger
   /** @type {Batcher<void>} */
   #completions = new Batcher((calls) => this.#sendBatch(calls))
@@ -26,6 +30,7 @@ export class Reporter {
    */
   constructor(api, logger) {
     this.#api = api
+    this.#transport = api.newTransport(MAX_CONNECTIONS)
     this.#logger = logger
   }
 
@@ -36,7 +41,8 @@ export class Reporter {
    * @returns {Promise<any>}
    */
   send(action, body) {
-    return this.#api.send({ path: `/v1/work/${action}`, body, isExpected: action === 'step/begin' ? isStep : isEmpty })
+    const isExpected = action === 'step/begin' ? isStep : isEmpty
+    return this.#api.send({ path: `/v1/work/${action}`, body, isExpected, transport: this.#transport })
   }
 
   /**
@@ -79,6 +85,7 @@ export class Reporter {
     try {
       const { errors } = await this.#api.send({
         path: '/v1/work/complete/batch',
+        transport: this.#transport,
         body: `{"completions":${jsonArray(calls)}}`,
         isExpected: (body) => body?.errors?.length === calls.length && body.errors.every?.(isOutcome),
       })
@@ -108,7 +115,8 @@ export function isRetryable(error) {
 const isEmpty = (body) => body === undefined
 
 /** @param {any} body */
-const isStep = (body) => typeof body?.interrupted === 'number' && (body.value === null || typeof body.value === 'string')
+const isStep = (body) =>
+  typeof body?.interrupted === 'number' && (body.value === null || typeof body.value === 'string')
 
 /** @param {any} problem */
 const isOutcome = (problem) => problem === null || typeof problem.status === 'number'

@@ -36,7 +36,9 @@ export class Steps {
    */
   run(name, work) {
     if (this.#used.has(name)) {
-      return Promise.reject(new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`))
+      return Promise.reject(
+        new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`),
+      )
     }
     this.#used.add(name)
     const step = this.#run(name, work)
@@ -91,7 +93,9 @@ export class Steps {
     const [working] = this.#working
     if (step?.owner === this) {
       if (!this.#working.has(step.name)) {
-        throw new Fatal(`step \`${step.name}\` enqueued a job after it had ended; await everything that the step starts`)
+        throw new Fatal(
+          `step \`${step.name}\` enqueued a job after it had ended; await everything that the step starts`,
+        )
       }
       step.jobs.push(job)
     } else if (working !== undefined) {
