@@ -1,14 +1,24 @@
+import Database from 'better-sqlite3'
 import express from 'express'
 import { Client, NotFound } from 'jobq-client'
+
+// The queue is a table in the application's own database.
+const db = new Database('app.db')
+db.exec('CREATE TABLE IF NOT EXISTS report_requests (month TEXT NOT NULL, job_id TEXT NOT NULL)')
 
 const client = new Client()
 const app = express().use(express.json())
 
-// One report a month at a time: who asks for it meanwhile gets the same job.
-app.post('/reports', async (request, response) => {
-  const { month } = request.body
-  const job = await client.enqueue('report', { month }, { key: `report-${month}`, timeout: '5m' })
-  response.status(202).location(`/reports/${job.id}`).json({ id: job.id })
+// The request and its job are committed together. Requests for a report that is under way share its job.
+const requestReport = db.transaction((month) => {
+  const { id } = client.enqueue('report', { month }, { connection: db, key: `report-${month}`, timeout: '5m' })
+  db.prepare('INSERT INTO report_requests (month, job_id) VALUES (?, ?)').run(month, id)
+  return id
+})
+
+app.post('/reports', (request, response) => {
+  const id = requestReport.immediate(request.body.month)
+  response.status(202).location(`/reports/${id}`).json({ id })
 })
 
 app.get('/reports/:id', async (request, response) => {
