@@ -2,6 +2,7 @@
 
 import { milliseconds } from './duration.js'
 import { describe } from './inspect.js'
+import { parseJson, stringifyJson } from './json.js'
 
 /** Tells answers from data of the same shape. */
 const answers = new WeakSet()
@@ -59,7 +60,7 @@ export function toJobError({ tag, val }) {
 export function parsePayload(json) {
   let value
   try {
-    value = JSON.parse(json)
+    value = parseJson(json)
   } catch (error) {
     throw fatal(`bad payload: ${error.message}`)
   }
@@ -85,7 +86,7 @@ export function checkReturned(value, returner) {
 export function serializeResult(result) {
   checkReturned(result, 'the handler')
   try {
-    return JSON.stringify(result) ?? ''
+    return stringifyJson(result) ?? ''
   } catch (error) {
     throw fatal(`the result cannot be written as JSON: ${error.message}`)
   }

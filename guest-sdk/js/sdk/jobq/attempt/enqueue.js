@@ -1,6 +1,7 @@
 // Follow-up jobs. The options are those of the Node client.
 
 import { milliseconds } from './duration.js'
+import { stringifyJson } from './json.js'
 
 const duration = (value) => `${milliseconds(value)}ms`
 const unchanged = (value) => value
@@ -24,7 +25,7 @@ export function enqueue(host, step, type, payload = {}, options = {}) {
   if (typeof type !== 'string') {
     throw new TypeError('the job type must be a string: call `ctx.enqueue(type, payload, options)`')
   }
-  const json = JSON.stringify(payload)
+  const json = stringifyJson(payload)
   if (json === undefined) throw new TypeError('the payload of a follow-up job cannot be written as JSON')
   const { in: delay, at, priority, maxAttempts, key, ...others } = options
   if (key !== undefined && typeof key !== 'string') throw new TypeError('the option `key` must be a string')

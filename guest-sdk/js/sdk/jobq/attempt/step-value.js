@@ -1,5 +1,7 @@
 // The value of a step, as it is stored.
 
+import { stringifyJson } from './json.js'
+
 /** The types whose content JSON would silently lose, and what to return instead. */
 const REMEDIES = {
   ArrayBuffer: 'return base64 text',
@@ -11,9 +13,9 @@ const REMEDIES = {
 }
 
 /** A step's value as JSON, in which `undefined` is null. Throws if it can't be stored. */
-export const serializeStepValue = (value) => JSON.stringify(value, replace) ?? 'null'
+export const serializeStepValue = (value) => stringifyJson(value, replace) ?? 'null'
 
-function replace(_, value) {
+function replace(value) {
   const type = value?.[Symbol.toStringTag]
   if (type === undefined) return value
   // A step often returns its request. The body can't be stored, but later code may test the status.

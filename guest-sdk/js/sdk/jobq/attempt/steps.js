@@ -3,6 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { checkReturned, fatal, retry } from './answers.js'
 import { milliseconds } from './duration.js'
+import { parseJson } from './json.js'
 import { serializeStepValue } from './step-value.js'
 import { strictPromise } from './strict-promise.js'
 
@@ -100,7 +101,7 @@ export class Steps {
     const { name } = step
     if (typeof work !== 'function') throw invalid(name, 'needs a function: write `ctx.step(name, () => …)`')
     const { value, interrupted } = call(name, () => this.#host.begin(name))
-    if (value !== null) return JSON.parse(new TextDecoder().decode(value))
+    if (value !== null) return parseJson(new TextDecoder().decode(value))
     if (interrupted > 0 && !mayRepeat) throw wasInterrupted(name)
     this.#running.add(step)
     try {
@@ -109,7 +110,7 @@ export class Steps {
       call(name, () => this.#host.finish(name, new TextEncoder().encode(json)))
       step.isStored = true
       // The first attempt sees the same value as later ones, which parse it.
-      return JSON.parse(json)
+      return parseJson(json)
     } finally {
       this.#running.delete(step)
     }

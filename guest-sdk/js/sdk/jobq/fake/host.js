@@ -3,6 +3,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { parsePayload, serializeResult, thrownAnswer } from '../attempt/answers.js'
 import { createContext, startContext } from '../attempt/context.js'
+import { parseJson, stringifyJson } from '../attempt/json.js'
 import { Steps } from '../attempt/steps.js'
 import { fakeDirectory } from './files.js'
 import { FakeHttp } from './http.js'
@@ -53,11 +54,11 @@ export class FakeHost {
   }
 
   async #call(handle, payload) {
-    const result = await handle(parsePayload(JSON.stringify(payload)), this.context)
+    const result = await handle(parsePayload(stringifyJson(payload)), this.context)
     await this.#waitForSteps(() => true)
     this.#steps.checkSettled()
     const json = serializeResult(result)
-    return { tag: 'completed', val: json === '' ? undefined : JSON.parse(json) }
+    return { tag: 'completed', val: json === '' ? undefined : parseJson(json) }
   }
 
   /** Lets work finish that the handler didn't wait for. */

@@ -1,6 +1,7 @@
 // The steps and follow-up jobs of a fake host.
 
 import { snooze } from '../attempt/answers.js'
+import { parseJson, stringifyJson } from '../attempt/json.js'
 
 const MAX_NAME_BYTES = 128
 const MAX_VALUE_BYTES = 256 << 10
@@ -34,7 +35,7 @@ export class FakeStore {
     if (this.#begun.has(name)) throw stepError('duplicate')
     this.#begun.set(name, [])
     const { value, interrupted } = this.steps[name] ?? { interrupted: 0 }
-    if (value !== undefined) return { value: Buffer.from(JSON.stringify(value)), interrupted: 0 }
+    if (value !== undefined) return { value: Buffer.from(stringifyJson(value)), interrupted: 0 }
     this.steps[name] = { interrupted: interrupted + 1 }
     return { value: null, interrupted }
   }
@@ -42,7 +43,7 @@ export class FakeStore {
   finish(name, value) {
     if (value.length > MAX_VALUE_BYTES) throw stepError('too-large', MAX_VALUE_BYTES)
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
-    this.steps[name] = { value: JSON.parse(Buffer.from(value)), interrupted: 0 }
+    this.steps[name] = { value: parseJson(Buffer.from(value).toString()), interrupted: 0 }
     this.followUps.push(...this.#begun.get(name))
     if (this.#options.crashAfter === name) {
       this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
@@ -70,7 +71,7 @@ export class FakeStore {
       key: uniqueKey,
     })
     const options = Object.fromEntries([...fields, ...others].filter(([, value]) => value !== null))
-    const job = { type: jobType, payload: JSON.parse(payload), ...options }
+    const job = { type: jobType, payload: parseJson(payload), ...options }
     if (step === null) this.#ofAttempt.add(job)
     ;(step === null ? this.followUps : this.#begun.get(step)).push(job)
     return `follow-up ${++this.#lastId}`

@@ -87,5 +87,12 @@ test('a result is JSON, and one that cannot be is fatal', () => {
   assert.equal(result(undefined), '')
   const circle = {}
   circle.self = circle
-  for (const wrong of [circle, { big: 1n }]) assert.equal(result(wrong).tag, 'fatal')
+  assert.equal(result(circle).tag, 'fatal')
+})
+
+test('large integers are exact', () => {
+  const json = '{"ids":[-1234567890123456789,7],"float":1e+20,"text":"\\" 1234567890123456789"}'
+  const value = { ids: [-1234567890123456789n, 7], float: 1e20, text: '" 1234567890123456789' }
+  assert.deepEqual(parsePayload(json), value)
+  assert.equal(serializeResult(value), json)
 })

@@ -56,7 +56,7 @@ test('a refused step is fatal and says why', async () => {
     ['too-large', (ctx) => ctx.step('a', () => 'x'.repeat(300_000)), /step `a` would store more than 262144 bytes/],
     ['invalid', (ctx) => ctx.step('', () => 1), /step `` was refused: its name has 0 bytes/],
     ['invalid', (ctx) => ctx.step('a', Promise.resolve()), /step `a` needs a function/],
-    ['invalid', (ctx) => ctx.step('a', () => 1n), /step `a` has run, but its value cannot be stored/],
+    ['invalid', (ctx) => ctx.step('a', () => new Map()), /step `a` has run, but its value cannot be stored/],
     ['invalid', (ctx) => ctx.step('a', () => ({ seen: new Set([1]) })), /type Set; return `\[...set]`/],
     ['invalid', (ctx) => ctx.step('a', () => [1].map(async (n) => n)), /type Promise; await it/],
     ['invalid', (ctx) => ctx.step(7, () => 1), /name of a step is not a well-formed string/],
