@@ -13,7 +13,11 @@ export default defineConfig({
       name: 'e2e',
       testDir: 'test/e2e',
       use: {
-        launchOptions: { executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox'] },
+        launchOptions: {
+          executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+          // Unlike localhost, this name isn't a secure context.
+          args: ['--no-sandbox', '--no-proxy-server', '--host-resolver-rules=MAP jobs.example.com 127.0.0.1'],
+        },
         reducedMotion: 'reduce',
         viewport: { width: 1440, height: 900 },
       },

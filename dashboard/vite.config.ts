@@ -5,6 +5,8 @@ const daemon = process.env.JOBQ_URL ?? 'http://127.0.0.1:7440';
 const api = { target: daemon, changeOrigin: true };
 
 export default defineConfig({
+  // Relative URLs let a proxy serve the page at any sub-path.
+  base: './',
   build: {
     target: 'es2022',
     // Data URIs would need an exception in the Content-Security-Policy.

@@ -1,78 +1,96 @@
-/** What can be done to jobs by hand. Each returns a sentence that says what it did. */
+/** Requests that change the queue. Each returns a sentence that says what it did. */
 
-import { post, remove } from './api/client';
+import { ApiError, jobPath, post, send, sendJson } from './api/client';
 import type { DryRun, EnqueuedJob, JobStatus } from './api/schema';
-import { type Filters, toBody } from './filters';
-import { plural } from './format';
+import { ENDED_STATUSES, type Filters, WAITING_STATUSES } from './filters';
+import { count, plural, shortId } from './format';
 
 export type Verb = 'retry' | 'cancel' | 'delete';
 
-/** In which states a job can be retried, cancelled and deleted. */
+/** The states in which a job can be retried, cancelled and deleted. */
 export const ALLOWED: Record<Verb, JobStatus[]> = {
   retry: ['failed', 'dead', 'cancelled'],
   cancel: ['pending', 'running', 'failed'],
-  delete: ['pending', 'failed', 'completed', 'dead', 'cancelled'],
+  delete: [...WAITING_STATUSES, ...ENDED_STATUSES],
 };
 
 /** What a filter without a status means, as on the command line. */
-const DEFAULT: Record<Verb, JobStatus[]> = {
-  retry: ['dead'],
-  cancel: ['pending', 'running', 'failed'],
-  delete: ['completed', 'dead', 'cancelled'],
-};
+const DEFAULT: Record<Verb, JobStatus[]> = { retry: ['dead'], cancel: ALLOWED.cancel, delete: ENDED_STATUSES };
 
 export const DONE: Record<Verb, string> = { retry: 'retried', cancel: 'cancelled', delete: 'deleted' };
 
-/** What a question says before many jobs change. */
-export const WARNINGS: Record<Verb, string> = {
-  retry: 'They run again as soon as a slot is free. Finished steps are not repeated.',
-  cancel: 'Handlers that run are asked to stop, and stopped after 5 seconds.',
-  delete: 'Their payloads, results, attempts and logs are deleted for good.',
-};
+/** The most jobs that a dry run can pin. */
+export const MAX_SELECTION = 100_000;
 
-export async function one(verb: Verb, id: string): Promise<string> {
-  const path = `/v1/jobs/${encodeURIComponent(id)}`;
-  if (verb === 'delete') await remove(path);
-  else await post(`${path}/${verb}`);
+const CONCURRENT_REQUESTS = 4;
+
+export async function changeJob(verb: Verb, id: string): Promise<string> {
+  if (verb === 'delete') await send('DELETE', jobPath(id));
+  else await post(`${jobPath(id)}/${verb}`);
   return `1 job ${DONE[verb]}`;
 }
 
+/** Changes each job separately, so that one failure doesn't stop the others. */
+export async function changeJobs(verb: Verb, ids: string[]): Promise<string> {
+  const waiting = [...ids];
+  const errors: ApiError[] = [];
+  const work = async () => {
+    for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
+      await changeJob(verb, id).catch((error: ApiError) => errors.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_REQUESTS }, work));
+  if (errors.length === ids.length) throw errors[0];
+  const done = `${plural(ids.length - errors.length, 'job')} ${DONE[verb]}`;
+  return errors[0] ? `${done}; ${errors.length} failed: ${errors[0].message}` : done;
+}
+
 /** The states of the jobs that a verb changes for a filter. */
-export function statesOf(verb: Verb, filters: Filters): JobStatus[] {
-  return filters.status.length > 0 ? filters.status.filter((status) => ALLOWED[verb].includes(status)) : DEFAULT[verb];
+export function statesOf(verb: Verb, { status, waiting }: Filters): JobStatus[] {
+  const asked = status.length > 0 ? status : waiting ? WAITING_STATUSES : DEFAULT[verb];
+  return asked.filter((state) => ALLOWED[verb].includes(state));
 }
 
-function bodyOf(verb: Verb, filters: Filters): Record<string, unknown> {
-  return { ...toBody(filters), status: statesOf(verb, filters) };
+/** A bulk change whose jobs have been counted. */
+export interface Counted {
+  matched: number;
+  /** Changes the counted jobs that still match, and no others. */
+  apply: () => Promise<string>;
 }
 
-export function dryRun(verb: Verb, filters: Filters): Promise<DryRun> {
-  return post<DryRun>(`/v1/jobs/${verb}`, { filter: bodyOf(verb, filters), dry_run: true });
-}
-
-export async function all(verb: Verb, filters: Filters): Promise<string> {
-  const result = await post<Record<string, number>>(`/v1/jobs/${verb}`, { filter: bodyOf(verb, filters), dry_run: false });
-  return summary(verb, result);
-}
-
-export async function retryGroup(fingerprint: string): Promise<string> {
-  return summary('retry', await post<Record<string, number>>(`/v1/dead/${encodeURIComponent(fingerprint)}/retry`));
-}
-
-const LEFT_ALONE: Record<string, string> = {
+const SKIPPED: Record<string, string> = {
   key_taken: 'another job holds their key',
-  changed_meanwhile: 'changed meanwhile',
   kept: 'the application refers to them',
 };
 
-/** `12 jobs retried; 2 left alone: another job holds the key`. */
-export function summary(verb: Verb, result: Record<string, number>): string {
-  const rest = Object.entries(LEFT_ALONE).filter(([name]) => (result[name] ?? 0) > 0);
-  const done = `${plural(result[DONE[verb]] ?? 0, 'job')} ${DONE[verb]}`;
-  return [done, ...rest.map(([name, why]) => `${result[name]} left alone: ${why}`)].join('; ');
+/** Dry-runs the bulk request `body` at `path`. */
+export async function countJobs(verb: Verb, path: string, body: object): Promise<Counted> {
+  const { matched, selection } = await post<DryRun>(path, { ...body, dry_run: true });
+  if (matched > 0 && !selection) throw ApiError.invalid(`more than ${count(MAX_SELECTION)} jobs match`, 'narrow the filter');
+  return { matched, apply: async () => summary(verb, matched, await post(path, { ...body, only: selection })) };
 }
 
-export async function runSchedule(name: string): Promise<string> {
-  const { id, added } = await post<EnqueuedJob>(`/v1/schedules/${encodeURIComponent(name)}/run`);
-  return added ? `Enqueued job ${id}` : `Nothing was added: job ${id} is unfinished`;
+/** Accounts for every counted job: `12 jobs retried; 2 skipped: another job holds their key`. */
+function summary(verb: Verb, matched: number, result: Record<string, number>): string {
+  const done = result[DONE[verb]] ?? 0;
+  const skipped = Object.entries(SKIPPED).map(([name, why]) => ({ jobs: result[name] ?? 0, why }));
+  skipped.push({ jobs: skipped.reduce((rest, { jobs }) => rest - jobs, matched - done), why: 'changed in the meantime' });
+  const notes = skipped.filter(({ jobs }) => jobs > 0).map(({ jobs, why }) => `${count(jobs)} skipped: ${why}`);
+  return [`${plural(done, 'job')} ${DONE[verb]}`, ...notes].join('; ');
+}
+
+/** Returns a function that enqueues at most one job, even if it is called again after a response was lost. */
+export function enqueuer(): (json: string) => Promise<EnqueuedJob> {
+  const key = crypto.getRandomValues(new Uint32Array(4)).join('-');
+  return (json) => sendJson('POST', 'v1/jobs', json, { 'Idempotency-Key': key });
+}
+
+export function describeEnqueued({ id, added }: EnqueuedJob): string {
+  return added ? `Enqueued job ${shortId(id)}` : `Nothing was enqueued: job ${shortId(id)} holds the unique key`;
+}
+
+/** `null` is every type. */
+export async function resumeType(type: string | null): Promise<string> {
+  await post(`v1/types/${encodeURIComponent(type ?? '*')}/resume`);
+  return `Resumed ${type ?? 'all types'}`;
 }

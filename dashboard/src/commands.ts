@@ -1,6 +1,8 @@
 /** A job as a command line and as an HTTP request, to enqueue it again elsewhere. */
 
 import type { JobDetails } from './api/schema';
+import { withPayload } from './json';
+import { SCHEDULE_TAG } from './schedule_health';
 
 /** The kernel refuses a longer argument. */
 const MAX_ARGUMENT_LEN = 100_000;
@@ -12,19 +14,21 @@ export function commandLine(job: JobDetails): string {
     ['--timeout', job.timeout_ms === null ? null : `${job.timeout_ms}ms`],
     ['--key', job.unique_key],
     ['--group', job.group_key],
-    ...Object.entries(job.tags).map(([name, value]): [string, string] => ['--tag', `${name}=${value}`]),
+    ...ownTags(job).map(([name, value]): [string, string] => ['--tag', `${name}=${value}`]),
   ];
   const flags = options.filter(([, value]) => value !== null).map(([name, value]) => ` ${name} ${quote(String(value))}`);
   return withInput(`jobq enqueue ${job.type}`, '', job.payload, flags.join(''));
 }
 
-export function curl(job: JobDetails, origin: string, hasToken: boolean): string {
+/** `url` is the address of `v1/jobs`. */
+export function curl(job: JobDetails, url: string, hasToken: boolean): string {
   const token = hasToken ? ' -H "Authorization: Bearer $JOBQ_TOKEN"' : '';
-  return withInput(`curl ${origin}/v1/jobs${token} -H 'Content-Type: application/json'`, '--data-binary ', jobBody(job), '');
+  return withInput(`curl ${quote(url)}${token} -H 'Content-Type: application/json'`, '--data-binary ', jobBody(job), '');
 }
 
 /** The body that enqueues a job like this one. The payload stays as it is, byte for byte. */
-function jobBody(job: JobDetails): string {
+export function jobBody(job: JobDetails): string {
+  const tags = ownTags(job);
   const fields = {
     type: job.type,
     priority: job.priority || undefined,
@@ -32,13 +36,18 @@ function jobBody(job: JobDetails): string {
     timeout: job.timeout_ms === null ? undefined : `${job.timeout_ms}ms`,
     key: job.unique_key ?? undefined,
     group: job.group_key ?? undefined,
-    tags: Object.keys(job.tags).length > 0 ? job.tags : undefined,
+    tags: tags.length > 0 ? Object.fromEntries(tags) : undefined,
   };
-  return `${JSON.stringify(fields).slice(0, -1)},"payload":${job.payload}}`;
+  return withPayload(fields, job.payload);
+}
+
+/** A copy isn't a run of the original's schedule. */
+function ownTags(job: JobDetails): [string, string][] {
+  return Object.entries(job.tags).filter(([name]) => name !== SCHEDULE_TAG);
 }
 
 function withInput(command: string, flag: string, input: string, rest: string): string {
-  if (input.length < MAX_ARGUMENT_LEN) return `${command} ${flag}${quote(input)}${rest}`;
+  if (new Blob([input]).size < MAX_ARGUMENT_LEN) return `${command} ${flag}${quote(input)}${rest}`;
   const stdin = flag ? '@-' : '-';
   return `${command} ${flag}${stdin}${rest} <<'END'\n${input}\nEND`;
 }

@@ -1,45 +1,86 @@
-/** The filter of a list of jobs. In the address bar its parameters have the names that the API gives them. */
+/** The filter of a job list. The address, the search field and the API use the same names. */
 
 import type { JobStatus } from './api/schema';
 
-export interface Filters {
-  status: JobStatus[];
-  type: string;
-  /** `name=value`, all of which a job must have. */
-  tag: string[];
-  group: string;
-  key: string;
-  digest: string;
-  /** Part of the error. */
-  error: string;
-  /** The beginning of the id. */
-  id: string;
-  since: string;
-  until: string;
-}
-
-type TextName = Exclude<keyof Filters, 'status' | 'tag'>;
-
-/** The filters with one text, as they are written in the search field (`type:send_email`) and shown. */
-export const TEXT_FILTERS: Record<TextName, string> = {
+/** The filters whose value is one text, with their labels. */
+const LABELS = {
+  search: 'Contains',
   type: 'Type',
+  waiting: 'Waiting',
   group: 'Group',
   key: 'Unique key',
   digest: 'Plugin version',
   error: 'Error',
   id: 'Id',
+  enqueued_by: 'Enqueued by',
   since: 'Since',
   until: 'Until',
 };
 
-const TEXT_NAMES = Object.keys(TEXT_FILTERS) as TextName[];
+type TextName = keyof typeof LABELS;
+
+export interface Filters extends Record<TextName, string> {
+  status: JobStatus[];
+  /** `name=value`, all of which a job must have. Names are unique. */
+  tag: string[];
+}
+
+const TEXT_NAMES = Object.keys(LABELS) as TextName[];
 
 export const STATUSES: JobStatus[] = ['pending', 'running', 'failed', 'completed', 'dead', 'cancelled'];
+export const WAITING_STATUSES: JobStatus[] = ['pending', 'failed'];
+export const ENDED_STATUSES: JobStatus[] = ['completed', 'dead', 'cancelled'];
+export const WAITING = ['due', 'scheduled', 'blocked'];
 
+export const NO_FILTERS = { ...Object.fromEntries(TEXT_NAMES.map((name) => [name, ''])), status: [], tag: [] } as unknown as Filters;
+
+/** A filter that can't be understood. Ignoring it would list, and offer to delete, jobs that nobody asked for. */
+export class FilterError extends Error {
+  readonly hint: string;
+
+  constructor(message: string, hint: string) {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+function withFilter(filters: Filters, name: string, value: string): Filters {
+  if (name === 'status') return withStatus(filters, value.toLowerCase());
+  if (name === 'tag') {
+    if (!value.includes('=')) throw new FilterError(`the tag \`${value}\` has no value`, 'write it like `tag:customer=42`');
+    return { ...filters, tag: [...filters.tag.filter((tag) => splitTag(tag)[0] !== splitTag(value)[0]), value] };
+  }
+  if (!isName(name)) {
+    const names = ['status', 'tag', ...TEXT_NAMES].join(', ');
+    throw new FilterError(`\`${name}\` is not a filter`, `put the text in double quotes to search for it, or use one of: ${names}`);
+  }
+  if (name === 'waiting' && !WAITING.includes(value)) {
+    throw new FilterError(`\`${value}\` is not a way of waiting`, `use one of: ${WAITING.join(', ')}`);
+  }
+  return { ...filters, [name]: value };
+}
+
+/** Lists show `scheduled` in place of a status, so it is accepted as one. */
+function withStatus(filters: Filters, value: string): Filters {
+  if (WAITING.includes(value)) return { ...filters, status: ['pending'], waiting: value };
+  const asked = value.split(',');
+  const unknown = asked.find((name) => !STATUSES.some((status) => status === name));
+  if (unknown !== undefined) throw new FilterError(`\`${unknown}\` is not a status`, `use one or more of: ${STATUSES.join(', ')}`);
+  return { ...filters, status: STATUSES.filter((status) => asked.includes(status)) };
+}
+
+function isName(name: string): boolean {
+  return Object.hasOwn(NO_FILTERS, name);
+}
+
+function splitTag(tag: string): [string, string] {
+  const at = tag.indexOf('=');
+  return [tag.slice(0, at), tag.slice(at + 1)];
+}
+
+/** Throws a `FilterError` for an unknown name or value. */
 export function fromQuery(query: URLSearchParams): Filters {
-  const text = Object.fromEntries(TEXT_NAMES.map((name) => [name, query.get(name) ?? ''])) as Record<TextName, string>;
-  const asked = (query.get('status') ?? '').split(',');
-  return { ...text, status: STATUSES.filter((status) => asked.includes(status)), tag: query.getAll('tag') };
+  return [...query].reduce((filters, [name, value]) => (value ? withFilter(filters, name, value) : filters), NO_FILTERS);
 }
 
 export function toQuery(filters: Filters): URLSearchParams {
@@ -50,7 +91,7 @@ export function toQuery(filters: Filters): URLSearchParams {
   return query;
 }
 
-/** The body of the requests that change all jobs of a filter. */
+/** The `filter` of a bulk request. */
 export function toBody(filters: Filters): Record<string, unknown> {
   const body: Record<string, unknown> = {};
   if (filters.status.length > 0) body.status = filters.status;
@@ -59,46 +100,33 @@ export function toBody(filters: Filters): Record<string, unknown> {
   return body;
 }
 
-function splitTag(tag: string): [string, string] {
-  const at = tag.indexOf('=');
-  return at < 0 ? [tag, ''] : [tag.slice(0, at), tag.slice(at + 1)];
-}
-
 /** Whether anything but the status narrows the list. */
 export function isNarrowed(filters: Filters): boolean {
-  return filters.tag.length > 0 || TEXT_NAMES.some((name) => filters[name] !== '');
+  return chips(filters).length > 0;
 }
 
-/**
- * Adds what was typed into the search field: `name:value` for each filter, `tag:customer=42`,
- * and otherwise the beginning of an id or a part of an error.
- */
-export function search(filters: Filters, typed: string): Filters {
-  const found = { ...filters, tag: [...filters.tag] };
-  const words: string[] = [];
-  for (const [, name, quoted, plain] of typed.matchAll(/(?:([a-z]+):)?(?:"([^"]*)"|(\S+))/g)) {
-    const value = quoted ?? plain ?? '';
-    if (name === 'tag') found.tag = [...found.tag.filter((tag) => tag !== value), value];
-    else if (name === 'status') found.status = STATUSES.filter((status) => value.split(',').includes(status));
-    else if (name !== undefined && isTextName(name)) found[name] = value;
-    else words.push(name === undefined ? value : `${name}:${value}`);
-  }
-  const text = words.join(' ');
-  if (isIdPrefix(text)) found.id = text;
-  else if (text) found.error = text;
-  return found;
-}
+/** Quoted text, or `name:value` and `name:"quoted value"` at the start of a word. A URL is not a term. */
+const TERM = /"[^"]*"|(?<=^|\s)([a-z_]+):(?!\/\/)(?:"([^"]*)"|(\S*))\s*/gi;
 
-function isTextName(name: string): name is TextName {
-  return (TEXT_NAMES as string[]).includes(name);
-}
-
-/** Ids are UUIDs: eight hexadecimal digits, or more with hyphens. */
-function isIdPrefix(text: string): boolean {
-  return /^[0-9a-f]{8}(-[0-9a-f-]*)?$/.test(text);
+/** Adds what was typed into the search field: `name:value` terms are filters, and the rest is text to search for. Throws a `FilterError`. */
+export function withTyped(filters: Filters, typed: string): Filters {
+  let found = filters;
+  const rest = typed.replace(TERM, (term, written?: string, quoted?: string, plain?: string) => {
+    const name = written?.toLowerCase();
+    const value = quoted ?? plain;
+    // A word such as `refused:` belongs to an error message.
+    if (name === undefined || (!value && !isName(name))) return term;
+    if (!value) throw new FilterError(`\`${name}:\` has no value`, 'write it right after the colon, or put the text in double quotes');
+    found = withFilter(found, name, value);
+    return '';
+  });
+  // Short ids begin with an ellipsis.
+  const text = rest.trim().replace(/^"([^"]*)"$/, '$1').replace(/^…/, '');
+  return text ? { ...found, search: text } : found;
 }
 
 export interface Chip {
+  name: keyof Filters;
   label: string;
   value: string;
   without: Filters;
@@ -107,11 +135,13 @@ export interface Chip {
 /** What narrows the list, each with the filters that remain without it. */
 export function chips(filters: Filters): Chip[] {
   const texts = TEXT_NAMES.filter((name) => filters[name]).map((name) => ({
-    label: TEXT_FILTERS[name],
+    name,
+    label: LABELS[name],
     value: filters[name],
     without: { ...filters, [name]: '' },
   }));
   const tags = filters.tag.map((tag) => ({
+    name: 'tag' as const,
     label: 'Tag',
     value: tag,
     without: { ...filters, tag: filters.tag.filter((other) => other !== tag) },

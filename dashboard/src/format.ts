@@ -61,10 +61,9 @@ function two(ms: number, unit: number, name: string, part: number, partName: str
   return `${Math.floor(ms / unit)}${name}${rest > 0 ? ` ${rest}${partName}` : ''}`;
 }
 
-/** One unit, for ages that change while one reads: `now`, `12s`, `3m`, `2h`, `5d`. */
+/** One unit, for ages that change while one reads: `12s`, `3m`, `2h`, `5d`. */
 export function age(ms: number): string {
-  if (ms < SECOND) return 'now';
-  if (ms < MINUTE) return `${Math.floor(ms / SECOND)}s`;
+  if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / SECOND))}s`;
   if (ms < HOUR) return `${Math.floor(ms / MINUTE)}m`;
   if (ms < 2 * DAY) return `${Math.floor(ms / HOUR)}h`;
   return `${Math.floor(ms / DAY)}d`;
@@ -96,7 +95,15 @@ export function shortDigest(digest: string): string {
   return digest.slice(0, 12);
 }
 
-/** The part of an id that tells jobs apart at a glance. */
+export function isUuid(text: string): boolean {
+  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text);
+}
+
+/** The random end of a UUID, whose start is a timestamp that a whole batch shares. Other ids can differ anywhere, so they stay whole. */
 export function shortId(id: string): string {
-  return id.length > 16 ? id.slice(0, 13) : id;
+  return isUuid(id) ? `…${id.slice(-8)}` : id;
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }

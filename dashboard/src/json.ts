@@ -1,4 +1,4 @@
-/** JSON for reading. */
+/** JSON as text. Payloads are never parsed into values, which would round large integers. */
 
 export function isJson(text: string): boolean {
   try {
@@ -9,6 +9,12 @@ export function isJson(text: string): boolean {
   }
 }
 
+/** An object with `fields` and `payload`, which must be valid JSON and is inserted byte for byte. */
+export function withPayload(fields: object, payload: string): string {
+  const head = JSON.stringify(fields).slice(0, -1);
+  return `${head}${head === '{' ? '' : ','}"payload":${payload}}`;
+}
+
 /**
  * Indents JSON without changing its tokens: numbers keep all their digits, strings their escapes, objects their order.
  * Stops after the token with which the result is longer than `limit`.
@@ -17,7 +23,7 @@ export function pretty(text: string, limit = Infinity): string {
   const out: string[] = [];
   let length = 0;
   let depth = 0;
-  const token = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
+  const token = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
   let before = '';
   const add = (part: string) => {
     out.push(part);

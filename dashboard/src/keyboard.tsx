@@ -6,12 +6,12 @@ import { go } from './router';
 import { Modal } from './ui/dialog';
 
 const PLACES: Record<string, [string, string]> = {
-  o: ['/', 'Overview'],
-  j: ['/jobs', 'Jobs'],
-  d: ['/dead', 'Dead letters'],
-  t: ['/types', 'Types'],
-  s: ['/schedules', 'Schedules'],
-  w: ['/daemons', 'Daemons'],
+  o: ['#/', 'Overview'],
+  j: ['#/jobs', 'Jobs'],
+  d: ['#/dead', 'Dead jobs'],
+  t: ['#/types', 'Types'],
+  s: ['#/schedules', 'Schedules'],
+  w: ['#/daemons', 'Workers'],
 };
 
 /** How long the second key after `g` may take. */
@@ -38,7 +38,7 @@ export function startKeyboard(): void {
 
 /** Returns whether the key means something here. */
 function press(key: string): boolean {
-  if (Date.now() < goUntil) {
+  if (performance.now() < goUntil) {
     goUntil = 0;
     const found = PLACES[key];
     if (found) go(found[0]);
@@ -56,7 +56,7 @@ function press(key: string): boolean {
     case 'u':
       return click(document.querySelector('[data-update]'));
     case 'g':
-      goUntil = Date.now() + SEQUENCE_MS;
+      goUntil = performance.now() + SEQUENCE_MS;
       return true;
     case '?':
       openHelp();
@@ -74,7 +74,7 @@ function click(element: Element | null | undefined): boolean {
 
 function focusSearch(): boolean {
   const field = () => document.querySelector<HTMLInputElement>('[data-search]');
-  if (!field()) go('/jobs');
+  if (!field()) go('#/jobs');
   requestAnimationFrame(() => field()?.focus());
   return true;
 }

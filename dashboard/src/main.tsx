@@ -7,19 +7,24 @@ import './styles/dialog.css';
 import './styles/overview.css';
 import './styles/jobs.css';
 import './styles/job.css';
+import './styles/waterfall.css';
 
 import { render } from 'preact';
 
 import { App } from './app';
+import { startClock } from './clock';
 import { startKeyboard } from './keyboard';
-import { startLive } from './live';
+import { startPolling } from './live';
 import { startRouter } from './router';
-import { startStatus } from './status';
+import { startSession } from './session';
+import { startStreamTurns } from './stream_turn';
 
 startRouter();
 startKeyboard();
-startLive();
-startStatus();
+startClock();
+startStreamTurns();
+startPolling();
+startSession();
 
 const root = document.getElementById('app');
 if (root) render(<App />, root);

@@ -1,13 +1,10 @@
 /** How a list of jobs takes in what has changed, without moving under the reader. */
 
-import type { JobSummary } from './api/schema';
+import type { JobSummary, Jobs } from './api/schema';
 
 export type Sort = 'created' | 'ended';
 
-export interface Page {
-  jobs: JobSummary[];
-  next: string | null;
-}
+export type Page = Pick<Jobs, 'jobs' | 'next' | 'searched_to'>;
 
 export interface Merged {
   /** The rows that were shown, in their places, with their new contents. */
@@ -25,8 +22,9 @@ export function merge(shown: JobSummary[], fresh: Page, sort: Sort): Merged {
   // What follows the last known row has only moved up.
   const lastKnown = fresh.jobs.findLastIndex((job) => known.has(job.id));
   const above = lastKnown < 0 ? fresh.jobs : fresh.jobs.slice(0, lastKnown);
-  const end = fresh.jobs.at(-1);
-  const isBeyond = (job: JobSummary) => fresh.next !== null && end !== undefined && keyOf(job, sort) <= keyOf(end, sort);
+  const last = fresh.jobs.at(-1);
+  const end = fresh.searched_to ?? (last && keyOf(last, sort));
+  const isBeyond = (job: JobSummary) => fresh.next !== null && (end === undefined || keyOf(job, sort) <= end);
   return {
     rows: shown.map((job) => byId.get(job.id) ?? job),
     arrived: above.filter((job) => !known.has(job.id)).length,
@@ -34,6 +32,6 @@ export function merge(shown: JobSummary[], fresh: Page, sort: Sort): Merged {
   };
 }
 
-function keyOf(job: JobSummary, sort: Sort): string {
+export function keyOf(job: JobSummary, sort: Sort): string {
   return (sort === 'ended' ? job.completed_at : null) ?? job.created_at;
 }

@@ -1,37 +1,54 @@
-/** The address bar as a signal, so that every view can be linked to. */
+/** The address as a signal. Routes live in the fragment (`#/jobs?status=dead`), so the page works at any sub-path. */
 
 import { signal } from '@preact/signals';
 
 export interface Place {
   path: string;
   query: URLSearchParams;
+  /** Identifies the history entry: it is the same when Back or Forward returns to it. */
+  entry: number;
 }
 
-function here(): Place {
-  return { path: location.pathname, query: new URLSearchParams(location.search) };
-}
+const USER_INPUT = ['wheel', 'touchstart', 'keydown', 'pointerdown'];
+
+const scrollPositions = new Map<number, number>();
+let restoring = new AbortController();
 
 export const place = signal<Place>(here());
 
-/** Opens an address of this page. `replace` leaves no entry in the history. */
-export function go(href: string, { replace = false } = {}): void {
-  if (replace) history.replaceState(null, '', href);
-  else history.pushState(null, '', href);
-  const before = place.value.path;
-  place.value = here();
-  if (place.value.path !== before) scrollTo(0, 0);
+function here(): Place {
+  if (typeof history.state !== 'number') history.replaceState(Math.random(), '');
+  const [, path, query] = /^#?([^?]*)(.*)$/s.exec(location.hash) ?? [];
+  return { path: path || '/', query: new URLSearchParams(query), entry: history.state as number };
 }
 
-/** Follows links without loading the page again. Modified clicks stay the browser's. */
+/** Opens a link such as `#/jobs`. `replace` changes the current history entry instead of adding one. */
+export function go(href: string, { replace = false } = {}): void {
+  if (replace) history.replaceState(history.state, '', href);
+  else history.pushState(null, '', href);
+  arrive();
+}
+
 export function startRouter(): void {
-  addEventListener('popstate', () => {
-    place.value = here();
-  });
-  document.addEventListener('click', (event) => {
-    if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
-    const link = event.target instanceof Element ? event.target.closest('a') : null;
-    if (!link || link.target || link.hasAttribute('download') || link.origin !== location.origin) return;
-    event.preventDefault();
-    go(link.pathname + link.search);
-  });
+  history.scrollRestoration = 'manual';
+  addEventListener('popstate', arrive);
+}
+
+function arrive(): void {
+  scrollPositions.set(place.value.entry, scrollY);
+  place.value = here();
+  restoreScroll(scrollPositions.get(place.value.entry) ?? 0);
+}
+
+/** The screen grows as its data loads, so this keeps scrolling to `top` until the user takes over. */
+function restoreScroll(top: number): void {
+  restoring.abort();
+  scrollTo(0, top);
+  if (top === 0) return;
+  restoring = new AbortController();
+  const { signal } = restoring;
+  const observer = new ResizeObserver(() => scrollTo(0, top));
+  observer.observe(document.body);
+  signal.addEventListener('abort', () => observer.disconnect());
+  for (const name of USER_INPUT) addEventListener(name, () => restoring.abort(), { signal, passive: true });
 }

@@ -1,17 +1,23 @@
-/** Requests to the API of the daemon that serves this page. */
+/** Requests to the API of the daemon that serves this page. URLs are relative, so the page works at any sub-path. */
 
 import { signal } from '@preact/signals';
 
 import type { Problem } from './schema';
 
-const TOKEN = 'jobq.token';
+/** Several queues can share an origin behind a proxy, and each must get only its own token. */
+const tokenKey = () => `jobq.token:${location.pathname}`;
 
-/** Whether the daemon wants a token that we don't have. */
-export const tokenNeeded = signal(false);
+/** The statuses with which a reverse proxy reports that the daemon is down. */
+const GATEWAY_ERRORS = [502, 503, 504];
+
+/** Whether the daemon has responded with 401. */
+export const isUnauthorized = signal(false);
 
 type Reason = Pick<Problem, 'status' | 'code' | 'detail' | 'hint'>;
 
-/** An answer that is no success, or no answer at all (`status` 0). */
+const UNREACHABLE: Reason = { status: 0, code: 'unreachable', detail: "the daemon isn't responding", hint: 'start it with `jobq run`' };
+
+/** An error response, or no response at all (`status` 0). */
 export class ApiError extends Error {
   readonly status: number;
   readonly code: string;
@@ -23,63 +29,71 @@ export class ApiError extends Error {
     this.code = problem.code;
     this.hint = problem.hint;
   }
-}
 
-export function setToken(token: string): void {
-  sessionStorage.setItem(TOKEN, token);
-  tokenNeeded.value = false;
+  /** Input that is rejected before it is sent. */
+  static invalid(detail: string, hint: string | null = null): ApiError {
+    return new ApiError({ status: 400, code: 'bad_request', detail, hint });
+  }
 }
 
 export function hasToken(): boolean {
-  return sessionStorage.getItem(TOKEN) !== null;
+  return sessionStorage.getItem(tokenKey()) !== null;
+}
+
+/** Stores or forgets the token, and reloads the page so that nothing loaded with the previous one remains. */
+export function switchToken(token: string | null): void {
+  if (token === null) sessionStorage.removeItem(tokenKey());
+  else sessionStorage.setItem(tokenKey(), token);
+  location.reload();
 }
 
 type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
 
-/** Sends a request and returns the successful response; throws an `ApiError` for every other. */
+/** Sends a request to `path`, such as `v1/jobs`. Throws an `ApiError` unless it succeeds. */
 export async function send(method: Method, path: string, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
-  const token = sessionStorage.getItem(TOKEN);
-  if (token !== null) headers.set('Authorization', `Bearer ${token}`);
+  const token = sessionStorage.getItem(tokenKey());
+  if (token !== null && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
   let response: Response;
   try {
     response = await fetch(path, { ...init, method, headers });
   } catch (error) {
-    if (init.signal?.aborted) throw error;
-    throw new ApiError({ status: 0, code: 'unreachable', detail: 'the daemon does not answer', hint: 'start it with `jobq run`' });
+    throw init.signal?.aborted ? error : new ApiError(UNREACHABLE);
   }
   if (response.ok) return response;
-  if (response.status === 401) tokenNeeded.value = true;
+  if (response.status === 401) isUnauthorized.value = true;
   throw new ApiError(await problemOf(response));
 }
 
 async function problemOf(response: Response): Promise<Reason> {
-  const fallback = {
-    status: response.status,
-    code: 'unknown',
-    detail: `the daemon answered ${response.status} ${response.statusText}`.trim(),
-    hint: null,
-  };
-  if (!response.headers.get('Content-Type')?.includes('json')) return fallback;
-  return { ...fallback, ...((await response.json().catch(() => ({}))) as Partial<Reason>) };
+  const { status, statusText } = response;
+  const problem = (await response.json().catch(() => null)) as Reason | null;
+  if (problem?.detail) return problem;
+  if (GATEWAY_ERRORS.includes(status)) return UNREACHABLE;
+  return { status, code: 'unknown', detail: `the server responded with ${status} ${statusText}`.trim(), hint: null };
 }
 
-export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
-  const response = await send('GET', path, signal ? { signal } : {});
-  return (await response.json()) as T;
+async function bodyOf<T>(response: Response): Promise<T> {
+  try {
+    return (await response.json()) as T;
+  } catch {
+    throw new ApiError(UNREACHABLE);
+  }
 }
 
-/** Sends JSON, by default an empty object, and returns the JSON of the answer. */
-export async function post<T>(path: string, body: unknown = {}): Promise<T> {
-  return postText(path, JSON.stringify(body));
+export async function get<T>(path: string, init: RequestInit = {}): Promise<T> {
+  return bodyOf(await send('GET', path, init));
 }
 
-/** Like `post`, for a body that must arrive byte for byte. */
-export async function postText<T>(path: string, json: string, method: Method = 'POST'): Promise<T> {
-  const response = await send(method, path, { body: json, headers: { 'Content-Type': 'application/json' } });
-  return (await response.json()) as T;
+export function post<T>(path: string, body: unknown = {}): Promise<T> {
+  return sendJson('POST', path, JSON.stringify(body));
 }
 
-export async function remove(path: string): Promise<void> {
-  await send('DELETE', path);
+/** Sends JSON text as it is. Payloads take this route, because parsing them would round large integers. */
+export async function sendJson<T>(method: Method, path: string, json: string, headers: Record<string, string> = {}): Promise<T> {
+  return bodyOf(await send(method, path, { body: json, headers: { ...headers, 'Content-Type': 'application/json' } }));
+}
+
+export function jobPath(id: string): string {
+  return `v1/jobs/${encodeURIComponent(id)}`;
 }

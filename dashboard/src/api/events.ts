@@ -2,8 +2,6 @@
 
 import type { AttemptOutcome, JobStatus } from './schema';
 
-export type Counts = Record<JobStatus, number>;
-
 /** `event: job`: a job that has ended, or whose attempt has failed. */
 export interface JobEvent {
   id: string;

@@ -37,6 +37,8 @@ export interface components {
             peak_memory_bytes: number | null;
             /** @description When the attempt started. */
             started_at: components["schemas"]["Instant"];
+            /** @description The daemon or external worker that ran it; `null` if an earlier version of jobq recorded it. */
+            worker: string | null;
         };
         /** @enum {string} */
         AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "given_back";
@@ -57,6 +59,11 @@ export interface components {
              * @description Attempts that completed.
              */
             completed: number;
+            /**
+             * Format: uint64
+             * @description The number of due jobs: the sum of each type's highest sample.
+             */
+            depth: number;
             /**
              * Format: uint64
              * @description Jobs added.
@@ -137,6 +144,20 @@ export interface components {
             /** @description What people call the worker, such as `web-1`. */
             worker?: string | null;
         };
+        /** @description The result of an attempt that has no follow-up jobs. */
+        Completion: {
+            lease: components["schemas"]["WorkLease"];
+            /**
+             * @description Any JSON value, kept byte for byte, up to `max_result` of the type. Default `null`.
+             * @default null
+             */
+            result: unknown;
+        };
+        /** @description The outcome of each completion. */
+        CompletionErrors: {
+            /** @description In input order: `null` if it was recorded, or else what `/v1/work/complete` would have responded. */
+            errors: (components["schemas"]["Problem"] | null)[];
+        };
         /** @description How many jobs match. */
         Count: {
             /** Format: uint */
@@ -177,7 +198,7 @@ export interface components {
              * @description The number of dead jobs in the group.
              */
             count: number;
-            /** @description The first line of the latest one. Errors that differ only in numbers and ids are the same. */
+            /** @description The first line of the latest job's error. */
             error: string;
             /** @description The id of the job that died last. */
             example: string;
@@ -186,6 +207,8 @@ export interface components {
             first_at: components["schemas"]["Instant"];
             /** @description When the most recent job died. */
             last_at: components["schemas"]["Instant"];
+            /** @description What the errors have in common, with `…` for each value such as an id, an address or a path. */
+            pattern: string;
             /** @description The job type. */
             type: string;
         };
@@ -218,7 +241,20 @@ export interface components {
         };
         /** @enum {string} */
         Dependency: "waiting" | "broken" | "waived" | "met";
-        /** @description What a change would do. */
+        /** @description A plugin version that began or ceased to serve. */
+        Deployment: {
+            /** @description SHA-256 of the version that was deployed or quarantined. */
+            digest: string;
+            kind: components["schemas"]["DeploymentKind"];
+            time: components["schemas"]["Instant"];
+            type: string;
+        };
+        /**
+         * @description What happened to a version.
+         * @enum {string}
+         */
+        DeploymentKind: "deployed" | "rolled_back";
+        /** @description The jobs that a change would apply to. */
         DryRun: {
             dry_run: boolean;
             /** @description The ids of the first ten. */
@@ -228,6 +264,8 @@ export interface components {
              * @description How many jobs match.
              */
             matched: number;
+            /** @description Send this as `only` to change no other jobs than these. `null` if there are more than 100,000. */
+            selection: components["schemas"]["JobSet"] | null;
         };
         /** @description Percentiles of run times. */
         Durations: {
@@ -314,10 +352,25 @@ export interface components {
             /** @description What it may connect to. */
             tcp: string[];
         };
+        /** @description How a group is retried. */
+        GroupRetry: {
+            /**
+             * @description Change nothing, and count the jobs of the group.
+             * @default false
+             */
+            dry_run: boolean;
+            /**
+             * @description The `selection` of a dry run: retry only those jobs.
+             * @default null
+             */
+            only: components["schemas"]["JobSet"] | null;
+        };
         /** @description The points of the charts. */
         History: {
             /** @description One for each step, oldest first. The last one is not over. */
             buckets: components["schemas"]["Bucket"][];
+            /** @description The changes of plugin versions in this range, oldest first. */
+            deployments: components["schemas"]["Deployment"][];
             from: components["schemas"]["Instant"];
             /** Format: uint64 */
             step_ms: number;
@@ -347,6 +400,8 @@ export interface components {
             /** @description When it ended. */
             completed_at: components["schemas"]["Instant"] | null;
             created_at: components["schemas"]["Instant"];
+            /** @description The id of the job whose handler added it. That job may have been deleted since. */
+            enqueued_by: string | null;
             /** @description What went wrong in the latest failed attempt; in a list, the first line of it. */
             error: string | null;
             group_key: string | null;
@@ -394,6 +449,8 @@ export interface components {
             unique_key: string | null;
             /** @description Until when it holds its key, even if it completes before. */
             unique_until: components["schemas"]["Instant"] | null;
+            /** @description `null` unless the job is pending or failed. */
+            waiting: components["schemas"]["WaitingFor"] | null;
             /** @description The daemon of the latest attempt. */
             worker: string | null;
         };
@@ -413,8 +470,12 @@ export interface components {
             /** @description When it ended. */
             completed_at: components["schemas"]["Instant"] | null;
             created_at: components["schemas"]["Instant"];
+            /** @description The id of the job whose handler added it. That job may have been deleted since. */
+            enqueued_by: string | null;
             /** @description What went wrong in the latest failed attempt; in a list, the first line of it. */
             error: string | null;
+            /** @description The last 100 jobs that its handler added, oldest first. */
+            follow_ups: components["schemas"]["JobLink"][];
             group_key: string | null;
             id: string;
             /**
@@ -464,6 +525,8 @@ export interface components {
             unique_key: string | null;
             /** @description Until when it holds its key, even if it completes before. */
             unique_until: components["schemas"]["Instant"] | null;
+            /** @description `null` unless the job is pending or failed. */
+            waiting: components["schemas"]["WaitingFor"] | null;
             /** @description The daemon of the latest attempt. */
             worker: string | null;
         };
@@ -479,6 +542,11 @@ export interface components {
              * @default null
              */
             digest: string | null;
+            /**
+             * @description That the handler of the job with this full id has added.
+             * @default null
+             */
+            enqueued_by: string | null;
             /**
              * @description Whose latest error contains this text, ignoring case.
              * @default null
@@ -499,6 +567,11 @@ export interface components {
              * @default null
              */
             key: string | null;
+            /**
+             * @description Whose id, payload, unique key, group, error or a tag (`name=value`) contains this text, ignoring ASCII case.
+             * @default null
+             */
+            search: string | null;
             /**
              * @description From this moment on: RFC 3339, or a duration ago such as `2h`.
              * @default null
@@ -526,10 +599,26 @@ export interface components {
              * @default null
              */
             until: string | null;
+            /**
+             * @description Pending or failed, and waiting for a worker (`due`), their time (`scheduled`) or their parents (`blocked`).
+             * @default null
+             */
+            waiting: string | null;
         };
+        /** @description Another job. */
+        JobLink: {
+            /** @description Its id. */
+            id: string;
+            /** @description Its current status. */
+            status: components["schemas"]["JobStatus"];
+            /** @description Its type. */
+            type: string;
+        };
+        /** @description An opaque string that names a set of jobs. */
+        JobSet: string;
         /** @enum {string} */
         JobStatus: "pending" | "running" | "completed" | "failed" | "dead" | "cancelled";
-        /** @description A job without its payload and its result. */
+        /** @description A job in a list. */
         JobSummary: {
             /**
              * Format: uint32
@@ -539,6 +628,8 @@ export interface components {
             /** @description When it ended. */
             completed_at: components["schemas"]["Instant"] | null;
             created_at: components["schemas"]["Instant"];
+            /** @description The id of the job whose handler added it. That job may have been deleted since. */
+            enqueued_by: string | null;
             /** @description What went wrong in the latest failed attempt; in a list, the first line of it. */
             error: string | null;
             group_key: string | null;
@@ -554,6 +645,8 @@ export interface components {
              * @description Its own limit; `null`: that of its type.
              */
             max_attempts: number | null;
+            /** @description The first 200 characters of the payload on one line, ending in `…` if there are more. */
+            payload_preview: string;
             /**
              * Format: int16
              * @description Higher is claimed first.
@@ -582,6 +675,8 @@ export interface components {
             unique_key: string | null;
             /** @description Until when it holds its key, even if it completes before. */
             unique_until: components["schemas"]["Instant"] | null;
+            /** @description `null` unless the job is pending or failed. */
+            waiting: components["schemas"]["WaitingFor"] | null;
             /** @description The daemon of the latest attempt. */
             worker: string | null;
         };
@@ -591,6 +686,13 @@ export interface components {
             jobs: components["schemas"]["JobSummary"][];
             /** @description `cursor` of the next page; `null` after the last one. */
             next: string | null;
+            /**
+             * Format: uint
+             * @description How many jobs this request compared with the filter; 0 if their state and type decide.
+             */
+            searched: number;
+            /** @description If the search ran out of time: how far it got, as the time by which the list is sorted. */
+            searched_to: components["schemas"]["Instant"] | null;
         };
         /**
          * @description How important a line is.
@@ -792,6 +894,8 @@ export interface components {
             title: string;
             /** @description Always `about:blank`: `code` tells problems apart. */
             type: string;
+            /** @description Of the job types in a claim, those that are refused. */
+            types?: string[];
         };
         /** @description How far a job is, in the words of its handler. */
         Progress: {
@@ -813,6 +917,13 @@ export interface components {
             id: string;
             /** @description The related job's current status. */
             status: components["schemas"]["JobStatus"];
+        };
+        /** @description A plugin version that is on trial again. */
+        Released: {
+            /** @description SHA-256 of the `.wasm`. */
+            digest: string;
+            /** @description The job type. */
+            type: string;
         };
         /** @description The leases of jobs that go on. */
         Renewal: {
@@ -900,9 +1011,47 @@ export interface components {
             /** @description The time zone of `cron`. */
             zone: string;
         };
+        /** @description A schedule, and how its jobs have fared. */
+        ScheduleRow: {
+            /** @description The cron expression, or `null` for an interval schedule. */
+            cron: string | null;
+            /** @description Why it enqueues nothing. */
+            error: string | null;
+            /**
+             * Format: int64
+             * @description The interval in milliseconds, or `null` for a cron schedule.
+             */
+            every_ms: number | null;
+            /** Format: int64 */
+            jitter_ms: number;
+            /** @description The latest time that has passed. */
+            last_at: components["schemas"]["Instant"] | null;
+            /** @description What happens to times that passed while no daemon ran: `last`, `all` or `skip`. */
+            missed: string;
+            /** @description The schedule's unique name. */
+            name: string;
+            /** @description `null` until a daemon has computed it. */
+            next_at: components["schemas"]["Instant"] | null;
+            /** @description Whether a job is enqueued while an earlier one is unfinished: `allow` or `skip`. */
+            overlap: string;
+            /** @description When the schedule was paused, or `null` if it isn't paused. */
+            paused_at: components["schemas"]["Instant"] | null;
+            /** @description The payload of its jobs, as JSON text. */
+            payload: string;
+            /** @description Its latest five jobs, newest first. */
+            recent: components["schemas"]["JobLink"][];
+            /** @description `toml` for the settings, `sql` for other programs. */
+            source: string;
+            /** @description The type of the jobs that it enqueues. */
+            type: string;
+            /** @description The next five times; none if it is paused or can't be used. */
+            upcoming: components["schemas"]["Instant"][];
+            /** @description The time zone of `cron`. */
+            zone: string;
+        };
         /** @description The schedules. */
         Schedules: {
-            schedules: components["schemas"]["Schedule"][];
+            schedules: components["schemas"]["ScheduleRow"][];
         };
         /** @description Which jobs to change. */
         Selection: {
@@ -928,6 +1077,22 @@ export interface components {
              * @default null
              */
             limit: number | null;
+            /**
+             * @description The `selection` of a dry run: change only those jobs, if they still match.
+             * @default null
+             */
+            only: components["schemas"]["JobSet"] | null;
+        };
+        /** @description The caller, as the daemon sees it. */
+        Session: {
+            /** @description The daemon's current time. */
+            now: components["schemas"]["Instant"];
+            /** @description Any of `read`, `enqueue`, `work` and `operate`. */
+            roles: string[];
+            /** @description The name of the token; `null` if the daemon has no tokens. */
+            token: string | null;
+            /** @description The job types that the roles apply to; `null` for all types. */
+            types: string[] | null;
         };
         /** @description The state of the queue. */
         Status: {
@@ -976,6 +1141,11 @@ export interface components {
              * @description How many of those ended without a result.
              */
             interrupted: number;
+            /**
+             * Format: int64
+             * @description The fencing token of that attempt.
+             */
+            lease: number;
             /** @description The name that the handler gave the step, unique within the job. */
             name: string;
             /**
@@ -985,6 +1155,19 @@ export interface components {
             size_bytes: number | null;
             /** @description `finished`, `running` or `interrupted`. */
             state: string;
+        };
+        /** @description What a step has stored. */
+        StepValue: {
+            name: string;
+            /** @description Whether the stored value is longer. */
+            truncated: boolean;
+            /** @description The first 16 KiB as text, usually JSON. Invalid UTF-8 is replaced. `null` if the step hasn't finished. */
+            value: string | null;
+        };
+        /** @description The steps of a job. */
+        StepValues: {
+            /** @description In the order in which they first began. */
+            steps: components["schemas"]["StepValue"][];
         };
         /** @description The jobs of one type. */
         TypeCounts: {
@@ -1071,6 +1254,8 @@ export interface components {
             since: components["schemas"]["Instant"];
             state: components["schemas"]["PluginVersionState"];
         };
+        /** @enum {string} */
+        WaitingFor: "due" | "scheduled" | "blocked";
         /** @description Why a job doesn't run, as JSON. */
         Why: {
             id: string;
@@ -1168,6 +1353,11 @@ export interface components {
              */
             result: unknown;
         };
+        /** @description Attempts that have succeeded. */
+        WorkResults: {
+            /** @description At most 1,000. */
+            completions: components["schemas"]["Completion"][];
+        };
         /** @description When a job runs again. */
         WorkSnooze: {
             /**
@@ -1182,6 +1372,24 @@ export interface components {
             lease: components["schemas"]["WorkLease"];
             /** @description Unique within the job, 1 to 128 bytes. */
             name: string;
+        };
+        /** @description The processes that claim jobs under one name. */
+        Worker: {
+            /** @description Its latest claim or lease renewal. A claim on another daemon is rounded down to the minute. */
+            last_seen: components["schemas"]["Instant"];
+            name: string;
+            /**
+             * Format: uint
+             * @description The number of jobs that it holds.
+             */
+            running: number;
+            /** @description The job types that it runs. */
+            types: string[];
+        };
+        /** @description The external workers. */
+        Workers: {
+            /** @description Those that hold a lease or have asked a daemon for jobs in the last three minutes, by name. */
+            workers: components["schemas"]["Worker"][];
         };
     };
     responses: never;
@@ -1200,6 +1408,8 @@ export type Changed = components['schemas']['Changed'];
 export type ChangedJob = components['schemas']['ChangedJob'];
 export type ChangedJobs = components['schemas']['ChangedJobs'];
 export type Claim = components['schemas']['Claim'];
+export type Completion = components['schemas']['Completion'];
+export type CompletionErrors = components['schemas']['CompletionErrors'];
 export type Count = components['schemas']['Count'];
 export type Daemon = components['schemas']['Daemon'];
 export type Daemons = components['schemas']['Daemons'];
@@ -1207,6 +1417,8 @@ export type DeadGroup = components['schemas']['DeadGroup'];
 export type DeadGroups = components['schemas']['DeadGroups'];
 export type DeletedJobs = components['schemas']['DeletedJobs'];
 export type Dependency = components['schemas']['Dependency'];
+export type Deployment = components['schemas']['Deployment'];
+export type DeploymentKind = components['schemas']['DeploymentKind'];
 export type DryRun = components['schemas']['DryRun'];
 export type Durations = components['schemas']['Durations'];
 export type Edit = components['schemas']['Edit'];
@@ -1216,12 +1428,15 @@ export type EnqueuedJob = components['schemas']['EnqueuedJob'];
 export type EnqueuedJobs = components['schemas']['EnqueuedJobs'];
 export type FinishedWorkStep = components['schemas']['FinishedWorkStep'];
 export type Grants = components['schemas']['Grants'];
+export type GroupRetry = components['schemas']['GroupRetry'];
 export type History = components['schemas']['History'];
 export type Instant = components['schemas']['Instant'];
 export type ItemProblem = components['schemas']['ItemProblem'];
 export type Job = components['schemas']['Job'];
 export type JobDetails = components['schemas']['JobDetails'];
 export type JobFilter = components['schemas']['JobFilter'];
+export type JobLink = components['schemas']['JobLink'];
+export type JobSet = components['schemas']['JobSet'];
 export type JobStatus = components['schemas']['JobStatus'];
 export type JobSummary = components['schemas']['JobSummary'];
 export type Jobs = components['schemas']['Jobs'];
@@ -1241,19 +1456,25 @@ export type Problem = components['schemas']['Problem'];
 export type Progress = components['schemas']['Progress'];
 export type Rates = components['schemas']['Rates'];
 export type Relative = components['schemas']['Relative'];
+export type Released = components['schemas']['Released'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
 export type RetriedJobs = components['schemas']['RetriedJobs'];
 export type RetryOptions = components['schemas']['RetryOptions'];
 export type Schedule = components['schemas']['Schedule'];
+export type ScheduleRow = components['schemas']['ScheduleRow'];
 export type Schedules = components['schemas']['Schedules'];
 export type Selection = components['schemas']['Selection'];
+export type Session = components['schemas']['Session'];
 export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
+export type StepValue = components['schemas']['StepValue'];
+export type StepValues = components['schemas']['StepValues'];
 export type TypeCounts = components['schemas']['TypeCounts'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];
 export type Version = components['schemas']['Version'];
+export type WaitingFor = components['schemas']['WaitingFor'];
 export type Why = components['schemas']['Why'];
 export type WorkFailure = components['schemas']['WorkFailure'];
 export type WorkJob = components['schemas']['WorkJob'];
@@ -1263,7 +1484,10 @@ export type WorkLine = components['schemas']['WorkLine'];
 export type WorkLog = components['schemas']['WorkLog'];
 export type WorkProgress = components['schemas']['WorkProgress'];
 export type WorkResult = components['schemas']['WorkResult'];
+export type WorkResults = components['schemas']['WorkResults'];
 export type WorkSnooze = components['schemas']['WorkSnooze'];
 export type WorkStep = components['schemas']['WorkStep'];
+export type Worker = components['schemas']['Worker'];
+export type Workers = components['schemas']['Workers'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

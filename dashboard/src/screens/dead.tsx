@@ -1,20 +1,21 @@
-/** Dead letters, grouped by type and error. */
+/** Dead jobs, grouped by type and error. */
 
 import type { DeadGroup, DeadGroups } from '../api/schema';
 import { count, plural } from '../format';
+import { jobHref, jobsHref } from '../links';
 import { CACHED_MS } from '../repeat';
 import { useResource } from '../resource';
 import { Empty } from '../ui/empty';
 import { Loaded } from '../ui/loaded';
 import { When } from '../ui/time';
-import { askRetryGroup } from './retry_group';
+import { RetryGroup } from './confirm_bulk';
 
 export function Dead() {
-  const dead = useResource<DeadGroups>('/v1/dead', 2_000, soon);
+  const dead = useResource<DeadGroups>('v1/dead', 2_000, () => CACHED_MS);
   return (
     <section>
       <header class="bar">
-        <h1>Dead letters</h1>
+        <h1>Dead jobs</h1>
         {dead.data.value && dead.data.value.counted > 0 && (
           <small>
             {dead.data.value.more && 'the newest '}
@@ -22,12 +23,12 @@ export function Dead() {
           </small>
         )}
         <span class="fill" />
-        <a href="/jobs?status=dead">All as a list</a>
+        <a href={jobsHref({ status: ['dead'] })}>Show as a list</a>
       </header>
       <Loaded from={dead}>
         {({ groups }) =>
           groups.length === 0 ? (
-            <Empty title="No dead jobs">Jobs that have used up their attempts, or failed for good, come here.</Empty>
+            <Empty title="No dead jobs">Jobs that have used up their attempts, or failed permanently, appear here.</Empty>
           ) : (
             <div class="scroll">
               <table class="dead">
@@ -57,29 +58,31 @@ export function Dead() {
   );
 }
 
-function soon(): number {
-  return CACHED_MS;
-}
-
 function Row({ group }: { group: DeadGroup }) {
+  const text = group.count > 1 ? group.pattern : group.error;
   return (
     <tr data-row>
       <td class="number">
         <b>{count(group.count)}</b>
       </td>
       <th scope="row">
-        <a href={`/jobs/${encodeURIComponent(group.example)}`} title="Show an example">
+        <a href={hrefOf(group)}>
           {group.type}
         </a>
         <div class="narrow">
-          <p class="message">{group.error}</p>
+          <p class="message">{text}</p>
           <small>
             <When at={group.last_at} />
           </small>
         </div>
       </th>
       <td class="main wide">
-        <p class="message">{group.error}</p>
+        <p class="message">{text}</p>
+        {text !== group.error && (
+          <a class="example cut" href={jobHref(group.example)}>
+            Latest: {group.error}
+          </a>
+        )}
       </td>
       <td class="number wide">
         <When at={group.last_at} />
@@ -88,10 +91,14 @@ function Row({ group }: { group: DeadGroup }) {
         <When at={group.first_at} />
       </td>
       <td class="buttons">
-        <button type="button" onClick={() => askRetryGroup(group)}>
-          Retry {count(group.count)}…
-        </button>
+        <RetryGroup group={group} />
       </td>
     </tr>
   );
+}
+
+/** The only job of a group, or the dead jobs whose error contains the longest fixed part of its pattern. */
+function hrefOf({ count, example, type, pattern }: DeadGroup): string {
+  const [error = ''] = pattern.split('…').map((part) => part.trim()).sort((a, b) => b.length - a.length);
+  return count === 1 ? jobHref(example) : jobsHref({ status: ['dead'], type, error });
 }

@@ -1,20 +1,29 @@
 /** Jobs that are enqueued regularly. */
 
-import { runSchedule } from '../actions';
 import { post } from '../api/client';
-import type { Schedule } from '../api/schema';
-import { duration, localTime } from '../format';
+import type { EnqueuedJob, ScheduleRow } from '../api/schema';
+import { duration, localTime, shortId } from '../format';
+import { jobHref, jobsHref, typeHref } from '../links';
 import { useResource } from '../resource';
-import { act } from '../ui/dialog';
+import { type Health, SCHEDULE_TAG, healthOf } from '../schedule_health';
+import { Action } from '../ui/action';
 import { Empty } from '../ui/empty';
 import { Loaded } from '../ui/loaded';
-import { State } from '../ui/status';
+import { type Look, None, State, Status } from '../ui/status';
 import { When } from '../ui/time';
 
 const EXAMPLE = '[schedules.hourly]\ntype = "flaky"\nevery = "1h"';
 
+const LOOKS: Record<Health, Look> = {
+  invalid: { icon: 'dead', tone: 'bad' },
+  failing: { icon: 'dead', tone: 'bad' },
+  retrying: { icon: 'failed', tone: 'warn' },
+  paused: { icon: 'paused', tone: 'warn' },
+  active: { icon: 'completed', tone: 'quiet' },
+};
+
 export function Schedules() {
-  const schedules = useResource<{ schedules: Schedule[] }>('/v1/schedules', 2_000);
+  const schedules = useResource<{ schedules: ScheduleRow[] }>('v1/schedules', 2_000);
   return (
     <section>
       <header class="bar">
@@ -35,7 +44,7 @@ export function Schedules() {
   );
 }
 
-function Table({ schedules }: { schedules: Schedule[] }) {
+function Table({ schedules }: { schedules: ScheduleRow[] }) {
   return (
     <div class="scroll">
       <table>
@@ -43,6 +52,7 @@ function Table({ schedules }: { schedules: Schedule[] }) {
           <tr>
             <th>Schedule</th>
             <th>State</th>
+            <th class="wide">Recent runs</th>
             <th class="wide">Type</th>
             <th class="wide">Times</th>
             <th class="number wide">Next</th>
@@ -62,48 +72,54 @@ function Table({ schedules }: { schedules: Schedule[] }) {
   );
 }
 
-function Row({ schedule }: { schedule: Schedule }) {
-  const { name, type, error, paused_at, next_at, last_at, upcoming } = schedule;
-  const verb = paused_at ? 'resume' : 'pause';
-  const toggle = async () => {
-    await post(`/v1/schedules/${encodeURIComponent(name)}/${verb}`);
-    return `${name} ${paused_at ? 'runs again' : 'is paused'}`;
+function Row({ schedule }: { schedule: ScheduleRow }) {
+  const { name, type, error, paused_at, next_at, last_at, upcoming, recent } = schedule;
+  const health = healthOf(schedule);
+  const path = `v1/schedules/${encodeURIComponent(name)}`;
+  const run = async () => {
+    const { id, added } = await post<EnqueuedJob>(`${path}/run`);
+    return added ? `Enqueued job ${shortId(id)}` : `Nothing was enqueued: job ${shortId(id)} hasn't finished`;
   };
-  const next = next_at && !paused_at ? <When at={next_at} /> : <span class="muted">–</span>;
+  const toggle = async () => {
+    await post(`${path}/${paused_at ? 'resume' : 'pause'}`);
+    return `${paused_at ? 'Resumed' : 'Paused'} ${name}`;
+  };
+  const next = next_at && !paused_at ? <When at={next_at} /> : null;
   return (
     <tr data-row>
       <th scope="row">
-        <a href={`/jobs?type=${encodeURIComponent(type)}`}>{name}</a>
+        <a href={jobsHref({ tag: [`${SCHEDULE_TAG}=${name}`] })}>{name}</a>
         <small class="narrow">
-          {type} {next_at && !paused_at && next}
+          {health}
+          {next && <>, next {next}</>}
         </small>
         {error && <p class="message bad">{error}</p>}
       </th>
       <td>
-        {error ? (
-          <State icon="dead" tone="bad" text="unusable" />
-        ) : paused_at ? (
-          <State icon="paused" tone="warn" text="paused" />
-        ) : (
-          <State icon="completed" tone="quiet" text="active" />
-        )}
+        <State {...LOOKS[health]} text={health} />
       </td>
-      <td class="wide">{type}</td>
+      <td class="runs wide">
+        {recent.length === 0 && <None />}
+        {recent.toReversed().map(({ id, status }) => (
+          <a key={id} href={jobHref(id)} title={`${shortId(id)} ${status}`}>
+            <Status status={status} />
+          </a>
+        ))}
+      </td>
+      <td class="wide">
+        <a href={typeHref(type)}>{type}</a>
+      </td>
       <td class="wide">
         {schedule.cron !== null ? <code>{schedule.cron}</code> : `every ${duration(schedule.every_ms ?? 0)}`}
         {schedule.cron !== null && schedule.zone && <small> {schedule.zone}</small>}
       </td>
       <td class="number wide" title={upcoming.map(localTime).join('\n')}>
-        {next}
+        {next ?? <None />}
       </td>
       <td class="number wide">{last_at ? <When at={last_at} /> : <span class="muted">never</span>}</td>
       <td class="buttons">
-        <button type="button" onClick={() => act(() => runSchedule(name))}>
-          Run now
-        </button>
-        <button type="button" onClick={() => act(toggle)}>
-          {paused_at ? 'Resume' : 'Pause'}
-        </button>
+        <Action needs="operate" run={run}>Run now</Action>
+        <Action needs="operate" run={toggle}>{paused_at ? 'Resume' : 'Pause'}</Action>
       </td>
     </tr>
   );

@@ -18,10 +18,23 @@ export interface Series {
   drawn?: (number | null)[];
 }
 
+/** A vertical line. */
+export interface Marker {
+  /** Seconds since 1970. */
+  time: number;
+  isRollback: boolean;
+}
+
+export interface Axis {
+  /** The start of each bucket, in seconds since 1970. */
+  times: number[];
+  step_s: number;
+  markers: Marker[];
+}
+
 interface Props {
   title: string;
-  /** Seconds since 1970. */
-  times: number[];
+  axis: Axis;
   series: Series[];
   format: (value: number) => string;
   /** Said instead of an empty chart. */
@@ -30,11 +43,15 @@ interface Props {
 
 const HEIGHT = 150;
 
-export function Chart({ title, times, series, format, empty }: Props) {
+/** Distances between ticks. Jobs and milliseconds have no fractions. */
+const WHOLE_STEPS = Array.from({ length: 13 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
+
+export function Chart({ title, axis, series, format, empty }: Props) {
+  const { times } = axis;
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
-  const latest = useRef({ times, series });
-  latest.current = { times, series };
+  const latest = useRef({ axis, series });
+  latest.current = { axis, series };
   const shape = series.map((one) => one.label).join();
   const isEmpty = !series.some((one) => one.values.some((value) => value !== null && value > 0));
   const chosen = theme.value;
@@ -48,7 +65,11 @@ export function Chart({ title, times, series, format, empty }: Props) {
     if (!element || isEmpty) return;
     const draw = () => {
       plot.current?.destroy();
-      plot.current = new uPlot(options(element, latest.current.series, format, (at) => { pointed.value = at; }), dataOf(latest.current), element);
+      const hooks: uPlot.Hooks.Arrays = {
+        setCursor: [({ cursor }) => { pointed.value = cursor.idx ?? null; }],
+        draw: [(drawn) => drawMarkers(drawn, latest.current.axis.markers)],
+      };
+      plot.current = new uPlot({ ...options(element, latest.current.series, format), hooks }, dataOf(latest.current), element);
     };
     draw();
     const resized = new ResizeObserver(() => plot.current?.setSize({ width: element.clientWidth, height: HEIGHT }));
@@ -64,8 +85,8 @@ export function Chart({ title, times, series, format, empty }: Props) {
   }, [shape, isEmpty, chosen, format]);
 
   useEffect(() => {
-    plot.current?.setData(dataOf({ times, series }));
-  }, [times, series]);
+    plot.current?.setData(dataOf({ axis, series }));
+  }, [axis, series]);
 
   return (
     <figure class="chart">
@@ -86,8 +107,9 @@ export function Chart({ title, times, series, format, empty }: Props) {
   );
 }
 
-function dataOf({ times, series }: Pick<Props, 'times' | 'series'>): uPlot.AlignedData {
-  return [times, ...series.map((one) => one.drawn ?? one.values)];
+/** Each value is drawn in the middle of its bucket, so that a marker falls within the right bar. */
+function dataOf({ axis, series }: Pick<Props, 'axis' | 'series'>): uPlot.AlignedData {
+  return [axis.times.map((time) => time + axis.step_s / 2), ...series.map((one) => one.drawn ?? one.values)];
 }
 
 /** The sum of bars, the latest value of a line. */
@@ -103,17 +125,27 @@ function show(value: number | null | undefined, format: Props['format']): string
 function spoken(title: string, series: Series[], format: Props['format']): string {
   const parts = series.map((one) => {
     const highest = Math.max(0, ...one.values.map((value) => value ?? 0));
-    return `${one.label}: ${one.bars ? 'altogether' : 'now'} ${show(overall(one), format)}, at most ${format(highest)}`;
+    return `${one.label}: ${one.bars ? 'in total' : 'now'} ${show(overall(one), format)}, at most ${format(highest)}`;
   });
   return `${title}. ${parts.join('. ')}`;
 }
 
-function options(
-  element: HTMLElement,
-  series: Series[],
-  format: Props['format'],
-  onPoint: (index: number | null) => void,
-): uPlot.Options {
+/** Deployments are dotted and rollbacks dashed, in the colours that the stylesheet gives the plot's outline and caret. */
+function drawMarkers(plot: uPlot, markers: Marker[]): void {
+  const { ctx, bbox } = plot;
+  const style = getComputedStyle(plot.root);
+  ctx.save();
+  ctx.lineWidth = 1.5 * devicePixelRatio;
+  for (const { time, isRollback } of markers) {
+    const x = plot.valToPos(time, 'x', true);
+    ctx.strokeStyle = isRollback ? style.caretColor : style.outlineColor;
+    ctx.setLineDash((isRollback ? [6, 3] : [2, 3]).map((length) => length * devicePixelRatio));
+    ctx.stroke(new Path2D(`M${x} ${bbox.top}v${bbox.height}`));
+  }
+  ctx.restore();
+}
+
+function options(element: HTMLElement, series: Series[], format: Props['format']): uPlot.Options {
   const figure = element.closest('figure') ?? element;
   const style = getComputedStyle(element);
   const font = `${style.fontSize} ${style.fontFamily}`;
@@ -124,13 +156,12 @@ function options(
     height: HEIGHT,
     legend: { show: false },
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false } },
-    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
     padding: [8, 4, 0, 0],
     // Half a step on both sides, so that the first and the last bar are whole.
     scales: { x: { range: ({ data: [times] }) => padded(times) }, y: { range: (_plot, _low, high) => [0, Math.max(high, 1) * 1.1] } },
     axes: [
       { ...axis, grid: { show: false }, size: 26, space: 70, values: (_plot, ticks) => ticks.map(timeLabel) },
-      { ...axis, size: 52, space: 34, values: (_plot, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))) },
+      { ...axis, size: 52, space: 34, incrs: WHOLE_STEPS, values: (_plot, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))) },
     ],
     series: [
       {},

@@ -6,6 +6,7 @@ import { useEffect, useRef } from 'preact/hooks';
 
 import { ApiError } from '../api/client';
 import { bump } from '../live';
+import { place } from '../router';
 import { Problem } from './problem';
 import { toast } from './toast';
 
@@ -15,8 +16,8 @@ export interface Question {
   /** The label of the button that acts: a verb and its object. */
   action: string;
   danger?: boolean;
-  /** Acts, and says what it has done. An error keeps the dialog open. */
-  run: () => Promise<string>;
+  /** Acts on the fields of `body`, and says what it did. An error keeps the dialog open. */
+  run: (form: FormData) => Promise<string>;
 }
 
 const question = signal<Question | null>(null);
@@ -25,16 +26,10 @@ export function ask(asked: Question): void {
   question.value = asked;
 }
 
-/** Runs an action that needs no question, and says how it ended. */
-export async function act(run: () => Promise<string>): Promise<void> {
-  try {
-    toast(await run());
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error;
-    toast(error.hint ? `${error.message}: ${error.hint}` : error.message);
-  }
-  bump();
-}
+/** A question belongs to the screen on which it was asked. */
+place.subscribe(() => {
+  question.value = null;
+});
 
 export function DialogHost() {
   return question.value && <Ask key={question.value.title} asked={question.value} />;
@@ -44,14 +39,14 @@ function Ask({ asked }: { asked: Question }) {
   const busy = useSignal(false);
   const error = useSignal<ApiError | null>(null);
   const close = () => {
-    question.value = null;
+    if (question.value === asked) question.value = null;
   };
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     busy.value = true;
     error.value = null;
     try {
-      toast(await asked.run());
+      toast(await asked.run(new FormData(event.currentTarget as HTMLFormElement)));
       close();
     } catch (cause) {
       if (!(cause instanceof ApiError)) throw cause;

@@ -5,7 +5,7 @@ import { useResource } from '../resource';
 import { Command } from './copy';
 
 export function FirstJob() {
-  const types = useResource<{ types: TypeRow[] }>('/v1/types', 5_000);
+  const types = useResource<{ types: TypeRow[] }>('v1/types', 5_000);
   if (!types.data.value) return null;
   const [first] = types.data.value.types;
   if (first) return <Command text={`jobq enqueue ${first.type} '{}'`} />;

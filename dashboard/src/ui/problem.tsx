@@ -1,12 +1,16 @@
-/** An error of the API, and what to do about it. */
+/** An error, and what to do about it. */
 
-import type { ApiError } from '../api/client';
+import { capitalize } from '../format';
 
-export function Problem({ error }: { error: ApiError }) {
-  const text = error.message;
+export function Problem({ error }: { error: { message: string; hint: string | null } }) {
   return (
     <p class="problem" role="alert">
-      {text.charAt(0).toUpperCase() + text.slice(1)}.{error.hint && ` ${error.hint.charAt(0).toUpperCase()}${error.hint.slice(1)}.`}
+      <Prose text={`${capitalize(error.message)}.${error.hint ? ` ${capitalize(error.hint)}.` : ''}`} />
     </p>
   );
+}
+
+/** A message of the daemon, which marks names and commands with backticks. */
+export function Prose({ text }: { text: string }) {
+  return <>{text.split(/`([^`]*)`/).map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>;
 }

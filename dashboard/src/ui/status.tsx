@@ -1,6 +1,6 @@
 /** A state as symbol and word: neither colour nor shape alone carries it. */
 
-import type { JobStatus } from '../api/schema';
+import type { JobStatus, JobSummary } from '../api/schema';
 import { Icon, type IconName } from './icon';
 
 /** `warn` will be tried again, `bad` needs somebody. */
@@ -23,7 +23,9 @@ const TONES: Record<JobStatus, Tone> = {
   cancelled: 'quiet',
 };
 
-export function Status({ status }: { status: JobStatus }) {
+/** With `waiting`, a pending job is shown as due, scheduled or blocked. */
+export function Status({ status, waiting }: { status: JobStatus; waiting?: JobSummary['waiting'] }) {
+  if (status === 'pending' && waiting) return <State icon={waiting === 'due' ? 'pending' : waiting} tone="quiet" text={waiting} />;
   return <State icon={status} tone={TONES[status]} text={status} />;
 }
 
@@ -34,4 +36,9 @@ export function State({ icon, tone, text }: Look & { text: string }) {
       <span class="word">{text}</span>
     </span>
   );
+}
+
+/** Stands in for a missing value. */
+export function None() {
+  return <span class="muted">–</span>;
 }

@@ -1,26 +1,24 @@
-/** Instants, relative to now, with the exact local time as a tooltip. */
+/** Instants relative to the server's time, with the exact local time as a tooltip. */
 
 import { type ReadonlySignal, computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 
+import { tickingNow } from '../clock';
 import { age, localTime, relative } from '../format';
-import { now } from '../live';
 
-/** A text that changes with the time. Only its node is drawn again, not the component. */
-export function useTicking(text: (now: number) => string, inputs: unknown[]): ReadonlySignal<string> {
-  return useMemo(() => computed(() => text(now.value)), inputs);
+/** A text that changes with the time. Only its node is redrawn, not the component. */
+function useTicking(text: (now: number) => string, at: string): ReadonlySignal<string> {
+  return useMemo(() => computed(() => text(tickingNow())), [at]);
 }
 
 /** `12s ago` or `in 3m`. */
 export function When({ at }: { at: string }) {
-  const text = useTicking((now) => relative(at, now), [at]);
-  return <Instant at={at}>{text}</Instant>;
+  return <Instant at={at}>{useTicking((now) => relative(at, now), at)}</Instant>;
 }
 
 /** How long ago: `12s`. */
 export function Age({ since }: { since: string }) {
-  const text = useTicking((now) => age(Math.max(0, now - Date.parse(since))), [since]);
-  return <Instant at={since}>{text}</Instant>;
+  return <Instant at={since}>{useTicking((now) => age(now - Date.parse(since)), since)}</Instant>;
 }
 
 export function Instant({ at, children }: { at: string; children: ReadonlySignal<string> | string }) {

@@ -1,14 +1,14 @@
-/** What an action has done, in a line that goes away. */
+/** The outcome of an action, shown briefly. */
 
 import { signal } from '@preact/signals';
 
 const SHOWN_MS = 6_000;
 
-const message = signal<string | null>(null);
+const message = signal<{ text: string; tone: string } | null>(null);
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-export function toast(text: string): void {
-  message.value = text;
+export function toast(text: string, tone: 'ok' | 'bad' = 'ok'): void {
+  message.value = { text, tone };
   clearTimeout(timer);
   timer = setTimeout(() => {
     message.value = null;
@@ -17,8 +17,8 @@ export function toast(text: string): void {
 
 export function Toast() {
   return (
-    <div class="toast" role="status" aria-live="polite" data-shown={message.value !== null}>
-      {message.value}
+    <div class="toast" role="status" aria-live="polite" data-tone={message.value?.tone} data-shown={message.value !== null}>
+      {message.value?.text}
     </div>
   );
 }

@@ -10,8 +10,14 @@ const axe = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 async function screens(daemon: Daemon): Promise<string[]> {
   const dead = await daemon.run({ then: 'fatal' }, { tags: { customer: '42' }, key: 'k' });
   const done = await daemon.run({});
-  const running = await daemon.enqueue({ then: 'sleep', ms: 100_000 });
-  return ['/', '/jobs', '/dead', '/types', '/types?type=flaky', '/schedules', '/daemons', ...[dead, done, running].map((id) => `/jobs/${id}`)];
+  const running = await daemon.enqueue({ then: 'sleep', ms: 100_000 }, { group: 'axe' });
+  const stepped = await daemon.enqueue({ to: 'ana@example.com' }, { type: 'mail', priority: 100 });
+  const { lease } = await daemon.claim();
+  await daemon.post('/v1/work/step/begin', { lease, name: 'render' });
+  await daemon.post('/v1/work/step/finish', { lease, name: 'render', value: 'x'.repeat(500) });
+  await daemon.post('/v1/work/complete', { lease, enqueue: [{ type: 'flaky' }] });
+  const jobs = [dead, done, running, stepped].map((id) => `/jobs/${id}`);
+  return ['/', '/jobs?search=ana', '/dead', '/types', '/types?type=flaky', '/schedules', '/daemons', ...jobs];
 }
 
 for (const colorScheme of ['light', 'dark'] as const) {
@@ -22,7 +28,8 @@ for (const colorScheme of ['light', 'dark'] as const) {
       const context = await browser.newContext({ baseURL: daemon.url, colorScheme, viewport: { width, height: 900 }, bypassCSP: true });
       const page = await context.newPage();
       for (const path of await screens(daemon)) {
-        await page.goto(path);
+        await page.goto(`/#${path}`);
+        await page.reload();
         await expect(page.locator('main h1')).toBeAttached();
         await expect(page.getByText('Loading…')).toHaveCount(0);
         await page.addScriptTag({ path: axe });
@@ -34,6 +41,7 @@ for (const colorScheme of ['light', 'dark'] as const) {
         expect(overflow, `${path} is wider than the window`).toBeLessThanOrEqual(0);
       }
       await context.close();
+      await daemon.post('/v1/jobs/cancel', { filter: { group: 'axe' } });
     });
   }
 }

@@ -1,20 +1,27 @@
-/** A real daemon with the plugins that ship, in a directory of its own. */
+/** A real daemon in a directory of its own. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-const PLUGINS = resolve(import.meta.dirname, '../../../plugins');
+import type { WorkJob, WorkJobs } from '../../src/api/schema';
+
+export const REPOSITORY = resolve(import.meta.dirname, '../../..');
 /** Compiled plugins, for the next daemon. */
 const CACHE = resolve(import.meta.dirname, '../../node_modules/.cache/jobq');
 
-const settings = (port: number) => `
-[server]
-listen = "127.0.0.1:${port}"
+export interface Options {
+  /** The end of `jobq.toml`, starting within `[server]`. */
+  settings?: string;
+  /** The names of the bundled plugins to install. */
+  plugins?: string[];
+}
 
+/** Every daemon has the external type `mail`, whose jobs wait until a test claims them. */
+const settings = (port: number, rest: string) => `
 [worker]
 concurrency = 5
 
@@ -24,36 +31,54 @@ cache_dir = ${JSON.stringify(CACHE)}
 [defaults]
 backoff = { base = "1h", max = "1h", jitter = 0.0 }
 
-[jobs.flaky]
-timeout = "2m"
+[jobs.mail]
+handler = "external"
+keep_steps = true
 
-[jobs.webhook]
-http = ["https://hooks.example.com"]
-
-[schedules.nightly]
-type = "flaky"
-payload = { message = "from the schedule" }
-cron = "30 2 * * *"
+[server]
+listen = "127.0.0.1:${port}"
+${rest}
 `;
 
 export class Daemon {
   readonly url: string;
-  readonly #directory: string;
+  /** Sent with the requests of this object. */
+  token: string | undefined;
+  readonly #port: number;
+  readonly #directory = mkdtempSync(join(tmpdir(), 'jobq-dashboard-'));
   #process: ChildProcess | undefined;
 
   private constructor(port: number) {
+    this.#port = port;
     this.url = `http://127.0.0.1:${port}`;
-    this.#directory = mkdtempSync(join(tmpdir(), 'jobq-dashboard-'));
-    writeFileSync(join(this.#directory, 'jobq.toml'), settings(port));
-    for (const type of ['flaky', 'send_email', 'webhook']) {
-      cpSync(join(PLUGINS, `${type}.wasm`), join(this.#directory, 'plugins', `${type}.wasm`));
-    }
   }
 
-  static async create(): Promise<Daemon> {
+  static async create({ settings = '', plugins = [] }: Options): Promise<Daemon> {
     const daemon = new Daemon(await reservePort());
+    daemon.configure(settings);
+    mkdirSync(join(daemon.#directory, 'plugins'));
+    for (const type of plugins) daemon.deploy(type, `plugins/${type}.wasm`);
     await daemon.start();
     return daemon;
+  }
+
+  /** Replaces `Options.settings`, and makes a running daemon reload them. */
+  configure(rest: string): void {
+    writeFileSync(join(this.#directory, 'jobq.toml'), settings(this.#port, rest));
+    this.#process?.kill('SIGHUP');
+  }
+
+  /** Installs a file of the repository as the plugin of `type`. */
+  deploy(type: string, file: string): void {
+    const staged = join(this.#directory, 'staged');
+    cpSync(join(REPOSITORY, file), staged);
+    renameSync(staged, join(this.#directory, 'plugins', `${type}.wasm`));
+  }
+
+  /** Runs a statement on the queue's database, as an application would. */
+  sql(statement: string): void {
+    const script = 'import sqlite3, sys; sqlite3.connect("jobq.db", timeout=60).executescript(sys.argv[1])';
+    execFileSync('python3', ['-c', script, statement], { cwd: this.#directory });
   }
 
   /** Returns when the plugins are loaded. */
@@ -98,20 +123,40 @@ export class Daemon {
     return id;
   }
 
-  async get<T>(path: string): Promise<T> {
-    return parseBody(await fetch(this.url + path));
+  /** Adds `count` equal jobs in one transaction. */
+  async enqueueMany(count: number, job: Record<string, unknown>): Promise<void> {
+    await this.post('/v1/jobs/bulk', Array(count).fill(job));
   }
 
+  /** Claims a job of the type `mail` as the external worker `web-1`. */
+  async claim(): Promise<WorkJob> {
+    const { jobs } = await this.post<WorkJobs>('/v1/work/claim?wait=30s', { types: ['mail'], worker: 'web-1' });
+    if (!jobs[0]) throw new Error('there is no job to claim');
+    return jobs[0];
+  }
+
+  async count(query: string): Promise<number> {
+    return (await this.get<{ count: number }>(`/v1/jobs/count?${query}`)).count;
+  }
+
+  async get<T>(path: string): Promise<T> {
+    return parseBody(await fetch(this.url + path, { headers: this.#headers() }));
+  }
+
+  /** A string is sent as it is. */
   async post<T>(path: string, body: unknown): Promise<T> {
-    return parseBody(
-      await fetch(this.url + path, { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-    );
+    const json = typeof body === 'string' ? body : JSON.stringify(body);
+    return parseBody(await fetch(this.url + path, { method: 'POST', body: json, headers: this.#headers() }));
+  }
+
+  #headers(): Record<string, string> {
+    return { 'Content-Type': 'application/json', ...(this.token && { Authorization: `Bearer ${this.token}` }) };
   }
 }
 
 async function parseBody<T>(response: Response): Promise<T> {
   if (!response.ok) throw new Error(`${response.status}: ${await response.text()}`);
-  return (await response.json()) as T;
+  return JSON.parse((await response.text()) || 'null') as T;
 }
 
 async function isReady(url: string): Promise<boolean> {
@@ -123,7 +168,7 @@ async function isReady(url: string): Promise<boolean> {
 }
 
 /** Reserves a port until this process exits. Node can't bind without listening, so an idle connection holds it. */
-async function reservePort(): Promise<number> {
+export async function reservePort(): Promise<number> {
   const server = createServer((socket) => socket.unref()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

@@ -1,17 +1,46 @@
-import { test as base } from '@playwright/test';
+import { type Page, test as base } from '@playwright/test';
 
-import { Daemon } from './daemon';
+import { Daemon, type Options } from './daemon';
 
-/** Tests with a daemon of their file and a page that must not report an error, such as a violation of the content policy. */
-export const test = base.extend<{ noErrors: void }, { daemon: Daemon }>({
+const SHARED: Options = {
+  plugins: ['flaky'],
+  settings: `
+[jobs.flaky]
+timeout = "2m"
+
+[schedules.nightly]
+type = "flaky"
+payload = { message = "from the schedule" }
+cron = "30 2 * * *"
+`,
+};
+
+interface Fixtures {
+  /** Starts a daemon that only this test uses. */
+  start: (options?: Options) => Promise<Daemon>;
+  /** Fails the test if the page reports an error, such as a violation of the content policy. */
+  noErrors: void;
+}
+
+/** `daemon` is shared, so tests tell their jobs apart by group. */
+export const test = base.extend<Fixtures, { daemon: Daemon }>({
   daemon: [
     async ({}, use) => {
-      const daemon = await Daemon.create();
+      const daemon = await Daemon.create(SHARED);
       await use(daemon);
       await daemon.remove();
     },
     { scope: 'worker', timeout: 180_000 },
   ],
+  start: async ({}, use) => {
+    const started: Daemon[] = [];
+    await use(async (options = {}) => {
+      const daemon = await Daemon.create(options);
+      started.push(daemon);
+      return daemon;
+    });
+    for (const daemon of started) await daemon.remove();
+  },
   baseURL: async ({ daemon }, use) => use(daemon.url),
   noErrors: [
     async ({ page }, use) => {
@@ -29,3 +58,13 @@ export const test = base.extend<{ noErrors: void }, { daemon: Daemon }>({
 });
 
 export { expect } from '@playwright/test';
+
+export async function search(page: Page, text: string): Promise<void> {
+  await page.getByRole('searchbox').fill(text);
+  await page.getByRole('searchbox').press('Enter');
+}
+
+/** Presses a button of the open dialog. */
+export async function confirm(page: Page, name: string): Promise<void> {
+  await page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+}

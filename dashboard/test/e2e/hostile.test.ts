@@ -5,7 +5,8 @@ const MARKUP = '<img src=x onerror="document.title=\'owned\'"><script>document.t
 test('markup in payloads, errors, tags and logs stays text', async ({ page, daemon }) => {
   const id = await daemon.run({ then: 'fatal', message: MARKUP }, { tags: { x: MARKUP }, group: MARKUP });
   for (const path of [`/jobs/${id}`, '/jobs', '/dead', '/']) {
-    await page.goto(path);
+    await page.goto(`/#${path}`);
+    await page.reload();
     await expect(page.getByText('<img src=x').filter({ visible: true }).first()).toBeVisible();
     expect(await page.title()).toContain('jobq');
     await expect(page.locator('img')).toHaveCount(0);
@@ -13,8 +14,8 @@ test('markup in payloads, errors, tags and logs stays text', async ({ page, daem
 });
 
 test('a payload of 1 MB is shown in part, and more on demand', async ({ page, daemon }) => {
-  const id = await daemon.enqueue({ text: 'x'.repeat(1_000_000) }, { in: '1h' });
-  await page.goto(`/jobs/${id}`);
+  const id = await daemon.enqueue({ message: 'x'.repeat(1_000_000) }, { in: '1h' });
+  await page.goto(`/#/jobs/${id}`);
   const payload = page.getByLabel('Payload', { exact: true });
   await expect(payload).toBeVisible();
   const length = async () => (await payload.textContent())?.length;
@@ -32,7 +33,7 @@ test('of a long log the end is on the page', async ({ page, daemon }) => {
     const after = Number(new URL(route.request().url()).searchParams.get('after'));
     return route.fulfill({ json: { lines: lines.slice(after), next: lines.length } });
   });
-  await page.goto(`/jobs/${id}`);
+  await page.goto(`/#/jobs/${id}`);
   const log = page.getByRole('log');
   await expect(log.getByText('line 9999')).toBeVisible();
   expect(await log.locator('p').count()).toBeLessThan(1_000);
@@ -40,14 +41,7 @@ test('of a long log the end is on the page', async ({ page, daemon }) => {
   await expect(log.getByText('line 8000')).toBeAttached();
 });
 
-test('a daemon that wants a token gets it', async ({ page }) => {
-  await page.route('/v1/**', (route) =>
-    route.request().headers().authorization === 'Bearer secret'
-      ? route.continue()
-      : route.fulfill({ status: 401, contentType: 'application/problem+json', body: '{"status":401,"code":"unauthorized","detail":"no token"}' }),
-  );
-  await page.goto('/daemons');
-  await page.getByLabel('Token').fill('secret');
-  await page.getByRole('button', { name: 'Continue' }).click();
-  await expect(page.getByRole('meter')).toBeVisible();
+test('a malformed address shows a message', async ({ page }) => {
+  await page.goto('/#/jobs/%E0%A4%A');
+  await expect(page.getByText('There is nothing at this address')).toBeVisible();
 });

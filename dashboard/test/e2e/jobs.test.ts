@@ -1,29 +1,26 @@
-import { expect, test } from './fixtures';
+import { expect, search, test } from './fixtures';
 
 test('filters live in the address bar', async ({ page, daemon }) => {
   await daemon.run({ then: 'fatal', message: 'the disk is full' }, { tags: { customer: 'filtered' } });
   await daemon.run({}, { tags: { customer: 'filtered' } });
-  await page.goto('/jobs');
+  await page.goto('/#/jobs');
   const rows = page.locator('tbody tr');
-  const search = page.getByRole('searchbox');
-  await search.fill('tag:customer=filtered');
-  await search.press('Enter');
+  await search(page, 'tag:customer=filtered');
   await expect(rows).toHaveCount(2);
-  await search.fill('disk is full');
-  await search.press('Enter');
+  await search(page, 'disk is full');
   await expect(rows).toHaveCount(1);
   await page.reload();
   await expect(rows).toHaveCount(1);
-  await page.getByRole('button', { name: 'Remove Error disk is full' }).click();
+  await page.getByRole('button', { name: 'Remove Contains disk is full' }).click();
   await expect(rows).toHaveCount(2);
   await page.getByRole('link', { name: 'Dead', exact: false }).and(page.locator('.tabs a')).click();
   await expect(rows).toHaveCount(1);
-  expect(new URL(page.url()).searchParams.get('tag')).toBe('customer=filtered');
+  await expect(page).toHaveURL('/#/jobs?status=dead&tag=customer%3Dfiltered');
 });
 
 test('new jobs are announced and move nothing', async ({ page, daemon }) => {
   const first = await daemon.run({}, { group: 'announced' });
-  await page.goto('/jobs?group=announced');
+  await page.goto('/#/jobs?group=announced');
   const rows = page.locator('tbody tr');
   await expect(rows).toHaveCount(1);
   await daemon.run({}, { group: 'announced' });
@@ -32,47 +29,91 @@ test('new jobs are announced and move nothing', async ({ page, daemon }) => {
   await expect(rows).toHaveCount(1);
   await page.keyboard.press('u');
   await expect(rows).toHaveCount(3);
-  await expect(rows.last().getByRole('link')).toHaveAttribute('href', `/jobs/${first}`);
+  await expect(rows.last().getByRole('link')).toHaveAttribute('href', `#/jobs/${first}`);
 });
 
-test('selected jobs are deleted, after a question with their number', async ({ page, daemon }) => {
-  for (let n = 0; n < 3; n += 1) await daemon.run({}, { group: 'selected' });
-  await page.goto('/jobs?group=selected');
-  const boxes = page.getByRole('checkbox', { name: /^Select flaky/ });
-  await boxes.nth(0).check();
-  await boxes.nth(1).check();
-  await page.getByRole('button', { name: 'Delete 2' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Delete 2 jobs' }).click();
-  await expect(page.getByText('2 jobs deleted')).toBeVisible();
-  await expect.poll(async () => (await daemon.get<{ count: number }>('/v1/jobs/count?group=selected')).count).toBe(1);
+test('a customer is found from the overview, by payload, by tag and by a UUID in the payload', async ({ page, daemon }) => {
+  const account = '7c9e6679-7425-40de-944b-e07fc1f90ae7';
+  const body = `{"type": "mail", "in": "1h", "payload": {"n":98765432109876543211,"to":"Zoe@example.com","account":"${account}"}, "tags": {"shop": "lisbon"}}`;
+  const { id } = await daemon.post<{ id: string }>('/v1/jobs', body);
+  for (const text of ['zoe@example.com', 'lisbon', account, '98765432109876543211']) {
+    await page.goto('/#/');
+    await expect(page.getByRole('heading', { name: 'Overview' })).toBeVisible();
+    await search(page, text);
+    await expect(page.locator('.jobs tbody').getByRole('link')).toHaveAttribute('href', `#/jobs/${id}`);
+    await expect(page.locator('mark:visible')).toHaveText(text, { ignoreCase: true });
+    await expect(page.getByText(/^Searched [\d,]+ jobs?\. There are no older ones/)).toBeVisible();
+  }
+  await search(page, id);
+  await expect(page).toHaveURL(`/#/jobs/${id}`);
 });
 
-test('all that match are counted before they are retried', async ({ page, daemon }) => {
-  for (let n = 0; n < 3; n += 1) await daemon.run({ then: 'fatal' }, { group: 'many' });
-  await page.goto('/jobs?group=many&status=dead');
-  await page.getByRole('button', { name: 'Retry all…' }).click();
-  const dialog = page.getByRole('dialog');
-  await expect(dialog).toContainText('dead, group many');
-  await dialog.getByRole('button', { name: 'Retry 3 jobs' }).click();
-  await expect(page.getByText('3 jobs retried')).toBeVisible();
+test('a search that stops early says how far it got, and continues', async ({ page, daemon }) => {
+  for (const n of [1, 2, 3]) await daemon.enqueue({ to: `bounded-${n}` }, { type: 'mail', in: '1h' });
+  // The daemon's bound is a time. A small limit makes it stop at the same job on every machine.
+  await page.route(/\/v1\/jobs\?search/, (route) => route.continue({ url: route.request().url().replace(/limit=\d+/, 'limit=2') }));
+  await page.goto('/#/jobs?search=bounded');
+  await expect(page.getByText(/^Searched [\d,]+ jobs, back to \d{4}-/)).toBeVisible();
+  await expect(page.getByText('2 jobs or more')).toBeVisible();
+  await page.getByRole('button', { name: 'Search older jobs' }).click();
+  await expect(page.locator('tbody tr')).toHaveCount(3);
+  await expect(page.getByText('There are no older ones')).toBeVisible();
 });
 
-test('jobs that wait are cancelled together', async ({ page, daemon }) => {
-  for (let n = 0; n < 2; n += 1) await daemon.enqueue({}, { group: 'later', in: '1h' });
-  await page.goto('/jobs?group=later');
-  await expect(page.getByText('in 59m')).toHaveCount(2);
-  await page.getByRole('button', { name: 'Cancel all…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Cancel 2 jobs' }).click();
-  await expect(page.getByText('2 jobs cancelled')).toBeVisible();
+test('an unknown term is an error, in the search field and in the address', async ({ page, daemon }) => {
+  await daemon.run({});
+  await page.goto('/#/jobs');
+  await search(page, 'status:faild');
+  await expect(page.getByRole('alert')).toContainText('faild is not a status. Use one or more of: pending');
+  await expect(page).toHaveURL('/#/jobs');
+  for (const [query, message] of Object.entries({ 'status=faild': 'faild', 'stauts=dead': 'stauts is not a filter', 'since=yesteryear': 'yesteryear' })) {
+    await page.goto(`/#/jobs?${query}`);
+    await expect(page.getByRole('alert')).toContainText(message);
+    await expect(page.locator('tbody tr')).toHaveCount(0);
+    await expect(page.getByRole('button', { name: 'Delete all…' })).toHaveCount(0);
+  }
 });
 
-test('a list goes on when asked', async ({ page, daemon }) => {
-  const line = JSON.stringify({ type: 'flaky', payload: {}, group: 'long', in: '1h' });
-  const body = Array(70).fill(line).join('\n');
-  await fetch(`${daemon.url}/v1/jobs/bulk`, { method: 'POST', body, headers: { 'Content-Type': 'application/x-ndjson' } });
-  await page.goto('/jobs?group=long');
+test('due, scheduled and blocked jobs are told apart', async ({ page, start }) => {
+  const daemon = await start();
+  const due = await daemon.enqueue({}, { type: 'mail' });
+  await daemon.enqueue({}, { type: 'mail', in: '1h' });
+  await daemon.enqueue({}, { type: 'mail', after: [due] });
+  await page.goto(`${daemon.url}/#/jobs?status=pending`);
+  const states = page.locator('tbody .state:visible');
+  await expect(states).toHaveText(['blocked', 'scheduled', 'due']);
+  for (const state of ['Due', 'Scheduled', 'Blocked']) {
+    await page.getByRole('button', { name: state }).click();
+    await expect(states).toHaveText([state.toLowerCase()]);
+  }
+});
+
+test('jobs of one batch have different short ids, which can be searched for', async ({ page, daemon }) => {
+  await daemon.enqueueMany(20, { type: 'mail', group: 'batch', in: '1h' });
+  await page.goto('/#/jobs?group=batch');
+  const ids = page.locator('.short-id');
+  await expect(ids).toHaveCount(20);
+  const shown = await ids.allTextContents();
+  expect(new Set(shown).size).toBe(20);
+  await search(page, shown[7]!);
+  await expect(ids).toHaveText([shown[7]!]);
+});
+
+test('Back restores the loaded pages and the position', async ({ page, daemon }) => {
+  await daemon.enqueueMany(120, { type: 'mail', group: 'long', in: '1h' });
+  await page.goto('/#/jobs?group=long');
   const rows = page.locator('tbody tr');
   await expect(rows).toHaveCount(50);
   await page.getByRole('button', { name: 'Show more' }).click();
-  await expect(rows).toHaveCount(70);
+  await expect(rows).toHaveCount(100);
+  const link = rows.nth(70).getByRole('link');
+  await link.scrollIntoViewIfNeeded();
+  const position = () => page.evaluate(() => scrollY);
+  const before = await position();
+  await link.click();
+  await expect(page.getByRole('heading', { name: 'Timeline' })).toBeVisible();
+  expect(await position()).toBe(0);
+  await page.goBack();
+  await expect(rows).toHaveCount(100);
+  await expect.poll(position).toBe(before);
 });

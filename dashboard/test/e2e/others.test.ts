@@ -2,7 +2,7 @@ import { expect, test } from './fixtures';
 
 test('a type shows its plugin, and is paused and resumed', async ({ page, daemon }) => {
   await daemon.run({});
-  await page.goto('/types');
+  await page.goto('/#/types');
   await page.getByRole('link', { name: 'flaky' }).click();
   await expect(page.getByRole('heading', { name: 'flaky' })).toBeVisible();
   await expect(page.getByRole('heading', { name: 'Grants' })).toBeVisible();
@@ -11,32 +11,32 @@ test('a type shows its plugin, and is paused and resumed', async ({ page, daemon
   await dialog.getByRole('combobox').selectOption('2 hours');
   await dialog.getByLabel('Reason').fill('the customer asked for it');
   await dialog.getByRole('button', { name: 'Pause' }).click();
-  await expect(page.getByText('flaky is paused')).toBeVisible();
+  await expect(page.getByText('Paused flaky')).toBeVisible();
   await page.getByRole('button', { name: 'Resume' }).click();
-  await expect(page.getByText('flaky runs again')).toBeVisible();
+  await expect(page.getByText('Resumed flaky')).toBeVisible();
 });
 
-test('a schedule is run now, paused and resumed', async ({ page, daemon }) => {
-  await page.goto('/schedules');
+test('a schedule is run now, paused and resumed', async ({ page }) => {
+  await page.goto('/#/schedules');
   const row = page.getByRole('row', { name: /nightly/ });
   await expect(row).toContainText('30 2 * * *');
   await row.getByRole('button', { name: 'Run now' }).click();
   await expect(page.getByText(/^Enqueued job/)).toBeVisible();
-  await expect.poll(async () => (await daemon.get<{ count: number }>('/v1/jobs/count?type=flaky')).count).toBeGreaterThan(0);
+  await expect(row.getByRole('link', { name: 'completed' })).toBeVisible();
   await row.getByRole('button', { name: 'Pause' }).click();
-  await expect(row.getByText('paused')).toBeVisible();
+  await expect(row.getByRole('cell', { name: 'paused' })).toBeVisible();
   await row.getByRole('button', { name: 'Resume' }).click();
-  await expect(row.getByText('active')).toBeVisible();
+  await expect(row.getByRole('cell', { name: 'active' })).toBeVisible();
 });
 
 test('daemons show their slots', async ({ page }) => {
-  await page.goto('/daemons');
+  await page.goto('/#/daemons');
   await expect(page.getByRole('meter')).toBeVisible();
   await expect(page.getByRole('cell', { name: /\/ 5$/ })).toBeVisible();
 });
 
 test('a daemon is quieted and resumed', async ({ page, daemon }) => {
-  await page.goto('/daemons');
+  await page.goto('/#/daemons');
   await page.getByRole('button', { name: 'Quiet…' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Quiet' }).click();
   await expect(page.getByText('quiet', { exact: true })).toBeVisible();
@@ -46,13 +46,32 @@ test('a daemon is quieted and resumed', async ({ page, daemon }) => {
   expect(await daemon.get(`/v1/jobs/${id}?wait=60s`)).toMatchObject({ status: 'completed' });
 });
 
-test('dead letters with the same error are one group', async ({ page, daemon }) => {
-  for (const customer of [41, 42, 43]) await daemon.run({ then: 'fatal', message: `no account ${customer}` });
-  await page.goto('/dead');
-  const group = page.getByRole('row', { name: /no account \d/ });
-  await group.getByRole('button', { name: 'Retry 3…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Retry 3 jobs' }).click();
-  await expect(page.getByText('3 jobs retried')).toBeVisible();
+test('external workers are listed', async ({ page, start }) => {
+  const daemon = await start();
+  await page.goto(`${daemon.url}/#/daemons`);
+  await expect(page.getByText('None has connected')).toBeVisible();
+  await daemon.enqueue({}, { type: 'mail' });
+  await daemon.claim();
+  await expect(page.getByRole('row', { name: /web-1/ }).getByRole('cell')).toHaveText(['1', /ago|now/, 'mail']);
+});
+
+test('a schedule whose jobs die is shown as failing', async ({ page, start }) => {
+  const daemon = await start({ settings: '[schedules.digest]\ntype = "mail"\ncron = "0 0 1 1 *"' });
+  await page.goto(`${daemon.url}/#/schedules`);
+  const row = page.getByRole('row', { name: /digest/ });
+  await row.getByRole('button', { name: 'Run now' }).click();
+  await daemon.post('/v1/work/fail', { lease: (await daemon.claim()).lease, error: 'no recipients', retry: false });
+  await expect(row.getByRole('cell', { name: 'failing' })).toBeVisible();
+  await row.getByRole('link', { name: 'digest' }).click();
+  await expect(page.locator('.jobs tbody tr')).toContainText(['no recipients']);
+});
+
+test('a type that is paused with all others offers to resume them all', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.post('/v1/types/*/pause', {});
+  await page.goto(`${daemon.url}/#/types?type=mail`);
+  await page.getByRole('button', { name: 'Resume all types' }).click();
+  await expect(page.getByRole('button', { name: 'Pause…' })).toBeVisible();
 });
 
 test('everything can be reached by keyboard', async ({ page, daemon }) => {
@@ -73,34 +92,34 @@ test('everything can be reached by keyboard', async ({ page, daemon }) => {
   await page.keyboard.press('j');
   await page.keyboard.press('j');
   await page.keyboard.press('Enter');
-  await expect(page).toHaveURL(`/jobs/${older}`);
+  await expect(page).toHaveURL(`/#/jobs/${older}`);
   await page.keyboard.press('g');
   await page.keyboard.press('t');
-  await expect(page).toHaveURL('/types');
+  await expect(page).toHaveURL('/#/types');
 });
 
-test('the colours are kept', async ({ page }) => {
+test('the theme is kept', async ({ page }) => {
   await page.goto('/');
-  await page.getByLabel('Colours').selectOption('dark');
+  await page.getByLabel('Theme').selectOption('dark');
   await page.reload();
   await expect(page.locator('html')).toHaveAttribute('data-theme', 'dark');
-  await page.getByLabel('Colours').selectOption('system');
+  await page.getByLabel('Theme').selectOption('system');
 });
 
 test('the page says when the daemon is gone, and goes on when it is back', async ({ page, daemon }) => {
-  await page.goto('/jobs');
+  await page.goto('/#/jobs');
   await expect(page.getByText('Live')).toBeVisible();
   await daemon.stop();
-  await expect(page.getByText('The daemon does not answer.')).toBeVisible();
+  await expect(page.getByText("The daemon isn't responding.")).toBeVisible();
   await daemon.start();
-  await expect(page.getByText('The daemon does not answer.')).toBeHidden();
+  await expect(page.getByText("The daemon isn't responding.")).toBeHidden();
   await expect(page.getByText('Live')).toBeVisible();
 });
 
-test('without the event stream the page asks', async ({ page, daemon }) => {
+test('without the event stream the page polls', async ({ page, daemon }) => {
   await page.route('/v1/events', (route) => route.abort());
-  await page.goto('/jobs?group=polled');
-  await expect(page.getByText('Every 5 s')).toBeVisible();
+  await page.goto('/#/jobs?group=polled');
+  await expect(page.getByText('Polling')).toBeVisible();
   await expect(page.getByText('No job matches')).toBeVisible();
   await daemon.run({}, { group: 'polled' });
   await expect(page.locator('tbody tr')).toHaveCount(1);

@@ -1,33 +1,97 @@
-import { expect, test } from './fixtures';
+import type { Plugins } from '../../src/api/schema';
+import { confirm, expect, test } from './fixtures';
 
-test('what is wrong stands first, and can be retried from there', async ({ page, daemon }) => {
-  await page.goto('/');
+test('a type has one alert, from which its dead jobs can be retried', async ({ page, start }) => {
+  const daemon = await start({ plugins: ['flaky'] });
+  await page.goto(daemon.url);
   await expect(page.getByText('Live')).toBeVisible();
-  await daemon.run({ then: 'fatal', message: 'no customer 42' });
-  await daemon.run({ then: 'fatal', message: 'no customer 43' });
-  const finding = page.getByRole('listitem').filter({ hasText: '2 jobs of flaky died' });
-  await expect(finding).toContainText('no customer 43');
+  for (const customer of [42, 43]) await daemon.run({ then: 'fatal', message: `no customer ${customer}` });
+  const alerts = page.getByRole('list', { name: 'Alerts' }).getByRole('listitem');
+  await expect(alerts).toHaveText([/flaky 2 jobs died.*no customer 43 · 100% of attempts failed/]);
   await expect(page.locator('.feed').getByText('no customer 43')).toBeVisible();
-
-  await finding.getByRole('button', { name: 'Retry 2…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Retry 2 jobs' }).click();
+  await alerts.getByRole('button', { name: 'Retry 2…' }).click();
+  await confirm(page, 'Retry 2 jobs');
   await expect(page.getByText('2 jobs retried')).toBeVisible();
 });
 
-test('a pause is shown with its reason and can be ended', async ({ page, daemon }) => {
-  await daemon.post('/v1/types/webhook/pause', { reason: 'OPS-4211' });
-  await page.goto('/');
-  const finding = page.getByRole('listitem').filter({ hasText: 'webhook has been paused' });
-  await expect(finding).toContainText('OPS-4211');
-  await finding.getByRole('button', { name: 'Resume' }).click();
-  await expect(finding).toBeHidden();
+test('a pause is shown with its reason and can be ended', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.post('/v1/types/mail/pause', { reason: 'OPS-4211' });
+  await page.goto(daemon.url);
+  const alert = page.getByRole('listitem').filter({ hasText: 'mail Paused' });
+  await expect(alert).toContainText('OPS-4211');
+  await alert.getByRole('button', { name: 'Resume' }).click();
+  await expect(alert).toBeHidden();
 });
 
-test('charts show other times', async ({ page, daemon }) => {
+test('charts show other periods', async ({ page, daemon }) => {
   await daemon.run({});
   await page.goto('/');
   await expect(page.getByRole('img', { name: /^Attempts per minute/ })).toBeVisible();
   await page.getByRole('button', { name: '24h' }).click();
   await expect(page.getByRole('heading', { name: 'Last 24 hours' })).toBeVisible();
-  await expect(page).toHaveURL(/range=24h/);
+  await expect(page).toHaveURL('/#/?range=24h');
 });
+
+test('a backlog appears in the chart of queue depth', async ({ page, start }) => {
+  test.slow();
+  const daemon = await start();
+  await daemon.enqueueMany(37, { type: 'mail' });
+  await page.goto(daemon.url);
+  await expect(page.getByRole('img', { name: /^Queue depth.*at most 37/ })).toBeVisible({ timeout: 120_000 });
+});
+
+test('a rollback is a notice with the version that serves, is marked in the charts, and can be undone', async ({ page, start }) => {
+  test.slow();
+  const daemon = await start();
+  const serving = async () => (await daemon.get<Plugins>('/v1/plugins')).plugins.find(({ type }) => type === 'flaky')?.digest?.slice(0, 12);
+  const deploy = async (file: string) => {
+    const before = await serving();
+    daemon.deploy('flaky', file);
+    await expect.poll(async () => ((await serving()) ?? before) !== before, { timeout: 120_000 }).toBe(true);
+    return (await serving())!;
+  };
+  const good = await deploy('tests/guests/noop.wasm');
+  await daemon.run({});
+  const bad = await deploy('plugins/flaky.wasm');
+  await daemon.enqueueMany(6, { type: 'flaky', payload: { then: 'panic' } });
+  await expect.poll(() => daemon.count('status=completed')).toBe(7);
+
+  await page.goto(daemon.url);
+  await expect(page.getByRole('list', { name: 'Alerts' }).getByRole('listitem')).toHaveText([
+    'Nothing needs attention',
+    `flaky Rolled back to ${good} after ${bad} crashed`,
+  ]);
+  await expect(page.getByRole('list', { name: 'Deployments' }).getByRole('listitem')).toContainText([
+    `rolled back from ${bad}`,
+    `deployed ${bad}`,
+    `deployed ${good}`,
+  ]);
+  await page.getByRole('navigation').getByRole('link', { name: 'Types' }).click();
+  const row = page.getByRole('row', { name: /flaky/ });
+  await expect(row).toContainText(good);
+  await expect(row.locator('.bad')).toHaveCount(0);
+
+  await row.getByRole('link').click();
+  await page.getByRole('button', { name: 'Release…' }).click();
+  await confirm(page, 'Release');
+  await expect.poll(serving).toBe(bad);
+  await expect(page.getByRole('button', { name: 'Release…' })).toBeHidden();
+});
+
+for (const [direction, skew_ms] of Object.entries({ ahead: 7_200_000, behind: -7_200_000 })) {
+  test(`a browser clock that is ${direction} changes nothing`, async ({ page, start }) => {
+    const daemon = await start();
+    const id = await daemon.enqueue({}, { type: 'mail', in: '90m' });
+    await page.clock.setSystemTime(Date.now() + skew_ms);
+    await page.goto(daemon.url);
+    await expect(page.getByText('Nothing needs attention')).toBeVisible();
+    await page.goto(`${daemon.url}/#/daemons`);
+    await expect(page.locator('tbody time').first()).toHaveText(/^(now|\d+s ago)$/);
+    await page.goto(`${daemon.url}/#/jobs`);
+    await expect(page.getByRole('cell', { name: 'in 1h', exact: true })).toBeVisible();
+    await page.goto(`${daemon.url}/#/jobs/${id}`);
+    await page.getByRole('button', { name: 'Run now' }).click();
+    expect((await daemon.claim()).id).toBe(id);
+  });
+}

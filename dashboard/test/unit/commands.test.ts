@@ -13,7 +13,7 @@ const job = {
   timeout_ms: 1_500,
   unique_key: 'welcome 42',
   group_key: null,
-  tags: { customer: '42' },
+  tags: { customer: '42', 'jobq.schedule': 'nightly' },
 } as unknown as JobDetails;
 
 test('a command line enqueues the same job', () => {
@@ -29,7 +29,7 @@ test('a shell passes a quoted argument on as it was', () => {
 });
 
 test('the body for curl has the payload byte for byte', () => {
-  const command = curl(job, 'http://127.0.0.1:7440', true);
+  const command = curl(job, 'http://127.0.0.1:7440/v1/jobs', true);
   expect(command).toContain('12345678901234567890');
   expect(command).toContain('Authorization: Bearer $JOBQ_TOKEN');
 });

@@ -1,6 +1,6 @@
 import { expect, test } from '@playwright/test';
 
-import { age, bytes, duration, percent, plural, relative, shortCount } from '../../src/format';
+import { age, bytes, duration, percent, plural, relative, shortCount, shortId } from '../../src/format';
 
 test('durations have two units at most', () => {
   expect([0, 850, 1_240, 12_400, 185_000, 7_500_000, 273_600_000].map(duration)).toEqual([
@@ -10,7 +10,7 @@ test('durations have two units at most', () => {
 });
 
 test('ages have one unit', () => {
-  expect([200, 59_999, 60_000, 3_600_000, 172_800_000].map(age)).toEqual(['now', '59s', '1m', '1h', '2d']);
+  expect([200, 59_999, 60_000, 3_600_000, 172_800_000].map(age)).toEqual(['0s', '59s', '1m', '1h', '2d']);
 });
 
 test('instants are relative to now, in both directions', () => {
@@ -31,4 +31,8 @@ test('small shares are not shown as none', () => {
 test('sizes and counted nouns', () => {
   expect([512, 1_536, 134_217_728].map(bytes)).toEqual(['512 B', '1.5 KiB', '128 MiB']);
   expect([plural(1, 'job'), plural(1_200, 'job')]).toEqual(['1 job', '1,200 jobs']);
+});
+
+test('only UUIDs are shortened, to their random end', () => {
+  expect(['0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10', 'invoice-100200-reminder'].map(shortId)).toEqual(['…8c2d4e10', 'invoice-100200-reminder']);
 });

@@ -1,0 +1,185 @@
+/** What needs attention now, in words. Each job type gets at most one alert. */
+
+import type { DeadGroup, Pause, Plugin, ScheduleRow, Status, TypeRow } from './api/schema';
+import { age, duration, percent, plural, shortDigest } from './format';
+import { jobsHref, typeHref } from './links';
+import { deadInARow, healthOf } from './schedule_health';
+import { errorSeverity, versionsOf } from './versions';
+
+interface Symptom {
+  /** `bad` needs attention now, `warn` soon, and `info` is good to know. */
+  severity: 'bad' | 'warn' | 'info';
+  text: string;
+  href?: string;
+  /** An error message or a reason. */
+  detail?: string | null | undefined;
+  /** A command that fixes it. */
+  command?: string;
+  /** A pause that can be ended. */
+  pause?: Pause;
+  /** Dead jobs that can be retried together. */
+  group?: DeadGroup | undefined;
+}
+
+/** The most severe symptom of a subject. */
+export interface Alert extends Symptom {
+  /** A job type, a daemon or the whole queue. */
+  subject: string;
+  /** The texts of its other symptoms. */
+  also: string[];
+}
+
+export interface Observed {
+  status: Status;
+  types: TypeRow[];
+  plugins: Plugin[];
+  schedules: ScheduleRow[];
+  dead: DeadGroup[];
+  /** The server's time when `status` was loaded. */
+  now: number;
+}
+
+const LONG_WAIT_MS = 60_000;
+/** A daemon reports at least every 30 s. */
+const SILENT_MS = 45_000;
+/** A new version reaches the daemons one by one. */
+const SWAP_MS = 60_000;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+const ORDER = { bad: 0, warn: 1, info: 2 };
+
+const bySeverity = (a: Symptom, b: Symptom) => ORDER[a.severity] - ORDER[b.severity];
+
+/** The most severe first. */
+export function alerts(observed: Observed): Alert[] {
+  const { status, types, schedules } = observed;
+  const names = new Set([...types, ...schedules].map(({ type }) => type));
+  return [
+    ...alert('Queue', ofQueue(observed)),
+    ...status.daemons.flatMap((daemon) => alert(`Daemon ${daemon.worker}`, ofDaemon(daemon, observed.now))),
+    ...[...names].flatMap((type) => alert(type, ofType(type, observed))),
+  ].sort(bySeverity);
+}
+
+function alert(subject: string, symptoms: Symptom[]): Alert[] {
+  const [worst, ...others] = symptoms.toSorted(bySeverity);
+  if (!worst) return [];
+  const pause = symptoms.find((symptom) => symptom.pause)?.pause;
+  return [{ ...worst, ...(pause && { pause }), subject, also: others.map(({ text }) => text) }];
+}
+
+/** `, 12 jobs waiting`, or nothing. */
+function backlog({ pending, failed }: { pending: number; failed: number }): string {
+  return pending + failed === 0 ? '' : `, ${plural(pending + failed, 'job')} waiting`;
+}
+
+function ofQueue({ status, now }: Observed): Symptom[] {
+  const stopped: Symptom = { severity: 'bad', text: `No daemon is running${backlog(status)}`, command: 'jobq run' };
+  return [...(status.daemons.length === 0 ? [stopped] : []), ...paused(null, status, status, now)];
+}
+
+function ofDaemon({ seen_at, drained_at }: Status['daemons'][number], now: number): Symptom[] {
+  const href = '#/daemons';
+  const silent = now - Date.parse(seen_at);
+  if (silent >= SILENT_MS) return [{ severity: 'bad', text: `Silent for ${age(silent)}`, href }];
+  return drained_at ? [{ severity: 'warn', text: `Quiet for ${age(now - Date.parse(drained_at))}, claiming no jobs`, href }] : [];
+}
+
+/** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
+function ofType(type: string, observed: Observed): Symptom[] {
+  const { status, types, schedules, now } = observed;
+  const row = types.find((row) => row.type === type);
+  const checks = [unserved, version, died, failing, delayed];
+  const symptoms = row ? [...paused(type, row, status, now), ...checks.flatMap((check) => check(row, observed))] : [];
+  const scheduled = schedules.filter((schedule) => schedule.type === type).flatMap(ofSchedule);
+  return [...symptoms, ...scheduled].map((symptom) => ({ href: typeHref(type), ...symptom }));
+}
+
+function paused(type: string | null, counts: Status | TypeRow, status: Status, now: number): Symptom[] {
+  const pause = status.paused.find((pause) => pause.type === type);
+  if (!pause) return [];
+  const end = pause.resume_at ? `, resumes in ${duration(Math.max(1_000, Date.parse(pause.resume_at) - now))}` : '';
+  const text = `Paused ${age(now - Date.parse(pause.paused_at))} ago${end}${backlog(counts)}`;
+  return [{ severity: 'warn', text, detail: pause.reason, pause }];
+}
+
+/** The plugin's file can't be used, or nothing serves the type. */
+function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
+  // A quarantined version is refused too, which `version` reports.
+  if (row.version === 'quarantined' && !row.external) return [];
+  const plugin = plugins.find(({ type, state }) => type === row.type && ['broken', 'refused', 'missing'].includes(state));
+  if (!plugin) return row.unserved ? [{ severity: 'bad', text: `Nothing runs this type${backlog(row)}`, detail: row.unserved }] : [];
+  const { state, digest, reason: detail } = plugin;
+  if (digest) return [{ severity: 'warn', text: `The plugin file is ${state}; version ${shortDigest(digest)} still serves`, detail }];
+  const severity = row.pending + row.failed > 0 || state === 'broken' ? 'bad' : 'warn';
+  return [{ severity, text: `The plugin is ${state}${backlog(row)}`, detail }];
+}
+
+function version(row: TypeRow, { plugins, now }: Observed): Symptom[] {
+  if (row.external) return [];
+  const { serving, quarantined, isRolledBack } = versionsOf(row, plugins, now);
+  if (quarantined) {
+    const crashed = `${shortDigest(quarantined.digest)} crashed`;
+    if (isRolledBack) return [{ severity: 'info', text: `Rolled back to ${serving.map(shortDigest).join(', ')} after ${crashed}` }];
+    const outcome = serving.length > 0 ? 'still serves' : `is out of service${backlog(row)}`;
+    return [{ severity: 'bad', text: `Version ${crashed} and ${outcome}` }];
+  }
+  const own = plugins.filter(({ type }) => type === row.type);
+  const settled = own.filter(({ digest, since }) => digest && since && now - Date.parse(since) >= SWAP_MS);
+  const mixed = new Map(settled.map(({ digest, worker }) => [digest, `${shortDigest(digest ?? '')} on ${worker}`]));
+  if (mixed.size > 1) return [{ severity: 'warn', text: `The daemons serve ${mixed.size} versions`, detail: [...mixed.values()].join('; ') }];
+  // The first version of a plugin isn't news.
+  const trial = own.find(({ trial, versions }) => trial && versions.length > 1)?.trial;
+  return trial ? [{ severity: 'info', text: `A new version is on trial, ${plural(trial.good, 'good attempt')} so far` }] : [];
+}
+
+function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
+  const groups = dead.filter((group) => group.type === type).toSorted((a, b) => Date.parse(b.last_at) - Date.parse(a.last_at));
+  const [latest] = groups;
+  const ago = latest ? now - Date.parse(latest.last_at) : Infinity;
+  if (!latest || ago >= DAY_MS) return [];
+  const jobs = groups.reduce((sum, { count }) => sum + count, 0);
+  const errors = groups.length > 1 ? ` with ${groups.length} different errors` : '';
+  return [{
+    severity: ago < HOUR_MS ? 'bad' : 'warn',
+    text: `${plural(jobs, 'job')} died${errors}${jobs > 1 ? ', the last' : ''} ${age(ago)} ago`,
+    detail: latest.error,
+    href: jobsHref({ type, status: ['dead'] }),
+    group: groups.length === 1 ? latest : undefined,
+  }];
+}
+
+function failing(row: TypeRow, { plugins, now }: Observed): Symptom[] {
+  const severity = errorSeverity(row, versionsOf(row, plugins, now));
+  const text = `${percent(row.error_rate ?? 0)} of attempts failed in the last hour`;
+  return severity ? [{ severity, text, href: jobsHref({ type: row.type, status: ['failed', 'dead'] }) }] : [];
+}
+
+/** Due jobs wait although their type is served. */
+function delayed(row: TypeRow, { status, now }: Observed): Symptom[] {
+  const waited = row.oldest_due ? now - Date.parse(row.oldest_due) : 0;
+  if (waited < LONG_WAIT_MS || row.unserved || row.pause) return [];
+  const causes = [
+    row.max_running !== null && row.running >= row.max_running && `: at the limit of ${row.max_running} at once`,
+    row.starts_left === 0 && `: at the rate limit of ${row.rate}`,
+    !row.external && status.daemons.every(({ busy, slots }) => busy >= slots) && ': every slot is busy',
+  ];
+  const text = `A job has been due for ${age(waited)}${causes.find(Boolean) || ''}`;
+  return [{ severity: 'warn', text, href: jobsHref({ type: row.type, waiting: 'due' }) }];
+}
+
+function ofSchedule(schedule: ScheduleRow): Symptom[] {
+  const { name, error } = schedule;
+  const href = '#/schedules';
+  switch (healthOf(schedule)) {
+    case 'invalid':
+      return [{ severity: 'bad', text: `Schedule ${name} is invalid`, detail: error, href }];
+    case 'failing':
+      return [{ severity: 'warn', text: `Schedule ${name} is failing: ${plural(deadInARow(schedule), 'run')} in a row died`, href }];
+    case 'paused':
+      return [{ severity: 'info', text: `Schedule ${name} is paused`, href }];
+    default:
+      return [];
+  }
+}

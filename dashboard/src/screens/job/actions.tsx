@@ -1,0 +1,51 @@
+/** What can be done to one job. */
+
+import { useRef } from 'preact/hooks';
+
+import { ALLOWED, type Verb, changeJob } from '../../actions';
+import { hasToken } from '../../api/client';
+import type { JobDetails } from '../../api/schema';
+import { commandLine, curl } from '../../commands';
+import { ENDED_STATUSES } from '../../filters';
+import { Action } from '../../ui/action';
+import { copy } from '../../ui/copy';
+import { askCancel, askDelete, askEdit, askReschedule, askRunAgain, reschedule } from './dialogs';
+
+export function JobActions({ job }: { job: JobDetails }) {
+  const allows = (verb: Verb) => ALLOWED[verb].includes(job.status);
+  const isPending = job.status === 'pending';
+  return (
+    <div class="actions">
+      {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job.id)}>Retry</Action>}
+      {isPending && job.waiting === 'scheduled' && <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>}
+      {job.waiting && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
+      {isPending && <Action needs="operate" run={() => askEdit(job)}>Edit payload…</Action>}
+      {allows('retry') && <Action needs="operate" run={() => askEdit(job)}>Retry with edits…</Action>}
+      {ENDED_STATUSES.includes(job.status) && <Action needs="enqueue" run={() => askRunAgain(job)}>Run again…</Action>}
+      {allows('cancel') && <Action needs="operate" run={() => askCancel(job)}>Cancel…</Action>}
+      {allows('delete') && <Action needs="operate" run={() => askDelete(job)}>Delete…</Action>}
+      <CopyMenu job={job} />
+    </div>
+  );
+}
+
+function CopyMenu({ job }: { job: JobDetails }) {
+  const menu = useRef<HTMLDetailsElement>(null);
+  const pick = (text: string, what: string) => {
+    if (menu.current) menu.current.open = false;
+    void copy(text, what);
+  };
+  return (
+    <details ref={menu} class="menu">
+      <summary>Copy</summary>
+      <div>
+        <button type="button" onClick={() => pick(commandLine(job), 'the command line')}>
+          As command line
+        </button>
+        <button type="button" onClick={() => pick(curl(job, new URL('v1/jobs', location.href).href, hasToken()), 'the curl command')}>
+          As curl
+        </button>
+      </div>
+    </details>
+  );
+}

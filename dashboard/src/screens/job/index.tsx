@@ -1,0 +1,96 @@
+/** One job: what happened to it, what it does now, and what can be done. */
+
+import { jobPath } from '../../api/client';
+import type { JobDetails, Why } from '../../api/schema';
+import { capitalize, duration } from '../../format';
+import { RUNNING_MS, STALE_MS } from '../../repeat';
+import { useResource } from '../../resource';
+import { CopyButton } from '../../ui/copy';
+import { Loaded } from '../../ui/loaded';
+import { Prose } from '../../ui/problem';
+import { Status } from '../../ui/status';
+import { TextView } from '../../ui/text';
+import { When } from '../../ui/time';
+import { JobActions } from './actions';
+import { Facts } from './facts';
+import { Logs } from './logs';
+import { Related } from './related';
+import { Waterfall } from './waterfall';
+
+export function Job({ id }: { id: string }) {
+  const job = useResource<JobDetails>(jobPath(id), 1_000, staleAfter);
+  return <Loaded from={job}>{(data) => job.error.value?.status !== 404 && <Details job={data} />}</Loaded>;
+}
+
+function staleAfter(job: JobDetails): number {
+  return job.status === 'running' ? RUNNING_MS : STALE_MS;
+}
+
+function Details({ job }: { job: JobDetails }) {
+  return (
+    <article class="job">
+      <header class="head">
+        <div>
+          <h1>{job.type}</h1>
+          <Status status={job.status} waiting={job.waiting} />
+          <span class="id">
+            <code>{job.id}</code>
+            <CopyButton text={job.id} what="the id" />
+          </span>
+        </div>
+        <JobActions job={job} />
+      </header>
+      <Summary job={job} />
+      {job.error && job.status !== 'completed' && (
+        <pre class="error" tabIndex={0} aria-label="Error">
+          {job.error}
+        </pre>
+      )}
+      {job.status === 'running' && job.progress && (
+        <p class="progress">
+          <progress max={100} value={job.progress.percent} aria-label="Progress" />
+          <b>{job.progress.percent}%</b> {job.progress.message}
+        </p>
+      )}
+      <div class="split">
+        <div>
+          <Waterfall job={job} />
+          <Logs key={`${job.status} ${job.lease}`} path={`${jobPath(job.id)}/logs`} isRunning={job.status === 'running'} />
+        </div>
+        <div>
+          <TextView title="Payload" text={job.payload} file={`${job.id}-payload.json`} />
+          {job.result !== null && <TextView title="Result" text={job.result} file={`${job.id}-result.json`} />}
+          <Related job={job} />
+          <Facts job={job} />
+        </div>
+      </div>
+    </article>
+  );
+}
+
+/** A sentence: how it ended, or why it doesn't run. */
+function Summary({ job }: { job: JobDetails }) {
+  const { status } = job;
+  const why = useResource<Why>(status === 'pending' || status === 'failed' ? `${jobPath(job.id)}/why` : null);
+  if (status === 'pending' || status === 'failed') {
+    const message = why.data.value?.message;
+    return <p class="summary">{message ? <Prose text={`${capitalize(message)}.`} /> : '\u00a0'}</p>;
+  }
+  if (status === 'running') {
+    return (
+      <p class="summary">
+        Attempt {job.attempts + 1} started {job.started_at && <When at={job.started_at} />}
+        {job.worker && ` on ${job.worker}`}.
+      </p>
+    );
+  }
+  const took = job.started_at && job.completed_at ? Date.parse(job.completed_at) - Date.parse(job.started_at) : null;
+  const verb = { completed: 'Completed', dead: 'Died', cancelled: 'Cancelled' }[status];
+  return (
+    <p class="summary">
+      {verb} {job.completed_at && <When at={job.completed_at} />}
+      {job.attempts > 0 && ` in attempt ${job.attempts}`}
+      {status === 'completed' && took !== null && `, which took ${duration(took)}`}.
+    </p>
+  );
+}

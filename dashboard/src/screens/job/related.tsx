@@ -1,0 +1,73 @@
+/** The jobs that led to a job, and those that follow from it. */
+
+import type { ComponentChildren } from 'preact';
+
+import { jobPath } from '../../api/client';
+import type { JobDetails, JobStatus } from '../../api/schema';
+import { shortId } from '../../format';
+import { jobHref, jobsHref } from '../../links';
+import { useResource } from '../../resource';
+import { Status } from '../../ui/status';
+
+/** How many related jobs of each kind are listed before the list scrolls. */
+const VISIBLE = 6;
+
+interface RelatedJob {
+  id: string;
+  status: JobStatus;
+  type?: string;
+  dependency?: string;
+}
+
+export function Related({ job: { id, enqueued_by, follow_ups, parents, children } }: { job: JobDetails }) {
+  if (!enqueued_by && follow_ups.length + parents.length + children.length === 0) return null;
+  return (
+    <section>
+      <h2>Related jobs</h2>
+      <dl class="facts">
+        {enqueued_by && <Origin id={enqueued_by} />}
+        <Group name="Follow-ups" jobs={follow_ups}>
+          {follow_ups.length > VISIBLE && <a href={jobsHref({ enqueued_by: id })}>Show all in the job list</a>}
+        </Group>
+        <Group name="Waits for" jobs={parents} />
+        <Group name="Awaited by" jobs={children} />
+      </dl>
+    </section>
+  );
+}
+
+function Origin({ id }: { id: string }) {
+  const { data, error } = useResource<JobDetails>(jobPath(id), 15_000);
+  if (data.value && !error.value) return <Group name="Enqueued by" jobs={[data.value]} />;
+  return (
+    <div>
+      <dt>Enqueued by</dt>
+      <dd class="muted" title={id}>
+        {shortId(id)} {error.value?.status === 404 && '(deleted)'}
+      </dd>
+    </div>
+  );
+}
+
+function Group({ name, jobs, children }: { name: string; jobs: RelatedJob[]; children?: ComponentChildren }) {
+  if (jobs.length === 0) return null;
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd>
+        <ul class="relatives" aria-label={name}>
+          {jobs.map(({ id, status, type, dependency }) => (
+            <li key={id}>
+              <Status status={status} />
+              <a href={jobHref(id)} title={id}>
+                {type} <code>{shortId(id)}</code>
+              </a>
+              {dependency === 'broken' && <span class="bad">will not complete</span>}
+            </li>
+          ))}
+        </ul>
+        {children}
+      </dd>
+    </div>
+  );
+}

@@ -1,0 +1,91 @@
+/** The filters of the job list. They live in the address. */
+
+import { useEffect, useRef } from 'preact/hooks';
+
+import type { JobStatus, Types } from '../../api/schema';
+import { type Filters, STATUSES, WAITING, WAITING_STATUSES, chips, isNarrowed } from '../../filters';
+import { capitalize, count } from '../../format';
+import { jobsHref } from '../../links';
+import { useResource } from '../../resource';
+import { go } from '../../router';
+import { status as queue } from '../../status';
+import { Icon } from '../../ui/icon';
+import { SearchField } from './search_field';
+
+const TIMES: Record<string, string> = { '15m': 'Last 15 min', '1h': 'Last hour', '24h': 'Last 24 hours', '7d': 'Last 7 days' };
+
+/** The filters that have a control instead of a chip. */
+const CONTROLLED = ['type', 'since', 'waiting'];
+
+export function StatusTabs({ filters }: { filters: Filters }) {
+  const counts = isNarrowed(filters) ? undefined : queue.data.value;
+  const current = filters.status.join();
+  const href = (status: JobStatus[]) => jobsHref({ ...filters, status, waiting: '' });
+  const tabs = useRef<HTMLElement>(null);
+  useEffect(() => {
+    // `scrollIntoView` would also scroll the page, and undo what Back has restored.
+    const tab = tabs.current?.querySelector<HTMLElement>('[aria-current]');
+    if (tab) tabs.current?.scrollTo({ left: tab.offsetLeft - tabs.current.clientWidth / 2 });
+  }, [current]);
+  return (
+    <nav ref={tabs} class="tabs" aria-label="Status">
+      <a href={href([])} aria-current={current === '' ? 'page' : undefined}>
+        All
+      </a>
+      {STATUSES.map((status) => (
+        <a key={status} href={href([status])} aria-current={filters.status.includes(status) ? 'page' : undefined}>
+          {capitalize(status)}
+          {counts && <small class={counts[status] > 0 ? status : ''}>{count(counts[status])}</small>}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+export function FilterBar({ filters }: { filters: Filters }) {
+  const types = useResource<Types>('v1/types', 30_000);
+  const apply = (changed: Partial<Filters>) => go(jobsHref({ ...filters, ...changed }));
+  const names = new Set(types.data.value?.types.map((row) => row.type));
+  if (filters.type) names.add(filters.type);
+  const times = filters.since ? { [filters.since]: `Since ${filters.since}`, ...TIMES } : TIMES;
+  const onlyWaiting = filters.status.length > 0 && filters.status.every((status) => WAITING_STATUSES.includes(status));
+
+  return (
+    <div class="filters">
+      <SearchField filters={filters} />
+      <select aria-label="Type" value={filters.type} onChange={(event) => apply({ type: event.currentTarget.value })}>
+        <option value="">All types</option>
+        {[...names].sort().map((name) => (
+          <option key={name} value={name}>
+            {name}
+          </option>
+        ))}
+      </select>
+      <select aria-label="Time" value={filters.since} onChange={(event) => apply({ since: event.currentTarget.value })}>
+        <option value="">Any time</option>
+        {Object.keys({ ...TIMES, ...times }).map((value) => (
+          <option key={value} value={value}>
+            {times[value]}
+          </option>
+        ))}
+      </select>
+      {(onlyWaiting || filters.waiting) && (
+        <div class="segments" role="group" aria-label="Waiting">
+          {['', ...WAITING].map((waiting) => (
+            <button key={waiting} type="button" aria-pressed={waiting === filters.waiting} onClick={() => apply({ waiting })}>
+              {capitalize(waiting || 'any')}
+            </button>
+          ))}
+        </div>
+      )}
+      {chips(filters).filter((chip) => !CONTROLLED.includes(chip.name)).map((chip) => (
+        <span key={chip.label + chip.value} class="chip">
+          {chip.label} <b class="cut">{chip.value}</b>
+          <button type="button" class="plain" aria-label={`Remove ${chip.label} ${chip.value}`} onClick={() => apply(chip.without)}>
+            <Icon name="close" />
+          </button>
+        </span>
+      ))}
+    </div>
+  );
+}

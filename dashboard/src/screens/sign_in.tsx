@@ -1,0 +1,39 @@
+/** Asks for a token. */
+
+import { useSignal } from '@preact/signals';
+
+import { ApiError, hasToken } from '../api/client';
+import { signIn } from '../session';
+import { Problem } from '../ui/problem';
+
+const REVOKED = ApiError.invalid('your token is no longer valid', 'sign in with another one');
+
+/** `problem` says why the current token is of no use. */
+export function SignIn({ problem }: { problem: ApiError | null }) {
+  const token = useSignal('');
+  const error = useSignal(problem ?? (hasToken() ? REVOKED : null));
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    signIn(token.value.trim()).catch((cause: ApiError) => {
+      error.value = cause;
+    });
+  };
+  return (
+    <main class="sign-in">
+      <form onSubmit={submit}>
+        <h1>jobq</h1>
+        <label>
+          Token
+          <input type="password" autocomplete="current-password" required autofocus onInput={(event) => { token.value = event.currentTarget.value; }} />
+        </label>
+        {error.value && <Problem error={error.value} />}
+        <button type="submit" class="primary">
+          Sign in
+        </button>
+        <p class="muted">
+          Create a token with <code>jobq token new</code>. This tab keeps it until you sign out or close the tab.
+        </p>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,106 @@
+/** The job types, failing ones first. */
+
+import type { Plugin, TypeRow } from '../../api/schema';
+import { now } from '../../clock';
+import { count, duration, percent, shortDigest } from '../../format';
+import { typeHref } from '../../links';
+import { Empty } from '../../ui/empty';
+import { None, State } from '../../ui/status';
+import { Age } from '../../ui/time';
+import { type Versions, errorSeverity, versionsOf } from '../../versions';
+
+/** `brief` leaves out the columns that don't fit on the overview. */
+export function TypeTable({ types, plugins, brief = false }: { types: TypeRow[]; plugins: Plugin[]; brief?: boolean }) {
+  if (types.length === 0) {
+    return (
+      <Empty title="No job types yet" command="jobq plugin new hello --lang rust">
+        A .wasm file in the plugin directory serves the type it is named after.
+      </Empty>
+    );
+  }
+  const rows = types.toSorted((a, b) => trouble(b) - trouble(a) || a.type.localeCompare(b.type));
+  return (
+    <div class="scroll">
+      <table>
+        <thead>
+          <tr>
+            <th>Type</th>
+            <th>State</th>
+            <th class="number wide">Running</th>
+            <th class="number">Waiting</th>
+            <th class="number">Dead</th>
+            <th class="number">Errors</th>
+            {!brief && <th class="number wide">p50</th>}
+            {!brief && <th class="number wide">p95</th>}
+            {!brief && <th class="number wide">Rate left</th>}
+            {!brief && <th class="number wide">Oldest due</th>}
+            {!brief && <th class="wide">Version</th>}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <Row key={row.type} row={row} versions={versionsOf(row, plugins, now())} brief={brief} />
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief: boolean }) {
+  return (
+    <tr data-row>
+      <th scope="row">
+        <a href={typeHref(row.type)}>{row.type}</a>
+      </th>
+      <td>
+        <TypeState row={row} versions={versions} />
+      </td>
+      <td class="number wide">
+        <Zero value={row.running} />
+        {row.max_running !== null && <span class="muted"> / {row.max_running}</span>}
+      </td>
+      <td class="number">
+        <Zero value={row.pending + row.failed} />
+      </td>
+      <td class="number">
+        <Zero value={row.dead} tone="bad" />
+      </td>
+      <td class={`number ${errorSeverity(row, versions) ?? 'muted'}`} title="The share of attempts that failed in the last hour">
+        {row.error_rate === null ? <None /> : percent(row.error_rate)}
+      </td>
+      {!brief && (
+        <>
+          <td class="number wide">{row.durations ? duration(row.durations.p50_ms) : <None />}</td>
+          <td class="number wide">{row.durations ? duration(row.durations.p95_ms) : <None />}</td>
+          <td class="number wide">{row.rate === null ? <None /> : `${count(row.starts_left ?? 0)} of ${row.rate}`}</td>
+          <td class="number wide">{row.oldest_due ? <Age since={row.oldest_due} /> : <None />}</td>
+          <td class="wide">
+            {versions.serving.length > 0 ? <code>{versions.serving.map(shortDigest).join(', ')}</code> : <None />}
+            {row.version === 'trial' && versions.serving.some((digest) => digest === row.digest) && <small> on trial</small>}
+          </td>
+        </>
+      )}
+    </tr>
+  );
+}
+
+export function TypeState({ row, versions }: { row: TypeRow; versions: Versions }) {
+  if (row.pause) return <State icon="paused" tone="warn" text="paused" />;
+  if (row.unserved) return <State icon="dead" tone="bad" text="not served" />;
+  if (row.external) return <State icon="info" tone="quiet" text="external" />;
+  if (versions.isRolledBack) return <State icon="rollback" tone="quiet" text="rolled back" />;
+  if (versions.quarantined) return <State icon="dead" tone="bad" text="quarantined" />;
+  if (versions.serving.length === 0) return <State icon="warning" tone="warn" text="not served" />;
+  return <State icon="completed" tone="quiet" text="serving" />;
+}
+
+/** Types that don't run come first, then those that fail most. */
+function trouble(row: TypeRow): number {
+  return (row.unserved ? 100 : 0) + (row.paused_at ? 10 : 0) + 5 * (row.error_rate ?? 0) + (row.dead > 0 ? 1 : 0);
+}
+
+/** A number that is muted when it is zero. */
+function Zero({ value, tone = '' }: { value: number; tone?: string }) {
+  return <span class={value === 0 ? 'muted' : tone}>{count(value)}</span>;
+}

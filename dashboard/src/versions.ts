@@ -1,0 +1,37 @@
+/** Which version of a type's plugin serves, and what became of the newest one. */
+
+import type { Plugin, TypeRow, Version } from './api/schema';
+
+/** The period that `error_rate` covers. */
+const ERROR_RATE_MS = 3_600_000;
+
+export interface Versions {
+  /** The digests that the daemons serve. `TypeRow.digest` is the newest version, which may have crashed. */
+  serving: string[];
+  /** The newest version, if it is quarantined. */
+  quarantined: Version | undefined;
+  /** Whether an earlier version has taken over from the quarantined one. */
+  isRolledBack: boolean;
+  /** Whether the error rate includes the crashes of a version that no longer serves. */
+  isErrorRateOutdated: boolean;
+}
+
+export function versionsOf(row: TypeRow, plugins: Plugin[], now: number): Versions {
+  const own = plugins.filter((plugin) => plugin.type === row.type);
+  const serving = [...new Set(own.flatMap(({ digest }) => digest ?? []))];
+  const crashed = (own[0]?.versions ?? []).filter(({ state }) => state === 'quarantined');
+  const replaced = serving.length > 0 ? crashed.filter(({ digest }) => !serving.includes(digest)) : [];
+  const isNewest = ({ digest }: Version) => digest === row.digest;
+  return {
+    serving,
+    quarantined: crashed.find(isNewest),
+    isRolledBack: replaced.some(isNewest),
+    isErrorRateOutdated: replaced.some(({ since }) => now - Date.parse(since) < ERROR_RATE_MS),
+  };
+}
+
+/** Occasional failures that a retry fixes are normal. */
+export function errorSeverity({ error_rate }: TypeRow, { isErrorRateOutdated }: Versions): 'bad' | 'warn' | null {
+  if (error_rate === null || error_rate < 0.1 || isErrorRateOutdated) return null;
+  return error_rate >= 0.5 ? 'bad' : 'warn';
+}

@@ -1,0 +1,77 @@
+import { confirm, expect, test } from './fixtures';
+
+for (const [verb, done] of Object.entries({ Retry: 'retried', Cancel: 'cancelled', Delete: 'deleted' })) {
+  test(`${verb} all changes only the jobs that it counted`, async ({ page, start }) => {
+    const daemon = await start();
+    const status = verb === 'Cancel' ? 'pending' : 'cancelled';
+    const add = async (count: number) => {
+      await daemon.enqueueMany(count, { type: 'mail' });
+      if (status === 'cancelled') await daemon.post('/v1/jobs/cancel', { all: true });
+    };
+    await add(3);
+    await page.goto(`${daemon.url}/#/jobs?status=${status}`);
+    await page.getByRole('button', { name: `${verb} all…` }).click();
+    await expect(page.getByRole('heading', { name: `${verb} 3 jobs?` })).toBeVisible();
+    await add(50);
+    await confirm(page, `${verb} 3 jobs`);
+    await expect(page.getByText(`3 jobs ${done}`)).toBeVisible();
+    expect(await daemon.count(`status=${status}`)).toBe(50);
+  });
+}
+
+test('a bulk action keeps to the search, and reports counted jobs that no longer match', async ({ page, start }) => {
+  const daemon = await start();
+  for (const to of ['ana', 'ana', 'ana', 'ben']) await daemon.enqueue({ to }, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs?waiting=due&search=%22ana`);
+  await page.getByRole('button', { name: 'Delete all…' }).click();
+  await expect(page.getByRole('dialog')).toContainText('contains "ana');
+  await daemon.claim();
+  await confirm(page, 'Delete 3 jobs');
+  await expect(page.getByText('2 jobs deleted; 1 skipped: changed in the meantime')).toBeVisible();
+  expect(await daemon.count('')).toBe(2);
+});
+
+test('errors that differ in a value are one group, of which only the counted jobs are retried', async ({ page, start }) => {
+  const daemon = await start();
+  const bounce = async (name: string) => {
+    await daemon.enqueue({}, { type: 'mail' });
+    await daemon.post('/v1/work/fail', { lease: (await daemon.claim()).lease, error: `${name}@example.com has no mailbox`, retry: false });
+  };
+  for (const name of ['ana', 'ben', 'chen']) await bounce(name);
+  await page.goto(`${daemon.url}/#/dead`);
+  await expect(page.locator('tbody tr')).toContainText(['… has no mailbox']);
+  await page.getByRole('link', { name: 'mail', exact: true }).click();
+  await expect(page.locator('.jobs tbody tr')).toHaveCount(3);
+  await page.goBack();
+  await page.getByRole('button', { name: 'Retry 3…' }).click();
+  await expect(page.getByRole('dialog')).toBeVisible();
+  await bounce('dara');
+  await confirm(page, 'Retry 3 jobs');
+  await expect(page.getByText('3 jobs retried')).toBeVisible();
+  expect(await daemon.count('status=dead')).toBe(1);
+});
+
+test('a selection counts only the jobs that the action applies to', async ({ page, daemon }) => {
+  for (const then of ['ok', 'ok', 'fatal']) await daemon.run({ then }, { group: 'selected' });
+  await page.goto('/#/jobs?group=selected');
+  const boxes = page.getByRole('checkbox', { name: /^Select flaky/ });
+  await boxes.nth(0).check();
+  await boxes.nth(1).check();
+  await expect(page.locator('.bulk button')).toHaveText(['Clear', 'Retry 1…', 'Delete 2…']);
+  await page.getByRole('button', { name: 'Delete 2…' }).click();
+  await confirm(page, 'Delete 2 jobs');
+  await expect(page.getByText('2 jobs deleted')).toBeVisible();
+  expect(await daemon.count('group=selected')).toBe(1);
+});
+
+test('a selected job that leaves the list leaves the selection', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueueMany(3, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs?status=pending`);
+  await page.getByRole('checkbox', { name: 'Select all rows' }).check();
+  await daemon.claim();
+  await page.getByRole('button', { name: 'Cancel 2…' }).click();
+  await confirm(page, 'Cancel 2 jobs');
+  await expect(page.getByText('2 jobs cancelled')).toBeVisible();
+  expect(await daemon.count('status=running')).toBe(1);
+});
