@@ -3,6 +3,7 @@
 import asyncio
 import os
 import queue
+import selectors
 import threading
 from collections import deque
 from collections.abc import Callable, Coroutine
@@ -59,12 +60,11 @@ class LoopThread:
     """An event loop in a thread of its own. The methods can be called from any thread."""
 
     def __init__(self, name: str, executor: DaemonExecutor | None = None) -> None:
-        self.loop = asyncio.new_event_loop()
+        self.loop = _new_loop()
         self.loop.set_default_executor(executor or DaemonExecutor())
         self._calls: deque[Callable[[], object]] = deque()
         self._is_woken = False
-        self.thread = threading.Thread(target=self._run, name=name, daemon=True)
-        self.thread.start()
+        threading.Thread(target=self._run, name=name, daemon=True).start()
 
     def submit(self, coroutine: Coroutine[Any, Any, T]) -> Future[T]:
         """Runs a coroutine on the loop. Cancelling the future cancels it."""
@@ -100,3 +100,23 @@ class LoopThread:
                 task.cancel()
             self.loop.run_until_complete(asyncio.wait(tasks))
         self.loop.close()
+
+
+def _new_loop() -> asyncio.AbstractEventLoop:
+    """Returns a loop that counts as running only while it is busy.
+
+    Under gevent, its thread is a greenlet, and all other greenlets would see the loop as their own. Django refuses
+    database queries then.
+    """
+
+    # Defined here, because gevent may replace `DefaultSelector` after this module is imported.
+    class Selector(selectors.DefaultSelector):
+        def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+            asyncio._set_running_loop(None)
+            try:
+                return super().select(timeout)
+            finally:
+                asyncio._set_running_loop(loop)
+
+    loop = asyncio.SelectorEventLoop(Selector())
+    return loop

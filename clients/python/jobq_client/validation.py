@@ -1,4 +1,4 @@
-"""The daemon's checks of new jobs, for the jobs that don't go through it: those inserted by SQL or recorded in tests."""
+"""The daemon's checks of new jobs, for jobs that bypass it: those inserted by SQL or recorded in tests."""
 
 import re
 from collections import Counter

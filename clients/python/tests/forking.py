@@ -1,4 +1,4 @@
-"""Enqueues 8 jobs with one client: before a fork, in the children and the parent, and after the main thread has ended."""
+"""Enqueues 8 jobs: before forks, in the children and the parent, and after the main thread has ended."""
 
 import os
 import sys

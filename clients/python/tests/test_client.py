@@ -174,6 +174,14 @@ class ClientTest(DaemonTest):
                 # An enqueue would retry all but the redirects until its timeout.
                 client.enqueue("work") if status >= 300 else client.cancel("1")
 
+    def test_under_gevent_the_clients_event_loop_is_invisible(self) -> None:
+        program = """if True:
+            import gevent.monkey; gevent.monkey.patch_all()
+            import asyncio, sys, jobq_client
+            jobq_client.Client(sys.argv[1], timeout=600).enqueue("work", in_="1h")
+            assert asyncio._get_running_loop() is None"""
+        subprocess.run([sys.executable, "-c", program, self.daemon.url], check=True, timeout=WAIT_TIMEOUT)
+
     def test_a_client_works_across_forks_and_after_the_main_thread_has_ended(self) -> None:
         url = self.daemon.url.replace("127.0.0.1", "localhost")
         subprocess.run([sys.executable, "-m", "tests.forking", url], check=True, timeout=WAIT_TIMEOUT)

@@ -346,6 +346,13 @@ class WorkerTest(DaemonTest):
         self.assertEqual([(job.status, job.attempts) for job in jobs], [("dead", 1), ("dead", 1), ("completed", 1)])
         self.assertIn("the result was refused", jobs[0].error or "")
 
+    def test_a_large_result_that_a_proxy_keeps_cutting_off_fails_its_job(self) -> None:
+        proxy = Proxy(self.daemon.port)
+        self.addCleanup(proxy.close)
+        proxy.lose("/v1/work/complete", "request", "request", "request", "request", "request")
+        self.start(lambda job: "x" * 2_000_000, Client(proxy.url, timeout=WAIT_TIMEOUT))
+        self.assertIn("the connection broke 5 times", self.ended(self.client.enqueue("work").id).error or "")
+
     def test_a_handler_that_leaves_its_work_undone_does_not_complete(self) -> None:
         async def send() -> None: ...
 

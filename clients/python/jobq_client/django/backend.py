@@ -1,5 +1,7 @@
 """Runs Django tasks as jobs. The tasks of the queue NAME are jobs of the type `django-NAME`."""
 
+from __future__ import annotations
+
 import re
 import traceback
 from collections.abc import Iterable, Mapping

@@ -1,4 +1,4 @@
-"""The tasks API in use: the package django-tasks if it is an installed app, and otherwise `django.tasks` of Django 6."""
+"""The tasks API in use: django-tasks if it is an installed app, and otherwise `django.tasks` of Django 6."""
 
 from typing import TYPE_CHECKING
 

@@ -91,8 +91,8 @@ class Enqueuer:
         except JobqError as error:
             is_outage = isinstance(error, (ConnectionFailed, Unavailable, DatabaseLocked))
             self._outage = error if is_outage else None
-            # The daemon would have refused earlier tries as invalid too.
-            is_invalid = isinstance(error, ApiError) and error.code == "bad_request"
+            # The daemon would have refused earlier tries of the same request too.
+            is_invalid = isinstance(error, ApiError) and error.code in ("bad_request", "too_large")
             outcome_unknown = error.outcome_unknown and not is_invalid
             for call in calls:
                 if len(calls) > 1 and not is_outage and not outcome_unknown:

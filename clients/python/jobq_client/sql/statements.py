@@ -68,7 +68,7 @@ class Inserter:
             if _is_missing_table(error):
                 raise QueueNotFound(
                     f"this database has no table {self._jobs}. Point `queue.database` in jobq.toml at it and run "
-                    "`jobq enqueue --bulk /dev/null` once to create the queue, or pass `table=` or `schema=` to the client"
+                    "`jobq enqueue --bulk /dev/null` to create the queue, or pass `table=` or `schema=` to the client"
                 ) from error
             raise
 

@@ -41,7 +41,7 @@ class Attempt:
     def __init__(self, job: Claimed) -> None:
         self.job = job
         self.deadline = time.monotonic() + job.timeout_ms / 1000
-        """When the handler must have ended: at the timeout or the loss of the lease, but not at a manual cancellation."""
+        """The timeout, or when the lease was lost. A manual cancellation doesn't change it."""
         self.cancelled = threading.Event()
         self.cancel_reason: CancelReason | None = None
         self.interrupt: Callable[[], object] | None = None

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from ..errors import ApiError, ConnectionFailed, JobqError, LeaseLost, TooLarge, UnexpectedResponse
+from ..errors import ApiError, ConnectionFailed, JobqError, LeaseLost, TooLarge
 from ..http.backoff import delays
 from ..http.batcher import MAX_ITEM_BYTES, Batcher
 from ..http.transport import LARGE_BODY, Transport, json_as, no_content
@@ -114,8 +114,7 @@ class Reporter:
             except JobqError as error:
                 if not is_transient(error) or attempt.cancel_reason not in (None, "stopping"):
                     raise
-                is_broken = isinstance(error, ConnectionFailed) and not isinstance(error, UnexpectedResponse)
-                broken_uploads += is_broken and error.outcome_unknown and len(body) > LARGE_BODY
+                broken_uploads += len(body) > LARGE_BODY and _is_broken_connection(error)
                 if broken_uploads == MAX_BROKEN_UPLOADS:
                     detail = f"the connection broke {broken_uploads} times while sending {len(body)} bytes"
                     hint = "store large data elsewhere, or raise the body size limit of the proxy"
@@ -127,7 +126,7 @@ class Reporter:
         await self.post(attempt, action, msgspec.json.encode({"lease": attempt.job.lease, **fields}), no_content)
 
     async def _complete_batch(self, items: list[tuple[bytes, asyncio.Future[bool]]]) -> None:
-        """Tells each item whether it was recorded. Reports can be repeated, so the others are then sent on their own."""
+        """Tells each item whether it was recorded. Reports can be repeated, so the others are then sent alone."""
         body = b'{"completions":[%s]}' % b",".join(item for item, _ in items)
         try:
             response = await self._transport.send("POST", "/v1/work/complete/batch", body, _parse_completed)
@@ -137,6 +136,15 @@ class Reporter:
         for (_, future), is_recorded in zip(items, recorded, strict=True):
             if not future.cancelled():
                 future.set_result(is_recorded)
+
+
+def _is_broken_connection(error: JobqError) -> bool:
+    """Unlike a daemon that is down or slow, this may be how a proxy refuses a large body."""
+    return (
+        type(error) is ConnectionFailed
+        and error.outcome_unknown
+        and not isinstance(error.__cause__, asyncio.TimeoutError)
+    )
 
 
 def _lines_per_request(lines: list[dict[str, str]]) -> int:

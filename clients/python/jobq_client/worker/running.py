@@ -61,7 +61,7 @@ class BaseRunningJob(Generic[P]):
         self.traceparent: str | None = job.traceparent
         """The W3C Trace Context of the trace that the job continues."""
         self.interrupted = 0
-        """Inside a step: how many earlier attempts began it without finishing. If nonzero, it may have had its effect."""
+        """Inside a step: how many earlier attempts began it without finishing. Each may have had its effect."""
         self.cancelled: threading.Event = attempt.cancelled
         """Set when the handler should stop, because its result will be discarded. See `cancel_reason`."""
 
@@ -251,7 +251,7 @@ def require_evaluated(value: T, source: str) -> T:
 
 
 class JobLogHandler(logging.Handler):
-    """Copies the `logging` records of handlers to their jobs' logs: `logging.getLogger().addHandler(JobLogHandler())`."""
+    """Copies what a handler logs to its job's log: `logging.getLogger().addHandler(JobLogHandler())`."""
 
     def emit(self, record: logging.LogRecord) -> None:
         if attempt := current_attempt.get():

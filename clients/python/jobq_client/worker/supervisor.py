@@ -241,7 +241,7 @@ class Supervisor:
 
 
 def _exit_process() -> NoReturn:
-    """Skips the interpreter's shutdown, which would wait for any non-daemon thread that the hung handler has started."""
+    """Skips the interpreter's shutdown, which would wait for the non-daemon threads of the hung handler."""
     for flush in (logging.shutdown, sys.stdout.flush, sys.stderr.flush):
         with suppress(Exception):
             flush()
