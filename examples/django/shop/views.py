@@ -1,19 +1,20 @@
 import json
 
-from django.db import transaction
+from django.db import connection, transaction
 from django.http import JsonResponse
 from django.shortcuts import get_object_or_404
 from django.views.decorators.http import require_POST
 
-from .models import Job, Order
+from .jobs import INVOICE, Invoice, client
+from .models import Order
 
 
 @require_POST
 @transaction.atomic
 def create(request):
-    """Both rows are written, or neither."""
+    """The order and its job are committed together, or not at all."""
     order = Order.objects.create(**json.loads(request.body))
-    Job.objects.create(type="invoice", payload={"order": order.id})
+    client.enqueue(INVOICE, Invoice(order.id), connection=connection)
     return JsonResponse({"id": order.id}, status=201)
 
 

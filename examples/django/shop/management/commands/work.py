@@ -1,14 +1,15 @@
 from django.core.management.base import BaseCommand
-from jobq_client import Client, Worker
+from jobq_client import RunningJob, Worker
 
+from shop.jobs import INVOICE, Invoice, client
 from shop.models import Order
 
-worker = Worker(Client(), concurrency=4)
+worker = Worker(client, concurrency=4)
 
 
-@worker.job("invoice")
-def invoice(job):
-    order = Order.objects.get(id=job.payload["order"])
+@worker.job(INVOICE)
+def invoice(job: RunningJob[Invoice]):
+    order = Order.objects.get(id=job.payload.order)
     order.invoice = f"{order.customer} owes {order.cents / 100:.2f}"
     order.save()
 
