@@ -25,15 +25,25 @@ def default(value: object) -> object:
     raise TypeError(f"a value of type {type(value).__qualname__} isn't JSON")
 
 
-encode = json.JSONEncoder(allow_nan=False, default=default).encode
+def stored_default(value: object) -> object:
+    """Like `default`, but writes instants in UTC, as the clients do."""
+    if isinstance(value, datetime.datetime) and value.utcoffset() is not None:
+        utc = value.astimezone(datetime.timezone.utc).replace(tzinfo=None)
+        return utc.isoformat(timespec="microseconds" if utc.microsecond % 1000 else "milliseconds") + "Z"
+    return default(value)
+
+
+encode = json.JSONEncoder(allow_nan=False, default=stored_default, ensure_ascii=False).encode
 encode_compact = json.JSONEncoder(allow_nan=False, default=default, ensure_ascii=False, separators=(",", ":")).encode
 
 
 def to_json(value: Any, what: str) -> str:
     """JSON text. Raises TypeError if the value isn't JSON; NaN and Infinity aren't. The message starts with `what`."""
     try:
-        return encode(value)
+        text = encode(value)
     except (TypeError, ValueError, RecursionError) as error:
         # Since Python 3.13, the notes say where it is.
         where = "".join(f", {note}" for note in reversed(getattr(error, "__notes__", [])))
         raise TypeError(f"{what} isn't JSON: {error}{where}") from None
+    # Lone surrogates, as in undecodable file names, can only be written as escapes.
+    return text if text.isascii() else text.encode(errors="backslashreplace").decode()

@@ -191,6 +191,10 @@ class EncodingTest(unittest.TestCase):
         value = {"at": datetime.date(2026, 1, 2), "step": steps.Started({1}, 0)}
         self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"value": [1], "interrupted": 0}}')
 
+    def test_text_is_not_escaped_and_instants_are_in_utc(self):
+        value = ["é😀\udc80", datetime.datetime.fromisoformat("2026-01-02T13:00+01:00")]
+        self.assertEqual(to_json(value, "x"), '["é😀\\udc80", "2026-01-02T12:00:00.000Z"]')
+
 
 class DescribedTest(unittest.TestCase):
     def test_it_starts_with_type_and_message(self):
