@@ -6,6 +6,11 @@ pub(crate) trait Format {
 
     /// Returns `None` if `text` isn't a valid value in this format.
     fn parse(&self, text: &str) -> Option<Self::Value>;
+
+    /// Whether a value that fits only this format is more likely a mistake than evidence.
+    fn is_unlikely(&self) -> bool {
+        false
+    }
 }
 
 /// The formats that fit the values seen so far. Never empty.
@@ -35,7 +40,8 @@ impl<F: Format> Candidates<F> {
 
     /// Eliminates the candidates that `text` doesn't fit. An invalid text eliminates none.
     pub(crate) fn narrow(&mut self, text: &str) {
-        if self.settled().is_none() && self.fits(text) {
+        if self.settled().is_none() && self.0.iter().any(|format| !format.is_unlikely() && format.parse(text).is_some())
+        {
             self.0.retain(|format| format.parse(text).is_some());
         }
     }

@@ -8,11 +8,11 @@ use crate::candidates::{Candidates, Format, Unreadable};
 
 /// The formats that are inferred. With dots, no locale puts the month first.
 #[rustfmt::skip]
-const KNOWN: [&str; 23] = [
+const KNOWN: [&str; 24] = [
     "%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%Y%m%d",
     "%d/%m/%Y", "%m/%d/%Y", "%d-%m-%Y", "%m-%d-%Y", "%d.%m.%Y",
     "%d/%m/%y", "%m/%d/%y", "%y/%m/%d", "%d-%m-%y", "%m-%d-%y", "%y-%m-%d", "%d.%m.%y",
-    "%d-%b-%Y", "%d-%b-%y", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%A, %B %d, %Y",
+    "%d-%b-%Y", "%d-%b-%y", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%b %d, %Y", "%B %d, %Y", "%A, %B %d, %Y",
 ];
 
 /// A month of a calendar year, displayed as `2026-01`.
@@ -57,6 +57,11 @@ impl Format for DateFormat {
         // `%Y` also matches fewer than four digits.
         let is_valid = date.year() >= 1000 && (rest.is_empty() || is_time(rest));
         is_valid.then_some(Month { year: date.year(), month: date.month() })
+    }
+
+    /// Otherwise, the invalid `31/02/26` would turn the days of all other rows into years.
+    fn is_unlikely(&self) -> bool {
+        self.0.starts_with("%y")
     }
 }
 

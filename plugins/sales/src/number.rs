@@ -32,12 +32,10 @@ impl Format for DecimalSeparator {
         if digits.ends_with(decimal) || grouping.is_some_and(|separator| !is_grouped(whole, separator)) {
             return None;
         }
-        let mut plain: String = whole.chars().filter(|c| Some(*c) != grouping).collect();
-        if !plain.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit()) {
-            return None;
-        }
-        plain.extend([".", fraction]);
-        Decimal::from_str_exact(&plain).ok()
+        let mut ungrouped = whole.chars().filter(|c| Some(*c) != grouping).chain(fraction.chars());
+        let mantissa = ungrouped
+            .try_fold(0_i128, |value, c| (value < 1 << 96).then_some(value * 10 + i128::from(c.to_digit(10)?)))?;
+        Decimal::try_from_i128_with_scale(mantissa, fraction.len().try_into().ok()?).ok()
     }
 }
 
@@ -60,9 +58,13 @@ pub(crate) struct Number<'a> {
 impl<'a> Number<'a> {
     /// Returns `None` if anything but one sign and one currency surrounds the digits.
     pub(crate) fn split(text: &'a str) -> Option<Number<'a>> {
+        let is_digit = |c: char| c.is_ascii_digit();
+        if text.starts_with(is_digit) && text.ends_with(is_digit) {
+            return Some(Number { is_negative: false, digits: text, currency: None });
+        }
         let is_sign = |c: char| "+-−()".contains(c);
         let is_padding = |c: char| is_sign(c) || c.is_whitespace();
-        let Some(mut start) = text.find(|c: char| c.is_ascii_digit()) else {
+        let Some(mut start) = text.find(is_digit) else {
             // The accounting format shows zero as `$ -`.
             let currency = text.trim_matches(is_padding);
             let is_zero = is_currency(currency) && text.matches(is_sign).eq(["-"]);
@@ -72,7 +74,7 @@ impl<'a> Number<'a> {
         if text[..start].strip_suffix(['.', ',']).is_some_and(|before| !before.ends_with(char::is_alphabetic)) {
             start -= 1;
         }
-        let end = text.rfind(|c: char| c.is_ascii_digit())? + 1;
+        let end = text.rfind(is_digit)? + 1;
         let (before, after) = (&text[..start], &text[end..]);
         let signs = |affix: &str| affix.matches(is_sign).collect::<String>();
         let is_negative = match (&*signs(before), &*signs(after)) {
@@ -90,7 +92,8 @@ impl<'a> Number<'a> {
 }
 
 fn is_currency(text: &str) -> bool {
-    CURRENCY_SYMBOLS.split_inclusive(|_| true).chain(CURRENCY_NAMES.split(' ')).any(|name| name == text)
+    text.parse().is_ok_and(|symbol: char| CURRENCY_SYMBOLS.contains(symbol))
+        || CURRENCY_NAMES.split(' ').any(|name| name == text)
 }
 
 impl Candidates<DecimalSeparator> {

@@ -12,6 +12,7 @@ use crate::options::Delimiter;
 pub(crate) struct Record {
     /// The line where it starts.
     pub(crate) line: u64,
+    pub(crate) last_line: u64,
     /// Its source text, with LF after each line.
     pub(crate) source: String,
     /// False if the file ends here without a line break.
@@ -107,6 +108,7 @@ impl<R: Read> Records<R> {
             text_length += written;
             field_count += ended;
             if result == ReadRecordResult::Record {
+                record.last_line = self.lines.number;
                 text.truncate(text_length);
                 record.ends.truncate(field_count);
                 record.text = String::from_utf8(text).map_err(|error| Failure::at(record.line, error))?;

@@ -75,16 +75,16 @@ impl<'a> SaleParser<'a> {
 
     fn check_shape(&mut self, record: &Record) -> Result<(), String> {
         let (header, count) = (self.header, record.len());
-        if record.source.lines().nth(1).is_some()
+        if record.last_line > record.line
             && record.source.lines().filter(|line| header.looks_like_sale(line)).count() > 1
         {
             return Err("has a quoted field that contains other rows; close its quote".into());
         }
         // Some exports end only the header, or only the rows, with a delimiter. An unquoted `12,50` looks the same.
         let may_be_split = || {
-            record.field(header.columns.amount).ends_with(|c: char| c.is_ascii_digit())
-                && !record.field(header.columns.amount).contains(['.', ','])
-                && record.field(header.columns.amount + 1).starts_with(|c: char| c.is_ascii_digit())
+            let (amount, next) = (record.field(header.columns.amount), record.field(header.columns.amount + 1));
+            let is_digit = |c: char| c.is_ascii_digit();
+            amount.ends_with(is_digit) && !amount.contains(['.', ',']) && next.starts_with(is_digit)
         };
         let is_padded = || {
             count >= header.named_len()

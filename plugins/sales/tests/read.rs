@@ -185,6 +185,7 @@ fn damaged_or_inconsistent_rows_are_refused() {
         ),
         (b"2026-01-05,A,1.5\n2026-01-05,A,\"1,5\"\n", "line 3: amount `1,5` is not a number"),
         (b"2026-01-05,A,$1\n2026-01-05,A,1 EUR\n", "line 3: amount `1 EUR` can't be added to earlier amounts in `$`"),
+        (b"15/01/26,A,1\n31/02/26,A,1\n", "line 2: date `15/01/26` is ambiguous"),
         (b"2026-01-05,,1\n", "line 2: category `` is empty"),
         (b"2026-01-05,A,\n", "line 2: amount `` is not a number"),
         (b"2026-01-05,A,100000000000000000\n", "is too large"),
