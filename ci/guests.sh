@@ -48,6 +48,8 @@ main() {
         build "plugins/$plugin"
         component "$built/$plugin.wasm" "$plugins/$plugin.wasm"
     done
+    # As a core module, it keeps its exit status. The standard adapter would report every failure as 1.
+    install -m 644 "$built/generate_report.wasm" "$plugins/generate_report.wasm"
 
     say "guests"
     build tests/guests --examples --bins
@@ -121,7 +123,8 @@ component() {
 
 refuse_paths() {
     local named
-    if named=$(grep -laE '/(root|home|Users|tmp|work|usr)/|\.cargo/' "$@"); then
+    # Not /usr/share, which an error message of jiff mentions.
+    if named=$(grep -laE '/(root|home|Users|tmp|work|usr/(include|lib|local|src))/|\.cargo/' "$@"); then
         say "these name paths of this machine: $named"
         exit 1
     fi
