@@ -81,13 +81,19 @@ const date = new Intl.DateTimeFormat('sv-SE', {
 });
 
 /** The local time to the millisecond: `2026-12-01 04:00:00.012`. */
-export function localTime(instant: string): string {
+export function localTime(instant: string | number): string {
   return date.format(new Date(instant)).replace(',', '.');
 }
 
 /** `04:00:00`. */
 export function clock(instant: string): string {
   return localTime(instant).slice(11, 19);
+}
+
+/** `04:00:00` on the day of `now`, otherwise `12-01 04:00`. */
+export function shortTime(instant: string, now: number): string {
+  const text = localTime(instant);
+  return text.slice(0, 10) === localTime(now).slice(0, 10) ? clock(instant) : text.slice(5, 16);
 }
 
 /** The first digits of a SHA-256, as `jobq` prints them. */
@@ -99,9 +105,12 @@ export function isUuid(text: string): boolean {
   return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text);
 }
 
-/** The random end of a UUID, whose start is a timestamp that a whole batch shares. Other ids can differ anywhere, so they stay whole. */
+/**
+ * The random end of a UUID of version 4 or 7. The start of the latter is a timestamp that a whole batch shares.
+ * Other ids can differ anywhere, so they stay whole.
+ */
 export function shortId(id: string): string {
-  return isUuid(id) ? `…${id.slice(-8)}` : id;
+  return isUuid(id) && '47'.includes(id.charAt(14)) ? `…${id.slice(-8)}` : id;
 }
 
 export function capitalize(text: string): string {

@@ -32,8 +32,13 @@ function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildr
 export async function confirmMatching(verb: Verb, filters: Filters): Promise<void> {
   const status = statesOf(verb, filters);
   const counted = await countJobs(verb, `v1/jobs/${verb}`, { filter: toBody({ ...filters, status }), limit: MAX_SELECTION });
-  const which = [status.join(' or '), ...chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`)].join(', ');
-  confirm(verb, counted, <>The jobs that match <b>{which}</b> right now. Jobs that arrive later aren't affected.</>);
+  const narrowed = chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`).join(', ');
+  const which = (
+    <>
+      The jobs that are <b>{status.join(' or ')}</b> right now{narrowed && <> and match: <b>{narrowed}</b></>}. Later ones aren't affected.
+    </>
+  );
+  confirm(verb, counted, which);
 }
 
 export function confirmSelected(verb: Verb, ids: string[], onDone: () => void): void {

@@ -4,17 +4,17 @@ import { useSignal } from '@preact/signals';
 
 import { ApiError, hasToken } from '../api/client';
 import { signIn } from '../session';
+import { textOf } from '../ui/fields';
 import { Problem } from '../ui/problem';
 
 const REVOKED = ApiError.invalid('your token is no longer valid', 'sign in with another one');
 
 /** `problem` says why the current token is of no use. */
 export function SignIn({ problem }: { problem: ApiError | null }) {
-  const token = useSignal('');
   const error = useSignal(problem ?? (hasToken() ? REVOKED : null));
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    signIn(token.value.trim()).catch((cause: ApiError) => {
+    signIn(textOf(new FormData(event.currentTarget as HTMLFormElement), 'token')).catch((cause: ApiError) => {
       error.value = cause;
     });
   };
@@ -24,7 +24,7 @@ export function SignIn({ problem }: { problem: ApiError | null }) {
         <h1>jobq</h1>
         <label>
           Token
-          <input type="password" autocomplete="current-password" required autofocus onInput={(event) => { token.value = event.currentTarget.value; }} />
+          <input name="token" type="password" autocomplete="current-password" required autofocus />
         </label>
         {error.value && <Problem error={error.value} />}
         <button type="submit" class="primary">

@@ -92,7 +92,7 @@ export function Chart({ title, axis, series, format, empty }: Props) {
     <figure class="chart">
       <figcaption>
         <h3>{title}</h3>
-        {index !== null && times[index] !== undefined && <time>{localTime(new Date(times[index] * 1_000).toISOString()).slice(5, 16)}</time>}
+        {index !== null && times[index] !== undefined && <time>{localTime(times[index] * 1_000).slice(5, 16)}</time>}
         <ul class="legend">
           {series.map((one) => (
             <li key={one.label}>
@@ -191,7 +191,7 @@ function padded(times: ArrayLike<number>): uPlot.Range.MinMax {
 
 /** `14:30`, and at midnight the date. */
 function timeLabel(seconds: number): string {
-  const text = localTime(new Date(seconds * 1_000).toISOString());
+  const text = localTime(seconds * 1_000);
   const time = text.slice(11, 16);
   return time === '00:00' ? text.slice(5, 10) : time;
 }

@@ -52,7 +52,7 @@ export function StartField({ initial }: { initial: keyof typeof DELAYS }) {
       {choice.value === 'at' && (
         <label>
           Time ({Intl.DateTimeFormat().resolvedOptions().timeZone})
-          <input type="datetime-local" name="at" required min={localTime(new Date(now()).toISOString()).slice(0, 16).replace(' ', 'T')} />
+          <input type="datetime-local" name="at" required min={localTime(now()).slice(0, 16).replace(' ', 'T')} />
         </label>
       )}
     </div>

@@ -4,7 +4,7 @@ import { type ReadonlySignal, computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 
 import { tickingNow } from '../clock';
-import { age, localTime, relative } from '../format';
+import { age, localTime, relative, shortTime } from '../format';
 
 /** A text that changes with the time. Only its node is redrawn, not the component. */
 function useTicking(text: (now: number) => string, at: string): ReadonlySignal<string> {
@@ -21,7 +21,12 @@ export function Age({ since }: { since: string }) {
   return <Instant at={since}>{useTicking((now) => age(now - Date.parse(since)), since)}</Instant>;
 }
 
-export function Instant({ at, children }: { at: string; children: ReadonlySignal<string> | string }) {
+/** The time of day, with the date unless it is today. */
+export function TimeOfDay({ at }: { at: string }) {
+  return <Instant at={at}>{useTicking((now) => shortTime(at, now), at)}</Instant>;
+}
+
+function Instant({ at, children }: { at: string; children: ReadonlySignal<string> }) {
   return (
     <time dateTime={at} title={localTime(at)}>
       {children}

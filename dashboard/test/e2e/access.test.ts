@@ -21,7 +21,8 @@ test('a token that is of no use gets a message, and a good one can sign out', as
   await page.goto(`${daemon.url}/#/daemons`);
   await expect(page.getByLabel('Token')).toBeVisible();
   await expect(page.getByRole('alert')).toHaveCount(0);
-  const messages = { wrong: "doesn't know this token", shop: 'lacks the role read', 'adm…': "doesn't know this token", billing: 'limited to some job types' };
+  const unknown = "doesn't know this token";
+  const messages = { wrong: unknown, shop: 'lacks the role read', 'adm…': unknown, billing: 'limited to some job types' };
   for (const [secret, message] of Object.entries(messages)) {
     await signIn(page, secret);
     await expect(page.getByRole('alert')).toContainText(message);
@@ -44,8 +45,8 @@ test('a revoked token leads back to the sign-in form', async ({ page, start }) =
 
 const ENQUEUE = ['Enqueue…', 'Run again…'];
 const OPERATE = [
-  ...['Cancel all…', 'Cancel…', 'Delete all…', 'Delete…', 'Edit payload…', 'Pause', 'Pause all types…', 'Pause…', 'Quiet…', 'Reschedule…'],
-  ...['Resume', 'Retry', 'Retry 1…', 'Retry all…', 'Retry with edits…', 'Run now'],
+  'Cancel all…', 'Cancel…', 'Delete all…', 'Delete…', 'Edit payload…', 'Pause', 'Pause all types…', 'Pause…', 'Quiet…',
+  'Reschedule…', 'Resume', 'Retry', 'Retry 1…', 'Retry all…', 'Retry with edits…', 'Run now',
 ];
 
 for (const [role, expected] of Object.entries({ read: [], enqueue: ENQUEUE, operate: OPERATE })) {

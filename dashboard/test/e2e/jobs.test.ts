@@ -34,7 +34,8 @@ test('new jobs are announced and move nothing', async ({ page, daemon }) => {
 
 test('a customer is found from the overview, by payload, by tag and by a UUID in the payload', async ({ page, daemon }) => {
   const account = '7c9e6679-7425-40de-944b-e07fc1f90ae7';
-  const body = `{"type": "mail", "in": "1h", "payload": {"n":98765432109876543211,"to":"Zoe@example.com","account":"${account}"}, "tags": {"shop": "lisbon"}}`;
+  const payload = `{"n":98765432109876543211,"to":"Zoe@example.com","account":"${account}"}`;
+  const body = `{"type": "mail", "in": "1h", "payload": ${payload}, "tags": {"shop": "lisbon"}}`;
   const { id } = await daemon.post<{ id: string }>('/v1/jobs', body);
   for (const text of ['zoe@example.com', 'lisbon', account, '98765432109876543211']) {
     await page.goto('/#/');
@@ -66,7 +67,8 @@ test('an unknown term is an error, in the search field and in the address', asyn
   await search(page, 'status:faild');
   await expect(page.getByRole('alert')).toContainText('faild is not a status. Use one or more of: pending');
   await expect(page).toHaveURL('/#/jobs');
-  for (const [query, message] of Object.entries({ 'status=faild': 'faild', 'stauts=dead': 'stauts is not a filter', 'since=yesteryear': 'yesteryear' })) {
+  const messages = { 'status=faild': 'faild', 'stauts=dead': 'stauts is not a filter', 'since=yesteryear': 'yesteryear' };
+  for (const [query, message] of Object.entries(messages)) {
     await page.goto(`/#/jobs?${query}`);
     await expect(page.getByRole('alert')).toContainText(message);
     await expect(page.locator('tbody tr')).toHaveCount(0);

@@ -25,7 +25,9 @@ test('a healthy queue has no alerts', () => {
 });
 
 test('a missing or silent daemon is reported', () => {
-  expect(found({ status: { ...status, daemons: [], pending: 12 } })).toMatchObject([{ text: 'No daemon is running, 12 jobs waiting', command: 'jobq run' }]);
+  expect(found({ status: { ...status, daemons: [], pending: 12 } })).toMatchObject([
+    { text: 'No daemon is running, 12 jobs waiting', command: 'jobq run' },
+  ]);
   expect(lines({ status: { ...status, daemons: [{ ...daemon, seen_at: ago(MINUTE) }] } })).toEqual(['bad: Silent for 1m']);
 });
 
@@ -43,7 +45,9 @@ test('a type with many problems has one alert, which mentions them all', () => {
 
 test('a broken plugin is an outage, unless its previous version still serves', () => {
   const broken = plugin({ state: 'broken', digest: null });
-  expect(lines({ plugins: [broken, broken], types: [type({ unserved: 'its plugin is broken' })] })).toEqual(['bad: The plugin is broken, 3 jobs waiting']);
+  expect(lines({ plugins: [broken, broken], types: [type({ unserved: 'its plugin is broken' })] })).toEqual([
+    'bad: The plugin is broken, 3 jobs waiting',
+  ]);
   expect(lines({ plugins: [plugin({ state: 'refused' })] })).toEqual(['warn: The plugin file is refused; version aa still serves']);
 });
 
@@ -90,7 +94,9 @@ test('a long wait names its cause', () => {
 });
 
 test('a schedule is failing until one of its jobs completes', () => {
-  expect(lines({ schedules: [schedule(['running', 'dead', 'dead', 'completed', 'dead'])] })).toEqual(['warn: Schedule sync is failing: 2 runs in a row died']);
+  expect(lines({ schedules: [schedule(['running', 'dead', 'dead', 'completed', 'dead'])] })).toEqual([
+    'warn: Schedule sync is failing: 2 runs in a row died',
+  ]);
   expect(lines({ schedules: [schedule(['completed', 'dead'])] })).toEqual([]);
   expect(lines({ schedules: [schedule([], { error: 'no such zone' })] })).toEqual(['bad: Schedule sync is invalid']);
 });

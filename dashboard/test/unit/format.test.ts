@@ -1,6 +1,6 @@
 import { expect, test } from '@playwright/test';
 
-import { age, bytes, duration, percent, plural, relative, shortCount, shortId } from '../../src/format';
+import { age, bytes, duration, percent, plural, relative, shortCount, shortId, shortTime } from '../../src/format';
 
 test('durations have two units at most', () => {
   expect([0, 850, 1_240, 12_400, 185_000, 7_500_000, 273_600_000].map(duration)).toEqual([
@@ -33,6 +33,12 @@ test('sizes and counted nouns', () => {
   expect([plural(1, 'job'), plural(1_200, 'job')]).toEqual(['1 job', '1,200 jobs']);
 });
 
-test('only UUIDs are shortened, to their random end', () => {
-  expect(['0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10', 'invoice-100200-reminder'].map(shortId)).toEqual(['…8c2d4e10', 'invoice-100200-reminder']);
+test('only ids with a random end are shortened', () => {
+  expect(shortId('0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10')).toBe('…8c2d4e10');
+  for (const id of ['invoice-100200-reminder', 'c232ab00-9414-11ec-b3c8-9f6bdeced846']) expect(shortId(id)).toBe(id);
+});
+
+test('a time on another day has its date', () => {
+  const now = new Date(2026, 11, 1, 23).getTime();
+  expect([1, 2].map((day) => shortTime(new Date(2026, 11, day, 4).toISOString(), now))).toEqual(['04:00:00', '12-02 04:00']);
 });

@@ -36,7 +36,8 @@ test('a hundred instant attempts fit on the axis', () => {
 test('a step lies within the attempt of its lease, and an unfinished one lasts to its end', () => {
   const forgotten = step(1, 0, 1);
   const running = { status: 'running', started_at: at(20), lease: 3, attempts: 2 } as const;
-  const { attempts, earlierSteps } = layOut({ ...running, attempts_log: [attempt(2, 10)], steps: [forgotten, step(2, 10, 11), step(3, 21, null)] }, 25);
+  const steps = [forgotten, step(2, 10, 11), step(3, 21, null)];
+  const { attempts, earlierSteps } = layOut({ ...running, attempts_log: [attempt(2, 10)], steps }, 25);
   expect(attempts.map((row) => [row.number, row.steps.map(({ span }) => span.duration_ms)])).toEqual([[2, [1_000]], [3, [4_000]]]);
   expect(earlierSteps).toEqual([forgotten]);
 });

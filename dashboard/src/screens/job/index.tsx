@@ -2,7 +2,7 @@
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, Why } from '../../api/schema';
-import { capitalize, duration } from '../../format';
+import { capitalize, duration, localTime } from '../../format';
 import { RUNNING_MS, STALE_MS } from '../../repeat';
 import { useResource } from '../../resource';
 import { CopyButton } from '../../ui/copy';
@@ -16,6 +16,9 @@ import { Facts } from './facts';
 import { Logs } from './logs';
 import { Related } from './related';
 import { Waterfall } from './waterfall';
+
+/** The daemon's messages give instants in UTC. */
+const INSTANT = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
 export function Job({ id }: { id: string }) {
   const job = useResource<JobDetails>(jobPath(id), 1_000, staleAfter);
@@ -73,7 +76,7 @@ function Summary({ job }: { job: JobDetails }) {
   const { status } = job;
   const why = useResource<Why>(status === 'pending' || status === 'failed' ? `${jobPath(job.id)}/why` : null);
   if (status === 'pending' || status === 'failed') {
-    const message = why.data.value?.message;
+    const message = why.data.value?.message.replace(INSTANT, (instant) => localTime(instant).slice(0, 19));
     return <p class="summary">{message ? <Prose text={`${capitalize(message)}.`} /> : '\u00a0'}</p>;
   }
   if (status === 'running') {

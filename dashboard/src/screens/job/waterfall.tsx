@@ -6,14 +6,14 @@ import { ALLOWED } from '../../actions';
 import { jobPath } from '../../api/client';
 import type { AttemptOutcome, JobDetails, Step, StepValue, StepValues } from '../../api/schema';
 import { now, tickingNow } from '../../clock';
-import { bytes, capitalize, clock, duration, plural, shortCount, shortDigest } from '../../format';
+import { bytes, capitalize, duration, plural, shortCount, shortDigest } from '../../format';
 import { isJson, pretty } from '../../json';
 import { useResource } from '../../resource';
 import { Action } from '../../ui/action';
 import { CopyButton } from '../../ui/copy';
 import { Icon } from '../../ui/icon';
 import { type Look, UNKNOWN } from '../../ui/status';
-import { Instant, When } from '../../ui/time';
+import { TimeOfDay, When } from '../../ui/time';
 import { type AttemptRow, type Span, waterfall } from '../../waterfall';
 import { askRetryFrom } from './dialogs';
 
@@ -88,7 +88,7 @@ interface LineProps {
 function Line({ look, title, at, span, isStep, children }: LineProps) {
   return (
     <li class={isStep ? 'step' : undefined}>
-      <h3 title={title}>
+      <h3>
         <span class={look.tone}>
           <Icon name={look.icon} />
         </span>
@@ -102,7 +102,7 @@ function Line({ look, title, at, span, isStep, children }: LineProps) {
           <span class="took">{duration(span.duration_ms)}</span>
         </>
       )}
-      <Instant at={at}>{clock(at)}</Instant>
+      <TimeOfDay at={at} />
       <div class="notes">{children}</div>
     </li>
   );

@@ -101,10 +101,10 @@ function Nothing({ filters, isComplete }: { filters: Filters; isComplete: boolea
   const { status } = filters;
   if (!isComplete) return <Empty title="No match so far">Older jobs haven't been searched yet. Choosing a type or a status makes it faster.</Empty>;
   if (isNarrowed(filters)) {
+    const wider = status.length > 0 ? { ...filters, status: [], waiting: '' } : {};
     return (
       <Empty title="No job matches">
-        Remove a filter above, or{' '}
-        {status.length > 0 ? <a href={jobsHref({ ...filters, status: [], waiting: '' })}>search every status</a> : <a href={jobsHref()}>show all jobs</a>}.
+        Remove a filter above, or <a href={jobsHref(wider)}>{status.length > 0 ? 'search every status' : 'show all jobs'}</a>.
       </Empty>
     );
   }

@@ -2,13 +2,12 @@
 
 import type { JobEvent, PluginEvent } from '../../api/events';
 import type { Jobs } from '../../api/schema';
-import { clock } from '../../format';
 import { jobHref, typeHref } from '../../links';
 import { type Entry, recent } from '../../live';
 import { useResource } from '../../resource';
 import { Loaded } from '../../ui/loaded';
 import { State, Status } from '../../ui/status';
-import { Instant } from '../../ui/time';
+import { TimeOfDay } from '../../ui/time';
 
 const SHOWN = 10;
 
@@ -33,9 +32,9 @@ export function Feed() {
 }
 
 function latest(events: Entry[], ended: Jobs['jobs']): Entry[] {
-  const streamed = ended.map(({ id, status }) => events.some(({ kind, event }) => kind === 'job' && event.id === id && event.status === status));
+  const streamed = new Set(events.flatMap(({ kind, event }) => (kind === 'job' ? `${event.status} ${event.id}` : [])));
   const polled = ended
-    .filter((_job, index) => !streamed[index])
+    .filter((job) => !streamed.has(`${job.status} ${job.id}`))
     .map((job): Entry => ({ kind: 'job', event: { ...job, outcome: null, at: job.completed_at ?? job.created_at } }));
   return [...events, ...polled].sort((a, b) => Date.parse(b.event.at) - Date.parse(a.event.at)).slice(0, SHOWN);
 }
@@ -43,7 +42,7 @@ function latest(events: Entry[], ended: Jobs['jobs']): Entry[] {
 function JobLine({ event }: { event: JobEvent }) {
   return (
     <li>
-      <Instant at={event.at}>{clock(event.at)}</Instant>
+      <TimeOfDay at={event.at} />
       <Status status={event.status} />
       <a href={jobHref(event.id)}>{event.type}</a>
       <span class="cut muted" title={event.error ?? ''}>
@@ -57,7 +56,7 @@ function PluginLine({ event }: { event: PluginEvent }) {
   const isFine = event.reason === null;
   return (
     <li>
-      <Instant at={event.at}>{clock(event.at)}</Instant>
+      <TimeOfDay at={event.at} />
       <State icon={isFine ? 'info' : 'warning'} tone={isFine ? 'quiet' : 'warn'} text={event.state} />
       <a href={typeHref(event.type)}>{event.type}</a>
       <span class="cut muted">{event.reason ?? 'plugin'}</span>

@@ -28,7 +28,11 @@ export function Types() {
     if (type === null) return <AllTypes rows={rows} plugins={all} />;
     const row = rows.find((row) => row.type === type);
     if (row) return <OneType key={type} row={row} plugins={all.filter((plugin) => plugin.type === type)} />;
-    return <Empty title={`There is no type ${type}`}>It has no plugin, no settings and no waiting jobs. <a href={jobsHref({ type })}>Show its past jobs</a>.</Empty>;
+    return (
+      <Empty title={`There is no type ${type}`}>
+        Nothing serves it and no jobs wait for it. <a href={jobsHref({ type })}>Show its past jobs</a>.
+      </Empty>
+    );
   };
   return <Loaded from={types}>{(data) => <Loaded from={plugins}>{(loaded) => show(data.types, loaded.plugins)}</Loaded>}</Loaded>;
 }

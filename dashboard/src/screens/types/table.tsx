@@ -25,7 +25,7 @@ export function TypeTable({ types, plugins, brief = false }: { types: TypeRow[];
         <thead>
           <tr>
             <th>Type</th>
-            <th>State</th>
+            <th class="wide">State</th>
             <th class="number wide">Running</th>
             <th class="number">Waiting</th>
             <th class="number">Dead</th>
@@ -52,8 +52,11 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
     <tr data-row>
       <th scope="row">
         <a href={typeHref(row.type)}>{row.type}</a>
+        <small class="narrow">
+          <TypeState row={row} versions={versions} />
+        </small>
       </th>
-      <td>
+      <td class="wide">
         <TypeState row={row} versions={versions} />
       </td>
       <td class="number wide">
