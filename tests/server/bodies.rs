@@ -4,7 +4,7 @@ use std::{fs, thread};
 
 use serde_json::json;
 
-use super::client::Served;
+use super::client::{Served, status};
 
 const SETTINGS: &str = "[jobs.a]\nhandler = 'external'\n";
 const LINES: (&str, &str) = ("Content-Type", "application/x-ndjson");
@@ -78,4 +78,17 @@ fn a_low_max_payload_does_not_limit_steps_errors_or_the_number_of_follow_ups() {
 #[test]
 fn a_waiting_claim_cannot_hold_a_large_body() {
     Served::with(SETTINGS, &[]).assert_too_large("/v1/work/claim", 100_000);
+}
+
+#[test]
+fn a_client_that_sends_its_whole_body_before_reading_gets_the_early_response() {
+    let served = Served::with("", &[]);
+    let body = " ".repeat(12 << 20);
+    served.post("/v1/jobs", &body).problem(413, "too_large");
+}
+
+#[test]
+fn a_declared_length_over_the_limit_is_refused_without_waiting_for_the_body() {
+    let served = Served::with("", &[]);
+    assert_eq!(status(&mut served.begin("", "POST /v1/jobs", "", 12 << 20)), 413);
 }

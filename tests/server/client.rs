@@ -139,7 +139,7 @@ impl Served {
         eventually("the reload", || (reloads() > before).then_some(()));
     }
 
-    /// Posts more than the server will read, and returns the raw response. An ordinary client would report the failed write.
+    /// Posts more than the server will accept, and returns the raw response.
     pub(crate) fn post_oversized(&self, path: &str, header_lines: &str, length: usize) -> String {
         let mut stream = self.connect();
         let head = format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{header_lines}");

@@ -71,19 +71,24 @@ pub(crate) async fn read(
     token: Option<&str>,
 ) -> Result<(Vec<u8>, Option<Permit>), Problem> {
     let declared = body.size_hint().upper().and_then(|len| usize::try_from(len).ok());
+    // Reading would tell a client that has sent `Expect: 100-continue` to go ahead.
+    if declared.is_some_and(|len| len > limit) {
+        return Err(too_large(limit));
+    }
     let (mut bytes, mut permit) = (Vec::new(), None);
     fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
     if (UNMETERED + 1..=limit).contains(&bytes.len()) {
-        let expected = declared.unwrap_or(limit).min(limit);
+        let expected = declared.unwrap_or(limit);
         permit = Some(capacity.buffer(token, expected).await);
         bytes.reserve_exact(expected.saturating_sub(bytes.len()));
         fill(&mut bytes, &mut body, limit).await?;
     }
-    if bytes.len() > limit {
-        let problem = Problem::too_large(format!("the body has more than {limit} bytes"));
-        return Err(problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job"));
-    }
-    Ok((bytes, permit))
+    if bytes.len() > limit { Err(too_large(limit)) } else { Ok((bytes, permit)) }
+}
+
+fn too_large(limit: usize) -> Problem {
+    let problem = Problem::too_large(format!("the body has more than {limit} bytes"));
+    problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job")
 }
 
 /// Reads until the body ends or `bytes` is longer than `len`. Copies each chunk, since tiny ones cost more to keep.

@@ -10,7 +10,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{self, AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_io_timeout::TimeoutStream;
@@ -43,6 +43,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// How long responses may take to reach their clients when the daemon stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// How long unread input is discarded before a connection is closed.
+const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Serves connections until `stop` is cancelled, through TLS while there is a certificate.
 pub(crate) async fn accept(
@@ -96,9 +99,25 @@ impl Connection {
         }
     }
 
+    /// Closing a socket with unread input resets it, and a client that is still uploading then loses the response that
+    /// says why. RFC 9112, section 9.6, therefore has the server keep reading for a while.
     async fn serve(self, stream: impl AsyncRead + AsyncWrite) {
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(WRITE_TIMEOUT));
+        let mut stream = Box::pin(stream);
+        if !self.respond(&mut stream).await {
+            return;
+        }
+        let mut sink = io::sink();
+        tokio::select! {
+            _ = tokio::time::timeout(LINGER_TIMEOUT, io::copy(&mut stream, &mut sink)) => {}
+            () = self.slot.evicted.cancelled() => {}
+            () = self.stop.cancelled() => {}
+        }
+    }
+
+    /// Returns whether the connection ended in an orderly way while the daemon keeps running.
+    async fn respond(&self, stream: impl AsyncRead + AsyncWrite + Unpin) -> bool {
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(self.peer);
             request.extensions_mut().insert(self.slot.clone());
@@ -110,14 +129,15 @@ impl Connection {
             .max_header_size(MAX_HEAD)
             .max_headers(MAX_HEADERS)
             .max_buf_size(MAX_BUFFER)
-            .serve_connection(TokioIo::new(Box::pin(stream)), service);
+            .serve_connection(TokioIo::new(stream), service);
         tokio::pin!(connection);
         tokio::select! {
-            _ = connection.as_mut() => return,
-            () = self.slot.evicted.cancelled() => return,
+            ended = connection.as_mut() => return ended.is_ok(),
+            () = self.slot.evicted.cancelled() => return false,
             () = self.stop.cancelled() => {}
         }
         connection.as_mut().graceful_shutdown();
         _ = connection.await;
+        false
     }
 }
