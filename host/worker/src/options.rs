@@ -195,6 +195,8 @@ pub struct JobTypeOptions {
     pub priority: Priority,
     /// The longest timeout that a job may set for itself. Default 1 h.
     pub max_timeout: Duration,
+    /// The longest delay that a failed attempt may ask for, typically from a `Retry-After` header. Default: 1 day.
+    pub max_retry_after: Duration,
     /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. Default: no.
     pub hold_group_on_retry_after: bool,
     /// Whether the steps of a job are kept when it completes. Default: no.
@@ -223,6 +225,7 @@ impl Default for JobTypeOptions {
             policy: RetryPolicy::default(),
             priority: 0,
             max_timeout: Duration::from_secs(3600),
+            max_retry_after: Duration::from_secs(86_400),
             hold_group_on_retry_after: false,
             keep_steps: false,
             step_reuse: StepReuse::AnyVersion,
@@ -238,6 +241,16 @@ impl JobTypeOptions {
     /// The time limit of an attempt: that of the type, or the job's own one, up to [`max_timeout`](Self::max_timeout).
     pub fn timeout(&self, own: Option<Duration>) -> Duration {
         own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
+    }
+
+    /// Caps the delay that a failed attempt has asked for at [`max_retry_after`](Self::max_retry_after).
+    pub(crate) fn retry_after(&self, asked: Option<Duration>) -> Option<Duration> {
+        asked.map(|delay| delay.min(self.max_retry_after))
+    }
+
+    /// Returns how long an attempt that asked for this delay holds back the other jobs of its group.
+    pub(crate) fn group_hold(&self, asked: Option<Duration>) -> Option<Duration> {
+        self.retry_after(asked).filter(|_| self.hold_group_on_retry_after)
     }
 }
 

@@ -100,6 +100,7 @@ fn rule(rule: &JobTypeOptions) -> Vec<String> {
         format!("memory = {}", limits.memory),
         format!("priority = {}", rule.priority),
         format!("max_timeout = {:?}", rule.max_timeout),
+        format!("max_retry_after = {:?}", rule.max_retry_after),
         format!("dead_on = {:?}", policy.dead_on),
         format!("max_result = {}", limits.max_result),
         format!("max_log = {}", limits.max_log),

@@ -53,7 +53,7 @@ pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOpt
     };
     match outcome {
         GuestOutcome::Completed(result) => AttemptEnd::Complete(result),
-        GuestOutcome::Failed { message, after } => fail(Outcome::Failed, message, after),
+        GuestOutcome::Failed { message, after } => fail(Outcome::Failed, message, type_options.retry_after(after)),
         GuestOutcome::Fatal(error) => {
             AttemptEnd::Fail(AttemptFailure { outcome: Outcome::Failed, error, next: Next::Dead })
         }
@@ -113,14 +113,14 @@ mod tests {
         }
 
         #[test]
-        fn the_delay_that_a_handler_requests_is_passed_on(ms in any::<u64>(), attempt in 1..3_u32) {
+        fn the_delay_that_a_handler_requests_is_passed_on_but_a_retry_waits_at_most_a_day(ms in prop_oneof![any::<u64>(), 0..86_400_000_u64], attempt in 1..3_u32) {
             let requested = Duration::from_millis(ms);
             let type_options = JobTypeOptions::default();
             let AttemptEnd::Snooze(delay) = decide(End::Snoozed(requested), tries(attempt, None), &type_options, 0.5) else { panic!() };
             prop_assert_eq!(delay, requested);
             let failed = End::Failed { message: String::new(), after: Some(requested) };
             let AttemptEnd::Fail(failure) = decide(failed, tries(attempt, Some(9)), &type_options, 0.5) else { panic!() };
-            prop_assert_eq!(failure.next, Next::Retry(requested));
+            prop_assert_eq!(failure.next, Next::Retry(requested.min(Duration::from_secs(86_400))));
         }
 
         #[test]

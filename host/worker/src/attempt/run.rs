@@ -90,7 +90,7 @@ async fn run_and_record(
         log_unreached(&steps, &mut receipt).await;
     }
     if let GuestOutcome::Failed { after, .. } = &outcome {
-        receipt.group_hold = after.filter(|_| type_options.hold_group_on_retry_after);
+        receipt.group_hold = type_options.group_hold(*after);
     }
     if let GuestOutcome::HostShortage(reason) = &outcome {
         let (id, job_type) = (&job.id, &job.job_type);

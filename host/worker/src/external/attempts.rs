@@ -32,6 +32,11 @@ pub fn lease_owner(lease: &Lease) -> Option<&str> {
     incarnation.split_once(OWNER_MARK).map(|(_, owner)| owner)
 }
 
+/// Returns the name that an external worker gave itself, from its name in the queue. `None` for a daemon.
+pub fn external_name(worker: &str) -> Option<&str> {
+    worker.rsplit_once(MARK).map(|(name, _)| name)
+}
+
 /// Whether this lease belongs to a worker outside the daemons.
 pub fn is_external(lease: &Lease) -> bool {
     lease.worker.as_str().contains(MARK)
@@ -64,7 +69,7 @@ pub(crate) async fn end(
         drops_steps: job.has_steps && !type_options.keep_steps,
         trial: None,
         trace_parent: job.trace_parent.clone(),
-        group_hold: after.filter(|_| type_options.hold_group_on_retry_after),
+        group_hold: type_options.group_hold(after),
     };
     let end = record::conclude(pool, &job.id, &receipt, job.max_attempts, outcome, type_options).await;
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await

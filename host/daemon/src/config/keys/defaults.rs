@@ -52,6 +52,7 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("max_attempts", max_attempts(i32::MAX.unsigned_abs()), &mut policy.max_attempts);
     section.key("backoff", backoff(), &mut policy.backoff);
     section.key("retry", by_outcome(), &mut policy.by_outcome);
+    section.key("max_retry_after", duration(TIMEOUT, options.max_retry_after), &mut options.max_retry_after);
     section.key("hold_group_on_retry_after", kind::boolean(), &mut options.hold_group_on_retry_after);
     section.key("steps", kind::word(STEPS), &mut options.step_reuse);
     section.key("keep_steps", kind::boolean(), &mut options.keep_steps);
