@@ -9,6 +9,7 @@ mod full_disk;
 mod health;
 mod hostile;
 mod idempotency;
+mod locked;
 mod metrics;
 mod openapi;
 mod reads;

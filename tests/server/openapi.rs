@@ -29,18 +29,22 @@ const OPERATIONS: &[&str] = &[
     "post /v1/jobs/{id}/cancel",
     "get /v1/jobs/{id}/logs",
     "post /v1/jobs/{id}/retry",
+    "get /v1/jobs/{id}/steps",
     "get /v1/jobs/{id}/why",
     "get /v1/plugins",
+    "post /v1/plugins/{type}/release",
     "get /v1/schedules",
     "post /v1/schedules/{name}/pause",
     "post /v1/schedules/{name}/resume",
     "post /v1/schedules/{name}/run",
+    "get /v1/session",
     "get /v1/status",
     "get /v1/types",
     "post /v1/types/{type}/pause",
     "post /v1/types/{type}/resume",
     "post /v1/work/claim",
     "post /v1/work/complete",
+    "post /v1/work/complete/batch",
     "post /v1/work/fail",
     "post /v1/work/log",
     "post /v1/work/progress",
@@ -48,6 +52,7 @@ const OPERATIONS: &[&str] = &[
     "post /v1/work/snooze",
     "post /v1/work/step/begin",
     "post /v1/work/step/finish",
+    "get /v1/workers",
 ];
 
 /// The schema of an answer, with what it refers to.
@@ -95,6 +100,7 @@ fn every_route_is_described_and_responds_as_described() {
         "/v1/jobs/count",
         "/v1/plugins",
         "/v1/schedules",
+        "/v1/session",
         "/v1/status",
         "/v1/types",
     ] {
@@ -127,6 +133,8 @@ fn every_route_is_described_and_responds_as_described() {
     served.post(&format!("/v1/jobs/{invoice}/cancel"), "");
     check("post", "/v1/work/renew", "/v1/work/renew", r#"{"leases": ["1.1.web~1"]}"#);
     check("post", "/v1/work/complete", "/v1/work/complete", r#"{"lease": "1.1.web~1"}"#);
+    check("post", "/v1/work/complete/batch", "/v1/work/complete/batch", r#"{"completions": [{"lease": "1.1.web~1"}]}"#);
+    check("get", "/v1/workers", "/v1/workers", "");
     check("post", "/v1/types/{type}/resume", "/v1/types/answers/resume", "");
     for operation in ["run", "pause", "resume"] {
         check(

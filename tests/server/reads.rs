@@ -135,3 +135,47 @@ fn bad_requests_name_what_is_wrong() {
     served.send("GET", "/v1/nothing", &[], "").problem(404, "not_found");
     served.send("PUT", "/v1/jobs", &[], "").problem(405, "method_not_allowed");
 }
+
+#[test]
+fn the_history_marks_deployments_and_rollbacks_until_the_version_is_released() {
+    let served = Served::with("", &[]);
+    let now = jobq::queue::Timestamp::now().as_millis();
+    let [old, deployed, rolled_back] = [7_200_000, 2_000, 1_000].map(|age| served.project.instant(now - age));
+    let digest = |byte: &str| match served.project.server {
+        Some(_) => format!("'\\x{}'", byte.repeat(32)),
+        None => format!("x'{}'", byte.repeat(32)),
+    };
+    served.project.execute(&format!(
+        "INSERT INTO jobs__versions (type, digest, activated_at, state, since)
+         VALUES ('v', {}, {old}, 'good', {old}), ('v', {}, {deployed}, 'quarantined', {rolled_back})",
+        digest("aa"),
+        digest("bb")
+    ));
+    let marks = |path| {
+        let history = served.get(path);
+        json!(
+            history["deployments"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|it| [&it["kind"], &it["digest"]])
+                .collect::<Vec<_>>()
+        )
+    };
+    let bad = "bb".repeat(32);
+    assert_eq!(marks("/v1/history"), json!([["deployed", bad], ["rolled_back", bad]]));
+    assert_eq!(marks("/v1/history?type=other"), json!([]));
+    assert_eq!(served.post("/v1/plugins/v/release", "").json(), json!({ "type": "v", "digest": bad }));
+    served.post("/v1/plugins/v/release", "").problem(409, "wrong_state");
+}
+
+#[test]
+fn a_schedule_lists_its_latest_jobs() {
+    let served =
+        Served::with("[jobs.x]\nhandler = 'external'\n[schedules.leap]\ntype = 'x'\ncron = '0 0 29 2 *'\n", &[]);
+    jobq_harness::eventually("the schedule", || served.get("/v1/schedules")["schedules"].get(0).cloned());
+    let id = served.post("/v1/schedules/leap/run", "").json()["id"].clone();
+    served.post("/v1/jobs", r#"{"type": "x"}"#);
+    let recent = json!([{ "id": id, "type": "x", "status": "pending" }]);
+    assert_eq!(served.get("/v1/schedules")["schedules"][0]["recent"], recent);
+}

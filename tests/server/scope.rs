@@ -48,6 +48,7 @@ fn text(value: &Value) -> String {
 const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("GET /livez", "", 200),
     ("GET /readyz", "", 200),
+    ("GET /v1/session", "", 200),
     ("GET /v1/types", "", 200),
     ("GET /v1/plugins", "", 200),
     ("GET /v1/schedules", "", 200),
@@ -57,7 +58,9 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("GET /v1/jobs", "", 200),
     ("GET /v1/jobs?type=hidden", "", 403),
     ("GET /v1/jobs?id={prefix}", "", 200),
+    ("GET /v1/jobs?search=k", "", 200),
     ("GET /v1/jobs/count", "", 200),
+    ("GET /v1/jobs/{id}/steps", "", 404),
     ("GET /v1/jobs/{id}", "", 404),
     ("GET /v1/jobs/{prefix}", "", 404),
     ("GET /v1/jobs/{child}", "", 200),
@@ -77,6 +80,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/dead/{fingerprint}/retry", "", 404),
     ("POST /v1/types/{type}/pause", "", 403),
     ("POST /v1/types/*/pause", "", 403),
+    ("POST /v1/plugins/{type}/release", "", 403),
     ("POST /v1/types/{type}/resume", "", 403),
     ("POST /v1/schedules/{name}/run", "", 404),
     ("POST /v1/schedules/{name}/resume", "", 404),
@@ -90,6 +94,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/work/fail", r#"{"lease": "{lease}", "error": ""}"#, 403),
     ("POST /v1/work/snooze", r#"{"lease": "{lease}", "for_ms": 1}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{lease}"}"#, 403),
+    ("POST /v1/work/complete/batch", r#"{"completions": [{"lease": "{lease}"}]}"#, 200),
     ("POST /v1/work/complete", r#"{"lease": "{own}", "enqueue": [{"type": "hidden"}]}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{own}", "enqueue": [{"type": "mine", "after": ["{id}"]}]}"#, 400),
     ("POST /v1/work/complete", r#"{"lease": "{own}", "enqueue": [{"type": "ours"}]}"#, 204),
@@ -199,6 +204,7 @@ fn a_token_without_read_learns_no_payloads_and_no_ids() {
         ("POST", "/v1/jobs", json!({ "type": "mine", "after": [holder] }), 201),
         ("POST", "/v1/jobs/cancel", json!({ "all": true, "dry_run": true }), 200),
         ("POST", "/v1/jobs/cancel", json!({ "filter": { "id": "0" }, "dry_run": true }), 403),
+        ("POST", "/v1/jobs/retry", json!({ "filter": { "search": "a" }, "dry_run": true }), 403),
         ("POST", "/v1/jobs/retry", json!({ "filter": { "error": "a" }, "dry_run": true }), 403),
     ] {
         let response = served.send_as("blind", method, path, &body.to_string());

@@ -495,3 +495,101 @@ fn a_report_can_be_repeated_after_a_parent_of_its_jobs_was_cancelled() {
     }
     assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 5);
 }
+
+#[test]
+fn each_completion_of_a_batch_succeeds_or_fails_on_its_own() {
+    let served = Served::external("[defaults]\nmax_result = 16");
+    let ids = [(); 4].map(|()| served.add(&json!({})));
+    let leases: Vec<Value> = served.claim("60s", 4).iter().map(|job| job["lease"].clone()).collect();
+    served.post(&format!("/v1/jobs/{}/cancel", ids[1]), "");
+    let results = [json!(1), json!(2), json!("x".repeat(16)), json!(4)];
+    let completions = leases.iter().zip(results).map(|(lease, result)| json!({ "lease": lease, "result": result }));
+    let body = json!({ "completions": completions.collect::<Vec<_>>() }).to_string();
+    for _ in 0..2 {
+        let errors = served.post("/v1/work/complete/batch", &body).json()["errors"].clone();
+        let codes: Vec<_> = errors.as_array().unwrap().iter().map(|error| error["code"].as_str()).collect();
+        assert_eq!(codes, [None, Some("lease_lost"), Some("too_large"), None]);
+    }
+    let jobs = ids.map(|id| served.job(&id)).map(|job| json!([job["status"], job["result"]]));
+    assert_eq!(json!(jobs), json!([["completed", "1"], ["cancelled", null], ["running", null], ["completed", "4"]]));
+}
+
+#[test]
+fn a_refused_claim_names_every_refused_type() {
+    let refused = Served::external("").post("/v1/work/claim", r#"{"types": ["a", "invoice", "b"]}"#);
+    assert_eq!(refused.problem(400, "bad_request")["types"], json!(["a", "b"]));
+}
+
+#[test]
+fn workers_are_listed_by_every_daemon() {
+    let served = Served::external("");
+    served.add(&json!({}));
+    served.lease();
+    served.post("/v1/work/claim", r#"{"types": ["invoice"], "worker": "idle~1"}"#);
+    let Served { project, daemon: _first, .. } = served;
+    let second = Served::start(project);
+    eventually("both workers to be listed", || {
+        let workers = second.get("/v1/workers")["workers"].as_array().unwrap().clone();
+        let rows: Vec<_> = workers.iter().map(|it| json!([it["name"], it["types"], it["running"]])).collect();
+        (json!(rows) == json!([["idle~1", ["invoice"], 0], ["web-1", ["invoice"], 1]])).then_some(())
+    });
+}
+
+#[test]
+fn a_job_shows_its_step_values_its_worker_and_its_follow_ups() {
+    let served = Served::external("[defaults]\nkeep_steps = true");
+    let (id, lease) = (served.add(&json!({ "payload": "é".repeat(500) })), served.lease());
+    for (name, value) in [("small", json!(7)), ("large", json!("é".repeat(10_000)))] {
+        served.report("step/begin", &lease, &json!({ "name": name }));
+        served.done("step/finish", &lease, &json!({ "name": name, "value": value }));
+    }
+    served.done("complete", &lease, &json!({ "enqueue": [{ "type": "invoice", "in": "1h" }] }));
+    let (job, steps) = (served.job(&id), served.get(&format!("/v1/jobs/{id}/steps"))["steps"].clone());
+    assert_eq!(steps[0], json!({ "name": "small", "value": "7", "truncated": false }));
+    assert_eq!((steps[1]["value"].as_str().unwrap().len(), &steps[1]["truncated"]), (16_383, &json!(true)));
+    assert_eq!((&job["attempts_log"][0]["worker"], &job["steps"][0]["lease"]), (&job["worker"], &job["lease"]));
+    let child = served.job(job["follow_ups"][0]["id"].as_str().unwrap());
+    assert_eq!((&child["enqueued_by"], &child["waiting"]), (&json!(id), &json!("scheduled")));
+    let page = served.get("/v1/jobs?search=%C3%A9");
+    assert_eq!(page["jobs"][0]["payload_preview"], format!("\"{}…", "é".repeat(198)));
+    assert_eq!((page["jobs"].as_array().unwrap().len(), &page["searched"]), (1, &json!(2)));
+}
+
+#[test]
+fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
+    let served = Served::external("[defaults]\nmax_attempts = 1");
+    let bury = |count| {
+        for number in 0..count {
+            served.add(&json!({}));
+            served.done("fail", &served.lease(), &json!({ "error": format!("no user 'u{number}@example.com'") }));
+        }
+    };
+    bury(3);
+    let group = format!("/v1/dead/{}/retry", served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap());
+    let of_group = served.post(&group, r#"{"dry_run": true}"#).json();
+    let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
+    assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));
+    bury(5);
+    assert_eq!(served.post(&group, &json!({ "only": of_group["selection"] }).to_string()).json()["retried"], 3);
+    let delete = json!({ "all": true, "limit": 3, "only": of_filter["selection"] }).to_string();
+    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 0, "they no longer match");
+    served.post("/v1/jobs/cancel", r#"{"all": true}"#);
+    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 3);
+    assert_eq!(served.get("/v1/jobs/count?status=dead")["count"], 5);
+}
+
+#[test]
+fn a_requested_retry_delay_is_capped_but_a_snooze_is_not() {
+    let served = Served::external("");
+    for (operation, fields) in
+        [("fail", json!({ "error": "", "retry_in_ms": u64::MAX })), ("snooze", json!({ "for_ms": 172_800_000 }))]
+    {
+        served.add(&json!({}));
+        served.done(operation, &served.lease(), &fields);
+    }
+    let hours = |status| {
+        let [due, started] = ["scheduled_at", "started_at"].map(|column| served.project.millis(column));
+        served.project.count(&format!("SELECT ({due} - {started}) / 3600000 FROM jobs WHERE status = '{status}'"))
+    };
+    assert_eq!((hours("failed"), hours("pending")), (24, 48));
+}

@@ -184,3 +184,12 @@ fn types_and_schedules_are_paused() {
     assert_eq!(served.get(&format!("/v1/jobs/{id}?wait=30s"))["status"], "completed");
     served.send("POST", "/v1/schedules/nightl/run", &[], "").problem(404, "not_found");
 }
+
+#[test]
+fn an_id_that_is_not_a_uuid_is_never_abbreviated() {
+    let served = Served::with("", &[]);
+    served.project.execute("INSERT INTO jobs (id, type) VALUES ('order-10001', 'later')");
+    served.post("/v1/jobs/order-1000/cancel", "").problem(404, "not_found");
+    assert_eq!(served.project.jobq(&["cancel", "order-1000"]).code, 3);
+    assert_eq!(served.get("/v1/jobs/order-10001")["status"], "pending");
+}

@@ -23,7 +23,7 @@ mod state;
 mod telemetry;
 
 pub use self::attempt::end::{AttemptEnd, decide};
-pub use self::external::attempts::{is_external, lease_owner};
+pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};
 pub use self::external::steps::StepResponse;
 pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};

@@ -43,7 +43,7 @@ impl Table {
             }
             row.end_attempt(receipt, Outcome::Completed, None, now);
         });
-        let added = self.enqueue(follow_ups, now);
+        let added = self.enqueue_follow_ups(job, follow_ups, now);
         match (&added, before) {
             (Err(_), Some(before)) => *self = before,
             _ => self.count_attempt(trial, &lease, Outcome::Completed, None, now),

@@ -36,6 +36,17 @@ impl Table {
         added
     }
 
+    /// Like [`enqueue`](Self::enqueue), on behalf of `job`.
+    pub(crate) fn enqueue_follow_ups(
+        &mut self,
+        job: JobRef,
+        jobs: Vec<NewJob>,
+        now: Timestamp,
+    ) -> Result<Vec<Enqueued>, StoreError> {
+        let id = self.rows.get(&job).map(|row| row.job.id.clone());
+        self.enqueue(jobs.into_iter().map(|new| NewJob { enqueued_by: id.clone(), ..new }).collect(), now)
+    }
+
     /// Adds jobs as an application does with `INSERT … ON CONFLICT DO NOTHING`, then the dependencies of each child.
     ///
     /// A dependency is skipped if either job doesn't exist.
@@ -145,8 +156,16 @@ impl Table {
         let result = match how {
             Replacement::Overwrite => {
                 let due = Due::At(replace::due(&new, holder.created_at, max_wait, now));
-                let Job { id, created_at, blocked, lease, worker, .. } = holder.clone();
-                let job = Job { id, created_at, blocked, lease, worker, ..new_row(NewJob { due, ..new }, old, now) };
+                let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = holder.clone();
+                let job = Job {
+                    id,
+                    created_at,
+                    blocked,
+                    lease,
+                    worker,
+                    enqueued_by,
+                    ..new_row(NewJob { due, ..new }, old, now)
+                };
                 self.change(old, |row| row.job = job);
                 Enqueued::Replaced(holder.id.clone())
             }
@@ -225,6 +244,7 @@ fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
         tags: new.tags,
         start_by,
         trace_parent: new.trace_parent,
+        enqueued_by: new.enqueued_by,
         crashes: Crashes::default(),
         unique_until,
     }

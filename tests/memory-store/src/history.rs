@@ -75,7 +75,7 @@ impl Row {
         self.history.log(lease.token, attempt, lines);
         let (started_at, duration) = (now.before(duration), whole_millis(duration));
         self.job.started_at = Some(started_at);
-        let lease = lease.token;
+        let (worker, lease) = (Some(lease.worker.to_string()), lease.token);
         self.history.add(AttemptRecord {
             attempt,
             outcome,
@@ -86,6 +86,7 @@ impl Row {
             fuel,
             peak_memory,
             digest,
+            worker,
         });
     }
 
@@ -102,6 +103,7 @@ impl Row {
             fuel: None,
             peak_memory: None,
             digest: None,
+            worker: self.job.worker.clone(),
         });
     }
 

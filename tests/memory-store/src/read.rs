@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::{
-    Activities, Counts, DigestPrefix, Filter, Job, JobRef, JobTime, Order, Overview, Page, Position, Selected, Status,
-    Timestamp, TypeOverview,
+    Activities, Counts, DigestPrefix, Filter, Job, JobLink, JobRef, JobSummary, JobTime, Order, Overview, Page,
+    Position, Search, Selected, Status, Timestamp, TypeOverview,
 };
 
 use crate::indexes::ClaimPosition;
@@ -56,14 +56,18 @@ impl Table {
             && is(&filter.key, job.key.as_deref())
             && is(&filter.group, job.group.as_deref())
             && filter.tags.iter().all(|(name, value)| job.tags.get(name) == Some(value))
+            && filter.waiting.is_none_or(|waiting| JobSummary::from(job).waiting(now) == Some(waiting))
+            && filter.search.as_ref().is_none_or(|search| has_text(job, search))
+            && (filter.enqueued_by.is_none() || filter.enqueued_by == job.enqueued_by)
             && filter.error.as_ref().is_none_or(contains)
             && filter.digest.as_ref().is_none_or(ran)
             && (!has_period || at.is_some_and(|at| (first..=last).contains(&at)))
     }
 
-    /// Notes how long the oldest due job of each type has been due.
-    pub fn record_oldest_due(&mut self, ages: &[(String, Duration)], now: Timestamp) {
-        ages.iter().for_each(|(job_type, age)| self.activity.record_oldest_due(job_type, *age, now));
+    /// Returns the jobs that satisfy `predicate`, newest first.
+    pub(crate) fn latest(&self, limit: usize, predicate: impl Fn(&Job) -> bool) -> Vec<JobLink> {
+        let link = |job: &Job| JobLink { id: job.id.clone(), job_type: job.job_type.clone(), status: job.status };
+        self.jobs().rev().filter(|job| predicate(job)).take(limit).map(link).collect()
     }
 
     /// What happened since `last` before now.
@@ -86,6 +90,7 @@ impl Table {
             *entry.counts.entry(job.status).or_default() += 1;
             let is_due =
                 matches!(job.status, Status::Pending | Status::Failed) && !job.blocked && job.scheduled_at <= now;
+            entry.due += u64::from(is_due);
             entry.oldest_due = entry.oldest_due.into_iter().chain(is_due.then_some(job.scheduled_at)).min();
         }
         let types = types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect();
@@ -94,7 +99,7 @@ impl Table {
 
     /// The jobs that match `filter`: of each state, those that ended or are due first before the others.
     pub fn select(&self, filter: &Filter, now: Timestamp) -> Selected {
-        let is_named = |status: &Status| filter.states.is_empty() || filter.states.contains(status);
+        let is_named = |status: &Status| filter.allows(*status);
         let found = Status::ALL.into_iter().filter(is_named).flat_map(|status| self.of_state(status));
         let fitting = found.filter(|job| self.fits(filter, job, now));
         self.selected(fitting.take(filter.limit).map(|job| job.reference).collect())
@@ -141,4 +146,11 @@ fn position(job: &Job, order: Order) -> Position {
         Order::Scheduled => Some(job.scheduled_at),
     };
     Position { at, job: job.reference }
+}
+
+fn has_text(job: &Job, search: &Search) -> bool {
+    let tags = job.tags.iter().map(|(name, value)| format!("{name}={value}"));
+    let fields = [&job.key, &job.group, &job.error].into_iter().flatten().chain([&job.payload]).cloned();
+    fields.chain([job.id.to_string()]).chain(tags).any(|text| text.to_ascii_lowercase().contains(search.as_str()))
+        || job.payload.to_ascii_lowercase().contains(&search.escaped())
 }

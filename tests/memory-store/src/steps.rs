@@ -71,7 +71,7 @@ impl Table {
             if let Some(key) = row.job.key.as_ref().filter(|_| row.job.unique_until <= Some(now)) {
                 replace::succeed_running(&mut follow_ups, &row.job.job_type, key);
             }
-            self.enqueue(follow_ups, now)?;
+            self.enqueue_follow_ups(lease.job, follow_ups, now)?;
         }
         let mut written = StepWrite::NotBegun;
         self.change_held(&lease, |row| {

@@ -9,12 +9,12 @@ use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,
-    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState,
-    LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause, PauseScope,
-    Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives, RequestKey,
-    Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules,
-    Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError, StoredStep, Tick,
-    Ticked, Timestamp, TypeLimits, TypeStates, VersionRecord, WorkerName,
+    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease,
+    LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause,
+    PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives,
+    RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler,
+    Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError,
+    StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -289,6 +289,12 @@ impl Inspector for MemoryStore {
         self.with_state(|state, _| state.table.relatives(id))
     }
 
+    async fn scheduled_by(&self, schedule: &ScheduleSpec, limit: usize) -> Result<Vec<JobLink>, StoreError> {
+        let is_scheduled =
+            |job: &Job| job.job_type == schedule.job_type && job.tags.get(ScheduleSpec::TAG) == Some(&schedule.name);
+        self.with_state(|state, _| state.table.latest(limit, is_scheduled))
+    }
+
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError> {
         self.with_state(|state, _| state.table.logs(id).get(skip..).unwrap_or_default().to_vec())
     }
@@ -482,8 +488,8 @@ impl Maintenance for MemoryStore {
         self.write(|state, now| state.table.set_limits(&limits, now))
     }
 
-    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        self.write(|state, now| state.table.record_oldest_due(&ages, now))
+    async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
+        self.write(|state, now| state.table.activity.record_backlog(&backlog, now))
     }
 
     async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {

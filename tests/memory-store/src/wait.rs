@@ -156,7 +156,10 @@ impl Table {
             .collect();
         let order = DependencyState::ALL;
         children.sort_by_key(|(state, child)| (order.iter().position(|listed| listed == state), *child));
+        let mut follow_ups = self.latest(Relatives::LISTED, |job| job.enqueued_by.as_ref() == Some(id));
+        follow_ups.reverse();
         Relatives {
+            follow_ups,
             parents: parents.take(Relatives::LISTED).collect(),
             children: children
                 .into_iter()

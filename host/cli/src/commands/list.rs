@@ -21,7 +21,7 @@ use crate::print::{output, terminal};
 pub(crate) const HELP: &str = "\
 If all selected states are final, the jobs that ended last come first; otherwise the newest. A job
 that a daemon has claimed but not started is shown as pending. On a narrow terminal, ids are
-shortened; every command accepts a shortened id.
+shortened; every command accepts a shortened UUID.
 
 Examples:
   jobq list --status dead                  which jobs failed for good, and why
@@ -215,10 +215,10 @@ async fn shown_ids(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result
     Ok(jobs.iter().map(short).collect())
 }
 
-/// The first characters of an id; `None` where it has no more than that.
+/// The first characters of an id; `None` if it can't be abbreviated, or has no more than that.
 fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     let (end, _) = id.as_str().char_indices().nth(length)?;
-    Id::parse(&id.as_str()[..end]).ok()
+    Id::parse(&id.as_str()[..end]).ok().filter(|_| id.is_uuid())
 }
 
 fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &Settings) -> String {

@@ -1,7 +1,7 @@
 //! `jobq show ID`: one job with its attempts, its steps, and its manual changes.
 
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job::{JobDetails, Relative};
+use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp, VersionRecord, VersionState};
@@ -48,7 +48,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 /// `quarantine`: why the version of the latest attempt is quarantined.
 fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
-    let JobDetails { attempts_log: attempts, steps, parents, children, changes, .. } = details;
+    let JobDetails { attempts_log: attempts, steps, parents, children, follow_ups, changes, .. } = details;
     let now = Timestamp::now();
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
@@ -91,9 +91,14 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     if let Some(trace_parent) = &job.trace_parent {
         line("traceparent", trace_parent.as_str());
     }
-    for (name, jobs) in [("after", parents), ("children", children)] {
+    if let Some(origin) = &job.enqueued_by {
+        line("enqueued_by", &cell(origin.as_str(), 255));
+    }
+    let [parents, children] = [parents, children].map(|jobs| jobs.iter().map(|job| (&*job.id, job.status.0)).collect());
+    let follow_ups: Vec<_> = follow_ups.iter().map(|job| (&*job.id, job.status.0)).collect();
+    for (name, jobs) in [("after", parents), ("children", children), ("follow_ups", follow_ups)] {
         if !jobs.is_empty() {
-            line(name, &few(jobs));
+            line(name, &few(&jobs));
         }
     }
     if let Some(worker) = &job.worker {
@@ -125,10 +130,9 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     lines.join("\n")
 }
 
-/// The first few parents or children, each with its state.
-fn few(jobs: &[Relative]) -> String {
-    let shown =
-        jobs.iter().take(MAX_RELATIVES_SHOWN).map(|job| format!("{} ({})", cell(&job.id, 255), job.status.as_str()));
+/// The first few related jobs, each with its status.
+fn few(jobs: &[(&str, Status)]) -> String {
+    let shown = jobs.iter().take(MAX_RELATIVES_SHOWN).map(|(id, status)| format!("{} ({status})", cell(id, 255)));
     let more = match jobs.len() {
         0..=MAX_RELATIVES_SHOWN => String::new(),
         Relatives::LISTED.. => " and more".to_owned(),

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry, State};
-use jobq_worker::{Pool, Setup, WorkerOptions, final_flush};
+use jobq_worker::{Health, Pool, Setup, WorkerOptions, final_flush};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -96,6 +96,11 @@ impl Daemon {
     /// The plugins and their states.
     pub fn registry(&self) -> &Registry {
         &self.registry
+    }
+
+    /// The health of the worker pool.
+    pub fn health(&self) -> Health {
+        self.pool.health()
     }
 
     /// The URL of the dashboard, or `None` while HTTP isn't being served.

@@ -30,15 +30,25 @@ pub(crate) struct Problem {
     pub(super) detail: Box<str>,
     /// What to do about it.
     hint: Option<Box<str>>,
-    /// Of many jobs, those that are wrong.
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    errors: Box<[ItemProblem]>,
+    #[serde(flatten)]
+    extensions: Box<Extensions>,
     /// Seconds until it is worth trying again.
     #[serde(skip)]
     retry_after: Option<u32>,
     /// The failure of the store behind it, for the daemon to report.
     #[serde(skip)]
     cause: Option<Box<StoreError>>,
+}
+
+/// Members that only some problems have.
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
+struct Extensions {
+    /// Of many jobs, those that are wrong.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    errors: Vec<ItemProblem>,
+    /// Of the job types in a claim, those that are refused.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    types: Vec<String>,
 }
 
 /// What is wrong with one of many jobs.
@@ -60,7 +70,7 @@ impl Problem {
             code,
             detail: detail.into(),
             hint: None,
-            errors: Box::default(),
+            extensions: Box::default(),
             cause: None,
             retry_after: None,
         }
@@ -92,6 +102,19 @@ impl Problem {
     pub(super) fn too_many_requests(detail: impl Into<String>, seconds: u32) -> Self {
         let problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
         Self { retry_after: Some(seconds), ..problem }
+    }
+
+    /// The request's `lock_timeout` has passed.
+    pub(super) fn database_locked() -> Self {
+        let problem = Self::unavailable("nothing was added, because another process holds the database's lock", 1);
+        Self { code: "database_locked", ..problem }
+            .hint("if it is your application's open transaction, insert the job in that transaction instead")
+    }
+
+    /// Names the job types that the problem is about.
+    pub(super) fn about_types(mut self, types: Vec<String>) -> Self {
+        self.extensions.types = types;
+        self
     }
 
     pub(super) fn is_forbidden(&self) -> bool {
@@ -177,7 +200,10 @@ impl From<BulkError> for Problem {
             BulkError::TooMany(..) => Self::too_large(detail).hint("split the jobs into several requests"),
             BulkError::Invalid(errors) => {
                 let errors = errors.into_iter().map(|(index, detail)| ItemProblem { index, detail }).collect();
-                Self { errors, ..Self::bad_request(detail) }
+                Self {
+                    extensions: Box::new(Extensions { errors, ..Extensions::default() }),
+                    ..Self::bad_request(detail)
+                }
             }
         }
     }

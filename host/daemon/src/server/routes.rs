@@ -16,8 +16,8 @@ use axum::routing::{MethodFilter, get, on, post};
 
 use super::app::App;
 use super::handlers::{
-    changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, metrics, plugins, schedules, status,
-    types, work, work_steps,
+    changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, metrics, plugins, schedules, session,
+    status, steps, types, work, work_batch, work_steps, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -30,6 +30,7 @@ use crate::api::jobs::new_job::JobFields;
 use crate::config::Role;
 
 const FORCE: &str = "`true` enqueues types that nothing serves yet";
+const LOCK_TIMEOUT: &str = "give up if another process holds the SQLite write lock for this long, such as `5s`";
 const REQUEST_KEY: &str =
     "a request that is repeated with the same key adds no second job, as long as the first is kept";
 
@@ -102,6 +103,13 @@ fn reading(routes: Routes) -> Routes {
         .get("/v1/types", "The job types", |it| it.scoped(), types::types)
         .get("/v1/plugins", "What serves each type, in each daemon", |it| it.scoped(), plugins::plugins)
         .get("/v1/daemons", "The daemons that run on the queue", |it| it, daemons::daemons)
+        .get("/v1/workers", "The external workers of all daemons", |it| it, workers::workers)
+        .get(
+            "/v1/session",
+            "What the caller's token may do, and the daemon's time",
+            |it| it.lane(|_| Lane::Immediate).unauthenticated(),
+            session::session,
+        )
         .get("/v1/schedules", "The schedules with their next times", |it| it.scoped(), schedules::schedules)
         .get("/metrics", "The queue in numbers, for Prometheus", |it| it, metrics::metrics)
         .get(
@@ -144,6 +152,7 @@ fn reading(routes: Routes) -> Routes {
             |it| it.scoped().lane(jobs::lane_of_logs).query("after", "`next` of the request before"),
             jobs::logs,
         )
+        .get("/v1/jobs/{id}/steps", "The values that a job's steps have stored", |it| it.scoped(), steps::values)
         .get("/v1/jobs/{id}/why", "Why a job doesn't run, and what to do about it", |it| it.scoped(), jobs::why)
         .get(
             "/v1/events",
@@ -165,6 +174,7 @@ fn changing(routes: Routes) -> Routes {
                     .max_body(JobFields::max_len)
                     .for_role(Role::Enqueue)
                     .query("force", FORCE)
+                    .query("lock_timeout", LOCK_TIMEOUT)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
             },
@@ -178,6 +188,7 @@ fn changing(routes: Routes) -> Routes {
                     .max_body(enqueue::max_bulk)
                     .for_role(Role::Enqueue)
                     .query("force", FORCE)
+                    .query("lock_timeout", LOCK_TIMEOUT)
                     .header("Idempotency-Key", REQUEST_KEY)
                     .header("traceparent", TRACE)
             },
@@ -211,6 +222,12 @@ fn changing(routes: Routes) -> Routes {
             "Stop claiming the jobs of a type, or of all with `*`",
             |it| it.scoped(),
             types::pause,
+        )
+        .post(
+            "/v1/plugins/{type}/release",
+            "Put a quarantined version on trial again",
+            |it| it.scoped(),
+            plugins::release,
         )
         .post("/v1/types/{type}/resume", "End a pause", |it| it.scoped(), types::resume)
         .post(
@@ -266,6 +283,12 @@ fn working(routes: Routes) -> Routes {
             |it| it.scoped().max_body(work::max_completion).for_role(Role::Work),
             work::complete,
         )
+        .post(
+            "/v1/work/complete/batch",
+            "End many attempts with their results; each succeeds or fails on its own",
+            |it| it.scoped().max_body(work::max_completion).for_role(Role::Work),
+            work_batch::complete,
+        )
         .post("/v1/work/fail", "End an attempt with an error", |it| it.scoped().for_role(Role::Work), work::fail)
         .post(
             "/v1/work/snooze",
@@ -282,12 +305,12 @@ async fn without_parameters(parameters: Parameters, request: Request, next: Next
 }
 
 /// The dashboard, whose own routes are in the browser. Everything below `/v1` is for programs.
-async fn elsewhere(uri: Uri, headers: HeaderMap) -> Response {
-    if uri.path().starts_with("/v1") {
+async fn elsewhere(method: Method, uri: Uri, headers: HeaderMap) -> Response {
+    if uri.path().starts_with("/v1") || !method.is_safe() {
         let problem = Problem::not_found(format!("there is nothing at `{}`", uri.path()));
         return problem.hint("`/openapi.json` lists what there is").into_response();
     }
-    dashboard::file(uri.path(), &headers)
+    dashboard::file(&uri, &headers)
 }
 
 async fn wrong_method(uri: Uri) -> Problem {

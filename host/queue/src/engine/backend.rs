@@ -100,8 +100,6 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
 
-    async fn add_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
-
     async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
 
     /// With `by_start`, a leased job that is known not to have started counts as pending.

@@ -8,10 +8,10 @@ use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::obstacle;
 use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps};
-use crate::ops::query::{find, list, select};
+use crate::ops::query::{find, list, origins, select};
 use crate::{
-    AttemptRecord, ChangeCursor, Filter, Id, Inspector, Job, JobSummary, LogLine, ManualChange, Obstacle, Page,
-    Relatives, Resolved, Selected, StepRecord, StoreError, StoredStep,
+    AttemptRecord, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogLine, ManualChange, Obstacle,
+    Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep,
 };
 
 #[async_trait]
@@ -77,6 +77,11 @@ impl<E: Engine> Inspector for E {
     async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError> {
         let id = id.clone();
         self.read(async move |tx| dependencies::relatives(tx, &id).await).await
+    }
+
+    async fn scheduled_by(&self, schedule: &ScheduleSpec, limit: usize) -> Result<Vec<JobLink>, StoreError> {
+        let schedule = schedule.clone();
+        self.read(async move |tx| origins::of_schedule(tx, &schedule, limit).await).await
     }
 
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError> {

@@ -18,7 +18,7 @@ use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
     Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected,
-    StoreError, TypeLimits,
+    StoreError, TypeLimits, TypeOverview,
 };
 
 #[async_trait]
@@ -87,8 +87,12 @@ impl<E: Engine> Maintenance for E {
         self.set_tag_indexes(tags).await
     }
 
-    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        self.add_oldest_due(ages).await
+    async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
+        self.write(BatchOrder::Last, async move |tx| {
+            tx.tally().record_backlog(&backlog, tx.now());
+            Ok(())
+        })
+        .await
     }
 
     async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError> {

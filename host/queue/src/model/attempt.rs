@@ -27,6 +27,8 @@ pub struct AttemptRecord {
     pub peak_memory: Option<u64>,
     /// The `.wasm` that ran.
     pub digest: Option<Digest>,
+    /// The worker that ran it; `None` if an earlier version of jobq recorded it.
+    pub worker: Option<String>,
 }
 
 impl AttemptRecord {

@@ -27,6 +27,8 @@ pub struct Daemon {
     pub schedules: Vec<String>,
     /// The plugins it knows.
     pub plugins: Vec<PluginReport>,
+    /// The external workers that have recently asked it for jobs.
+    pub external_workers: Vec<ExternalWorker>,
 }
 
 impl Daemon {
@@ -36,6 +38,23 @@ impl Daemon {
 
     /// A daemon that has been silent for longer was killed and never retired.
     pub const FORGOTTEN: Duration = Duration::from_secs(86_400);
+}
+
+/// A daemon's report about an external worker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExternalWorker {
+    /// The name that the worker gives itself. Several processes may share one.
+    pub name: String,
+    /// The job types that it has asked for, sorted.
+    pub types: Vec<String>,
+    /// When it last asked.
+    pub seen_at: Timestamp,
+}
+
+impl ExternalWorker {
+    /// After this time without a claim, an idle worker counts as gone. It polls at least once a minute, and daemons
+    /// report that within another.
+    pub const SILENT: Duration = Duration::from_secs(180);
 }
 
 /// A daemon's report about the plugin of one type.

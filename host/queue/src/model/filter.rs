@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::{JobRef, Status, Tags, Timestamp};
+use crate::{Id, JobRef, Search, Status, Tags, Timestamp, Waiting};
 
 /// Which jobs, in which order, and how many. Each part that is set must fit.
 ///
@@ -15,6 +15,8 @@ use crate::{JobRef, Status, Tags, Timestamp};
 pub struct Filter {
     /// In one of these states; empty: in any.
     pub states: Vec<Status>,
+    /// Only pending and failed jobs that are waiting for this.
+    pub waiting: Option<Waiting>,
     /// Only of this type.
     pub job_type: Option<String>,
     /// Only if their id begins with this text.
@@ -27,6 +29,10 @@ pub struct Filter {
     pub tags: Tags,
     /// Only if their latest error contains this text. The case of ASCII letters does not matter.
     pub error: Option<String>,
+    /// Only if they contain this text.
+    pub search: Option<Search>,
+    /// Only the follow-ups of this job.
+    pub enqueued_by: Option<Id>,
     /// Only if one of their attempts ran on this version of a handler.
     pub digest: Option<DigestPrefix>,
     /// What `since` and `until` are compared with.
@@ -48,12 +54,15 @@ impl Default for Filter {
     fn default() -> Self {
         Self {
             states: Vec::new(),
+            waiting: None,
             job_type: None,
             id: None,
             key: None,
             group: None,
             tags: Tags::default(),
             error: None,
+            search: None,
+            enqueued_by: None,
             digest: None,
             by: JobTime::Latest,
             since: None,
@@ -73,6 +82,9 @@ impl Filter {
             || self.group.is_some()
             || !self.tags.is_empty()
             || self.error.is_some()
+            || self.waiting.is_some()
+            || self.search.is_some()
+            || self.enqueued_by.is_some()
             || self.digest.is_some()
             || self.since.is_some()
             || self.until.is_some()
@@ -83,9 +95,15 @@ impl Filter {
         let is_in_order = match self.order {
             Order::Created => true,
             Order::Ended => status.is_terminal(),
-            Order::Scheduled => matches!(status, Status::Pending | Status::Failed),
+            Order::Scheduled => Waiting::applies_to(status),
         };
-        is_in_order && (self.states.is_empty() || self.states.contains(&status))
+        is_in_order && self.allows(status)
+    }
+
+    /// Whether a job in this state can match, regardless of the order.
+    pub fn allows(&self, status: Status) -> bool {
+        (self.states.is_empty() || self.states.contains(&status))
+            && (self.waiting.is_none() || Waiting::applies_to(status))
     }
 
     /// The stored states of jobs that match: a pending job may already be leased.

@@ -55,6 +55,8 @@ pub struct Job {
     pub start_by: Option<Timestamp>,
     /// The trace that it continues.
     pub trace_parent: Option<TraceParent>,
+    /// The job whose handler added it, which may have been deleted since.
+    pub enqueued_by: Option<Id>,
     /// Latest fencing token.
     pub lease: i64,
     /// Until when the lease holds.
@@ -77,7 +79,7 @@ impl Job {
     }
 }
 
-/// A job without its payload and result, and with only the beginning of its error.
+/// A job without its result, and with only the beginning of its payload and error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobSummary {
     /// See [`Job::reference`].
@@ -86,6 +88,8 @@ pub struct JobSummary {
     pub id: Id,
     /// Type.
     pub job_type: String,
+    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload.
+    pub payload_prefix: String,
     /// State.
     pub status: Status,
     /// Whether one of its dependencies is waiting. No attempt starts while it is blocked.
@@ -120,6 +124,8 @@ pub struct JobSummary {
     pub start_by: Option<Timestamp>,
     /// The trace that it continues.
     pub trace_parent: Option<TraceParent>,
+    /// The job whose handler added it, which may have been deleted since.
+    pub enqueued_by: Option<Id>,
     /// Latest fencing token.
     pub lease: i64,
     /// Until when the lease holds.
@@ -136,8 +142,20 @@ impl JobSummary {
         self.blocked && matches!(self.status, Status::Pending | Status::Failed)
     }
 
+    /// Returns what the job is waiting for at `now`, or `None` if it is running or finished.
+    pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
+        Waiting::applies_to(self.status).then_some(match self.blocked {
+            true => Waiting::Blocked,
+            false if self.scheduled_at > now => Waiting::Scheduled,
+            false => Waiting::Due,
+        })
+    }
+
     /// Characters of an error that a summary has.
     pub const MAX_ERROR: usize = 300;
+
+    /// Characters of a payload that a summary has.
+    pub const MAX_PAYLOAD: usize = 300;
 }
 
 impl From<&Job> for JobSummary {
@@ -146,6 +164,7 @@ impl From<&Job> for JobSummary {
             reference: job.reference,
             id: job.id.clone(),
             job_type: job.job_type.clone(),
+            payload_prefix: job.payload.chars().take(Self::MAX_PAYLOAD).collect(),
             status: job.status,
             blocked: job.blocked,
             priority: job.priority,
@@ -163,10 +182,51 @@ impl From<&Job> for JobSummary {
             tags: job.tags.clone(),
             start_by: job.start_by,
             trace_parent: job.trace_parent.clone(),
+            enqueued_by: job.enqueued_by.clone(),
             lease: job.lease,
             lease_until: job.lease_until,
             worker: job.worker.clone(),
             progress: job.progress.clone(),
         }
     }
+}
+
+/// What a pending or failed job is waiting for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Waiting {
+    /// A worker. A pause or a limit may be holding it back.
+    Due,
+    /// Its scheduled time, or the end of its backoff.
+    Scheduled,
+    /// Its parents.
+    Blocked,
+}
+
+impl Waiting {
+    /// All variants.
+    pub const ALL: [Self; 3] = [Self::Due, Self::Scheduled, Self::Blocked];
+
+    /// Returns the name in lowercase.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Due => "due",
+            Self::Scheduled => "scheduled",
+            Self::Blocked => "blocked",
+        }
+    }
+
+    pub(crate) const fn applies_to(status: Status) -> bool {
+        matches!(status, Status::Pending | Status::Failed)
+    }
+}
+
+/// Just enough of a job to link to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobLink {
+    /// The public id.
+    pub id: Id,
+    /// The job type.
+    pub job_type: String,
+    /// The stored status.
+    pub status: Status,
 }

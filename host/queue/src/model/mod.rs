@@ -17,6 +17,7 @@ pub(crate) mod pushed_plugin;
 pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod schedule;
+pub(crate) mod search;
 pub mod stats;
 pub(crate) mod step;
 pub(crate) mod value;

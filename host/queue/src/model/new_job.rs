@@ -92,6 +92,8 @@ pub struct NewJob {
     pub after: Vec<Dependency>,
     /// The trace that it continues. Default: none.
     pub trace_parent: Option<TraceParent>,
+    /// The job whose handler adds it. The store sets this for follow-ups. Default: none.
+    pub enqueued_by: Option<Id>,
 }
 
 impl NewJob {
@@ -114,6 +116,7 @@ impl NewJob {
             start_within: None,
             after: Vec::new(),
             trace_parent: None,
+            enqueued_by: None,
         }
     }
 

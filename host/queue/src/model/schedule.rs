@@ -26,6 +26,9 @@ pub struct ScheduleSpec {
 }
 
 impl ScheduleSpec {
+    /// The tag that the jobs of a schedule have. Its value is the schedule's name.
+    pub const TAG: &'static str = "jobq.schedule";
+
     /// Whether both have the same slots.
     fn has_slots_of(&self, other: &Self) -> bool {
         (&self.cron, self.every_ms, &self.zone) == (&other.cron, other.every_ms, &other.zone)

@@ -1,6 +1,6 @@
 //! Pure rules for job dependencies: how the state of a parent affects its children.
 
-use crate::{CancelledBy, Id, Status};
+use crate::{CancelledBy, Id, JobLink, Status};
 
 /// The state of a job's dependency on one parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -118,13 +118,15 @@ pub struct Relative {
     pub dependency: DependencyState,
 }
 
-/// The jobs that a job waits or waited for, and those that wait or waited for it.
+/// A job's dependencies, dependents and follow-ups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Relatives {
     /// The first [`Relatives::LISTED`] jobs that it waits for, in order of insertion.
     pub parents: Vec<Relative>,
     /// The first [`Relatives::LISTED`] jobs that wait for it, by dependency state and then oldest first.
     pub children: Vec<Relative>,
+    /// The last [`Relatives::LISTED`] jobs that its handler added, oldest first.
+    pub follow_ups: Vec<JobLink>,
 }
 
 impl Relatives {

@@ -141,14 +141,6 @@ impl Engine for PostgresStore {
         Ok(())
     }
 
-    async fn add_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        let add = async |db: &Session, ages: &Vec<(String, Duration)>| {
-            activity::record_oldest_due(db, ages);
-            Ok(())
-        };
-        self.writer.write(BatchOrder::Last, ages, add).await
-    }
-
     async fn watch(&self, since: ChangeCursor, _: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
         self.watch.wait_for_change(since, max_poll).await
     }

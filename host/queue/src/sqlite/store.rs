@@ -210,10 +210,6 @@ impl Engine for SqliteStore {
         self.writer.precheck_then_write(BatchOrder::First, tags, precheck, |db, tags| tag_indexes::set(db, tags)).await
     }
 
-    async fn add_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError> {
-        self.writer.write(BatchOrder::Last, ages, |db, ages| activity::record_oldest_due(db, ages)).await
-    }
-
     async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
         self.watch.wait_for_change(since, PollIntervals { polled: poll, watched: max_poll }).await
     }

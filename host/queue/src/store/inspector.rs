@@ -5,8 +5,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    AttemptRecord, ChangeCursor, Filter, Id, Job, JobSummary, LogLine, ManualChange, Obstacle, Page, Relatives,
-    Resolved, Selected, StepRecord, StoreError, StoredStep,
+    AttemptRecord, ChangeCursor, Filter, Id, Job, JobLink, JobSummary, LogLine, ManualChange, Obstacle, Page,
+    Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep,
 };
 
 /// Reads jobs and their history. Never writes.
@@ -24,7 +24,7 @@ pub trait Inspector: Send + Sync + 'static {
     /// for [`find`](Self::find), [`history`](Self::history) and [`overview`](crate::Monitor::overview).
     async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError>;
 
-    /// Like [`list`](Self::list), without payloads and results.
+    /// Like [`list`](Self::list), without results and with only the beginning of each payload.
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError>;
 
     /// Counts the jobs that match `filter`, up to `limit`. The filter's own limit is ignored.
@@ -48,8 +48,11 @@ pub trait Inspector: Send + Sync + 'static {
     /// Returns a job's last 100 manual retries, cancellations and edits, oldest first.
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError>;
 
-    /// Returns a job's dependencies and dependents.
+    /// Returns a job's dependencies, dependents and follow-ups.
     async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError>;
+
+    /// Returns up to `limit` jobs that have the schedule's type and [tag](ScheduleSpec::TAG), newest first.
+    async fn scheduled_by(&self, schedule: &ScheduleSpec, limit: usize) -> Result<Vec<JobLink>, StoreError>;
 
     /// Returns a job's log lines in order, skipping the first `skip`.
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError>;

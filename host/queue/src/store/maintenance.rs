@@ -8,7 +8,7 @@ use async_trait::async_trait;
 
 use crate::{
     Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected, StoreError,
-    TypeLimits,
+    TypeLimits, TypeOverview,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -51,8 +51,8 @@ pub trait Maintenance: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Records in the [`activity`](crate::Monitor::activity) how long each type's oldest due job has been waiting.
-    async fn record_oldest_due(&self, ages: Vec<(String, Duration)>) -> Result<(), StoreError>;
+    /// Records in the [`activity`](crate::Monitor::activity) a sample of the [`backlog`](crate::Monitor::backlog).
+    async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError>;
 
     /// Returns a hook's state and the incidents that it hasn't reported yet.
     async fn pending_hook_events(&self, hook: &str) -> Result<PendingHookEvents, StoreError>;

@@ -5,6 +5,7 @@ pub(crate) mod error;
 pub(crate) mod executor;
 pub(crate) mod fleet;
 pub(crate) mod inspector;
+pub(crate) mod lock_timeout;
 pub(crate) mod maintenance;
 pub(crate) mod manual_clock;
 pub(crate) mod monitor;

@@ -6,8 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use jobq_queue::{
-    AttemptWrite, HeldJob, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress, StoreError, Timestamp,
+    AttemptWrite, ExternalWorker, HeldJob, Lease, LeaseState, LogLine, LogSource, NewJob, Outcome, Progress,
+    StoreError, Timestamp,
 };
 use jobq_sandbox::GuestOutcome;
 use tokio::sync::watch;
@@ -97,10 +99,15 @@ impl ExternalWorkers {
     /// # Errors
     /// When the store fails.
     pub async fn claim(&self, wanted: &Wanted, changes: watch::Receiver<u64>) -> Result<Vec<ExternalJob>, StoreError> {
-        self.pool.demand.asked(&wanted.types);
+        self.pool.demand.asked(&wanted.worker, &wanted.types, Timestamp::now());
         let claimed = self.claims.wait(wanted, changes).await;
-        self.pool.demand.asked(&wanted.types);
+        self.pool.demand.asked(&wanted.worker, &wanted.types, Timestamp::now());
         claimed
+    }
+
+    /// Returns the workers that have recently asked this daemon for jobs.
+    pub fn recent(&self) -> Vec<ExternalWorker> {
+        self.pool.demand.workers(Timestamp::now())
     }
 
     /// Extends leases. Returns those that are over.
@@ -144,7 +151,25 @@ impl ExternalWorkers {
     /// # Errors
     /// When the store fails: nothing was recorded.
     pub async fn report(&self, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
-        let job = match self.state(lease).await? {
+        self.report_in(self.state(lease).await?, lease, report).await
+    }
+
+    /// Like [`report`](Self::report), for attempts that succeed or fail independently. The results are in input order.
+    ///
+    /// # Errors
+    /// When the leases can't be looked up: nothing was recorded.
+    pub async fn report_many(
+        &self,
+        reports: Vec<(Lease, Report)>,
+    ) -> Result<Vec<Result<Reported, StoreError>>, StoreError> {
+        let states = self.pool.store.lease_states(reports.iter().map(|(lease, _)| lease.clone()).collect()).await?;
+        // Concurrent writes share a commit.
+        let each = async |((lease, report), state)| self.report_in(state, &lease, report).await;
+        Ok(join_all(reports.into_iter().zip(states).map(each)).await)
+    }
+
+    async fn report_in(&self, state: LeaseState, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
+        let job = match state {
             LeaseState::Held(job) => job,
             state => return Ok(reply_for(&report, &state)),
         };

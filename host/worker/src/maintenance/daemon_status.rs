@@ -80,6 +80,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
         failure: pool.health.failure(),
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
+        external_workers: pool.demand.workers_to_publish(Timestamp::now()),
     }
 }
 
@@ -113,6 +114,7 @@ mod tests {
             busy,
             quiet_since: None,
             failure: None,
+            external_workers: Vec::new(),
             schedules: Vec::new(),
             plugins: Vec::new(),
         };

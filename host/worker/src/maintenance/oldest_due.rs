@@ -1,5 +1,4 @@
-//! Notes how long the oldest due job of each type has been due, for charts and hooks. A job that nobody starts leaves no other
-//! trace.
+//! Samples the due jobs of each type, for charts and hooks. A job that nobody starts leaves no other trace.
 
 use std::sync::Arc;
 
@@ -28,7 +27,8 @@ pub(crate) async fn sample(pool: Arc<PoolState>) {
 /// Writes only if a job is due: a write would wake every daemon of an idle queue.
 async fn note(pool: &PoolState) -> Result<(), StoreError> {
     let (backlog, now) = (pool.store.backlog().await?, Timestamp::now());
-    let ages: Vec<_> = backlog.into_iter().filter_map(|it| Some((it.job_type, now.since(it.oldest_due?)))).collect();
-    pool.oldest_due.send_replace(Some(ages.clone()));
-    if ages.is_empty() { Ok(()) } else { pool.store.record_oldest_due(ages).await }
+    let ages: Vec<_> = backlog.iter().filter_map(|it| Some((it.job_type.clone(), now.since(it.oldest_due?)))).collect();
+    let is_idle = ages.is_empty();
+    pool.oldest_due.send_replace(Some(ages));
+    if is_idle { Ok(()) } else { pool.store.record_backlog(backlog).await }
 }

@@ -116,6 +116,7 @@ impl Dispatcher {
         match message {
             DispatcherMessage::Event(event) => self.machine.take(event, Instant::now()),
             DispatcherMessage::Claimed { number, asked, reply } => self.claimed(number, asked, reply),
+            DispatcherMessage::Ping(reply) => _ = reply.send(()),
         }
     }
 

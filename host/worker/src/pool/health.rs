@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use jobq_queue::StoreError;
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use crate::machine::health::Call;
-use crate::state::PoolState;
+use crate::state::{DispatcherMessage, PoolState};
 
 /// The minimum time between two log lines about failed requests.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,6 +32,14 @@ impl Health {
     /// could have been claimed was refused by the database.
     pub fn failure(&self) -> Option<String> {
         self.pool.health.failure()
+    }
+
+    /// Waits until the loop that claims jobs responds, which it first does after recovering the jobs of dead daemons.
+    ///
+    /// From then on, it responds even while the database is locked or unreachable. Returns `false` if it has ended.
+    pub async fn ping(&self) -> bool {
+        let (reply, received) = oneshot::channel();
+        self.pool.dispatcher.send(DispatcherMessage::Ping(reply)).is_ok() && received.await.is_ok()
     }
 
     /// Returns how many calls to the store have failed.

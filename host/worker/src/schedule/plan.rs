@@ -167,7 +167,10 @@ impl Plan {
     /// A new job of this schedule.
     pub fn job(&self, due: Due, priority: Priority) -> NewJob {
         let exclusive_schedule = (self.overlap == Overlap::Skip).then(|| self.name.clone());
-        NewJob { due, priority, exclusive_schedule, ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
+        let mut job = NewJob::new(self.job_type.clone(), self.payload.clone());
+        // The table only accepts names that are valid tag values.
+        _ = job.tags.set(ScheduleSpec::TAG, &self.name);
+        NewJob { due, priority, exclusive_schedule, ..job }
     }
 
     /// When the job of a slot is due: later than the slot by up to the jitter, by the same time on every machine.

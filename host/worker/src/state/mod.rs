@@ -16,7 +16,7 @@ use arc_swap::ArcSwap;
 use jobq_queue::{Claims, Store, StoreError, Timestamp, WorkerName};
 use jobq_sandbox::AttemptHandle;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -92,6 +92,8 @@ pub(crate) enum DispatcherMessage {
     Event(Event),
     /// The response to a claim. Its leases hold at least until their length after `asked`.
     Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
+    /// A request to show that the loop is running.
+    Ping(oneshot::Sender<()>),
 }
 
 impl PoolState {

@@ -199,6 +199,7 @@ mod tests {
             busy: 0,
             quiet_since: None,
             failure: None,
+            external_workers: Vec::new(),
             schedules: Vec::new(),
             plugins: plugins.iter().map(report).collect(),
         }

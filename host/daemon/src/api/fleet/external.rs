@@ -1,15 +1,10 @@
 //! Reports whether external workers are polling for the job types assigned to them.
 
-use std::time::Duration;
-
-use jobq_queue::{Daemon, PluginReport, Timestamp};
+use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp};
 
 use crate::api::format::cell::cell;
 use crate::api::format::when;
 use crate::config::Settings;
-
-/// A worker asks at least once a minute, and daemons report it within another.
-const SILENT: Duration = Duration::from_secs(180);
 
 /// Whether the settings leave the jobs of this type to external workers.
 pub fn is_external(job_type: &str, settings: &Settings) -> bool {
@@ -33,7 +28,7 @@ fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item =
 
 /// Says that no worker asks for jobs of a type, if that is so.
 pub(crate) fn no_worker_warning(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
-    let since = last_polled(job_type, daemons).filter(|since| now.since(*since) >= SILENT)?;
+    let since = last_polled(job_type, daemons).filter(|since| now.since(*since) >= ExternalWorker::SILENT)?;
     let (job_type, time) = (cell(job_type, 64), when::coarse(now.since(since)));
     Some(format!("`{job_type}` is served by external workers, and none has asked for jobs for {time}"))
 }

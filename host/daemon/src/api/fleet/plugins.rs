@@ -1,12 +1,13 @@
 //! Plugins as JSON: what serves which type, in each daemon.
 
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, TypeStates, VersionRecord, VersionState};
+use jobq_queue::{Daemon, JobType, PluginReport, Store, StoreError, TypeStates, VersionRecord, VersionState};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::daemons;
 use super::external::is_external;
 use crate::api::format::instant::Instant;
+use crate::api::{Code, Failure, RequestError};
 use crate::config::Settings;
 
 /// One type in one daemon; without a daemon, what the settings and the directory say.
@@ -119,4 +120,25 @@ impl PluginObject {
 
 fn paused_at(job_type: &str, states: &TypeStates) -> Option<Instant> {
     states.pause_of(job_type).map(|pause| Instant(pause.since))
+}
+
+/// A plugin version that is on trial again.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct Released {
+    /// The job type.
+    pub r#type: String,
+    /// SHA-256 of the `.wasm`.
+    pub digest: String,
+}
+
+/// Puts the newest version of a type on trial again.
+///
+/// # Errors
+/// If that version isn't quarantined, or the store fails.
+pub async fn release(store: &dyn Store, job_type: &JobType) -> Result<Released, RequestError> {
+    let Some(digest) = store.release_version(job_type.clone()).await? else {
+        let failure = Failure::new(Code::Conflict, format!("the newest version of `{job_type}` is not quarantined"));
+        return Err(failure.hint("`jobq plugin list` shows the state of each type").into());
+    };
+    Ok(Released { r#type: job_type.to_string(), digest: digest.to_string() })
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use jobq_queue::{DependencyState, LogSource, Outcome, Status, VersionState};
+use jobq_queue::{DependencyState, LogSource, Outcome, Status, VersionState, Waiting};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 
@@ -40,6 +40,11 @@ macro_rules! words {
 words! {
     /// The state of a job.
     JobStatus(Status) = Status::ALL
+}
+
+words! {
+    /// What a pending or failed job is waiting for: a worker, its time, or its parents.
+    WaitingFor(Waiting) = Waiting::ALL
 }
 
 words! {

@@ -400,6 +400,7 @@ pub struct DeletedJobs {
 
 /// What a change would do.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub struct DryRun {
     dry_run: bool,
     /// How many jobs match.

@@ -1,4 +1,4 @@
-//! Dead jobs in groups of the same type and the same error, apart from numbers and ids.
+//! Dead jobs in groups of the same type and the same error, apart from the values in it.
 
 use std::collections::HashMap;
 
@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::error_pattern::error_pattern;
 use crate::api::format::cell::first_line;
 use crate::api::format::instant::Instant;
 
@@ -35,8 +36,10 @@ pub struct DeadGroups {
 pub struct DeadGroup {
     /// The job type.
     pub r#type: String,
-    /// The first line of the latest one. Errors that differ only in numbers and ids are the same.
+    /// The first line of the latest job's error.
     pub error: String,
+    /// What the errors have in common, with `…` for each value such as an id, an address or a path.
+    pattern: String,
     /// Names the group.
     fingerprint: String,
     /// The number of dead jobs in the group.
@@ -78,7 +81,7 @@ fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
     let (mut groups, mut indexes) = (Vec::<DeadGroup>::new(), HashMap::new());
     for job in jobs {
         let error = first_line(job.error.as_deref().unwrap_or_default(), MAX_ERROR);
-        let same = without_numbers(&error);
+        let same = error_pattern(&error);
         let at = job.completed_at.unwrap_or(Timestamp::from_millis(0));
         let index = *indexes.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
             let (r#type, fingerprint) = (job.job_type.clone(), fingerprint(&job.job_type, &same));
@@ -86,6 +89,7 @@ fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
             groups.push(DeadGroup {
                 r#type,
                 error,
+                pattern: same,
                 fingerprint,
                 count: 0,
                 first_at,
@@ -106,41 +110,4 @@ fn fingerprint(job_type: &str, error: &str) -> String {
     let mut digest = hex::encode(Sha256::new().chain_update(job_type).chain_update([0]).chain_update(error).finalize());
     digest.truncate(FINGERPRINT);
     digest
-}
-
-/// An error with `…` for each word that has a digit, so that errors about different things are the same. The statuses of HTTP
-/// that mean an error stay.
-fn without_numbers(error: &str) -> String {
-    let mut kept = String::with_capacity(error.len());
-    let mut rest = error;
-    while let Some(start) = rest.find(|c: char| c.is_ascii_alphanumeric()) {
-        let end =
-            rest[start..].find(|c: char| !c.is_ascii_alphanumeric() && c != '-').map_or(rest.len(), |end| start + end);
-        let word = &rest[start..end];
-        kept.push_str(&rest[..start]);
-        let is_status = word.len() == 3 && word.parse::<u16>().is_ok_and(|number| (400..600).contains(&number));
-        let is_name = word.bytes().all(|byte| !byte.is_ascii_digit());
-        kept.push_str(if is_name || is_status { word } else { "…" });
-        rest = &rest[end..];
-    }
-    kept + rest
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn errors_about_different_things_are_the_same() {
-        for (error, expected) in [
-            ("connection refused", "connection refused"),
-            ("no customer 42 (id 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10)", "no customer … (id …)"),
-            ("took 1.5s: HTTP 503 from 10.0.0.7:80", "took ….…: HTTP 503 from ….….….…:…"),
-            ("größe: 7", "größe: …"),
-            ("", ""),
-        ] {
-            assert_eq!(without_numbers(error), expected);
-        }
-        assert_ne!(fingerprint("a", "b"), fingerprint("ab", ""));
-    }
 }

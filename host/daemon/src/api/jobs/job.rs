@@ -3,25 +3,41 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Id, Inspector, Status};
+use jobq_queue::{Id, Inspector, Status, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::lookup::no_such_job;
 use crate::api::RequestError;
-use crate::api::format::cell::first_line;
-use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource};
+use crate::api::format::cell::{cell, first_line};
+use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource, WaitingFor};
 use crate::api::format::instant::{Instant, millis};
 
 /// The most characters of an error in a list.
 const MAX_ERROR: usize = 300;
 
+/// The most characters of a payload in a list.
+const MAX_PREVIEW: usize = 200;
+
+/// A job in a list.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "JobSummary")]
+pub(crate) struct ListedJob {
+    #[serde(flatten)]
+    summary: JobSummary,
+    /// The first 200 characters of the payload on one line, ending in `…` if there are more.
+    payload_preview: String,
+}
+
 /// A job without its payload and its result.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct JobSummary {
     pub(crate) id: String,
     pub(crate) r#type: String,
     pub(crate) status: JobStatus,
+    /// `null` unless the job is pending or failed.
+    waiting: Option<WaitingFor>,
     /// Higher is claimed first.
     priority: i16,
     /// Attempts that have ended.
@@ -48,6 +64,8 @@ pub(crate) struct JobSummary {
     /// The trace that it continues, as W3C Trace Context writes it.
     traceparent: Option<String>,
     tags: BTreeMap<String, String>,
+    /// The id of the job whose handler added it. That job may have been deleted since.
+    enqueued_by: Option<String>,
     /// The fencing token of the latest attempt.
     lease: i64,
     lease_until: Option<Instant>,
@@ -67,6 +85,8 @@ pub(crate) struct Progress {
 impl JobSummary {
     fn with_whole_error(job: jobq_queue::JobSummary) -> Self {
         Self {
+            waiting: job.waiting(Timestamp::now()).map(WaitingFor),
+            enqueued_by: job.enqueued_by.map(|id| id.to_string()),
             id: job.id.as_str().to_owned(),
             r#type: job.job_type,
             status: JobStatus(job.status),
@@ -93,11 +113,12 @@ impl JobSummary {
     }
 }
 
-impl From<jobq_queue::JobSummary> for JobSummary {
-    /// For a list: of the error, only the first line.
+impl From<jobq_queue::JobSummary> for ListedJob {
+    /// Keeps only the first line of the error.
     fn from(job: jobq_queue::JobSummary) -> Self {
         let error = job.error.as_ref().map(|error| first_line(error, MAX_ERROR));
-        Self { error, ..Self::with_whole_error(job) }
+        let payload_preview = cell(&job.payload_prefix, MAX_PREVIEW);
+        Self { summary: JobSummary { error, ..JobSummary::with_whole_error(job) }, payload_preview }
     }
 }
 
@@ -138,6 +159,8 @@ pub struct JobDetails {
     pub parents: Vec<Relative>,
     /// The first 100 jobs that wait for it.
     pub children: Vec<Relative>,
+    /// The last 100 jobs that its handler added, oldest first.
+    pub follow_ups: Vec<JobLink>,
 }
 
 impl JobDetails {
@@ -156,6 +179,7 @@ impl JobDetails {
             changes: changes.into_iter().map(Change::from).collect(),
             parents: relatives.parents.iter().map(Relative::from).collect(),
             children: relatives.children.iter().map(Relative::from).collect(),
+            follow_ups: relatives.follow_ups.into_iter().map(JobLink::from).collect(),
         };
         Ok((job, details))
     }
@@ -182,6 +206,8 @@ pub struct Attempt {
     pub peak_memory_bytes: Option<u64>,
     /// SHA-256 of the `.wasm` that ran.
     pub digest: Option<String>,
+    /// The daemon or external worker that ran it; `null` if an earlier version of jobq recorded it.
+    worker: Option<String>,
 }
 
 impl From<jobq_queue::AttemptRecord> for Attempt {
@@ -196,6 +222,7 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
             fuel: record.fuel,
             peak_memory_bytes: record.peak_memory,
             digest: record.digest.map(|digest| digest.to_string()),
+            worker: record.worker,
         }
     }
 }
@@ -209,6 +236,8 @@ pub struct Step {
     pub state: &'static str,
     /// The number of the latest attempt that began it.
     pub attempt: u32,
+    /// The fencing token of that attempt.
+    lease: i64,
     /// How many attempts began it.
     attempts: u32,
     /// How many of those ended without a result.
@@ -233,6 +262,7 @@ impl Step {
         Self {
             state,
             attempt: step.attempt,
+            lease: step.lease,
             attempts: step.begun,
             interrupted: step.interrupted(running),
             begun_at: Instant(step.begun_at),
@@ -282,6 +312,23 @@ pub struct Relative {
 impl From<&jobq_queue::Relative> for Relative {
     fn from(job: &jobq_queue::Relative) -> Self {
         Self { id: job.id.as_str().to_owned(), status: JobStatus(job.status), dependency: Dependency(job.dependency) }
+    }
+}
+
+/// Another job.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct JobLink {
+    /// Its id.
+    pub id: String,
+    /// Its type.
+    pub r#type: String,
+    /// Its current status.
+    pub status: JobStatus,
+}
+
+impl From<jobq_queue::JobLink> for JobLink {
+    fn from(job: jobq_queue::JobLink) -> Self {
+        Self { id: job.id.to_string(), r#type: job.job_type, status: JobStatus(job.status) }
     }
 }
 

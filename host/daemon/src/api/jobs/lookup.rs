@@ -1,11 +1,11 @@
-//! Finds jobs by what users type: an id, or an unambiguous prefix of one.
+//! Finds jobs by what users type: an id, or an unambiguous prefix of a UUID.
 
 use jobq_queue::{Id, Inspector, Resolved};
 
 use crate::api::format::cell::cell;
 use crate::api::{Code, Failure, RequestError};
 
-/// Resolves an id or an unambiguous prefix of one. Ids that jobq makes are lower-case, but some programs show them in capitals.
+/// Resolves an id or an unambiguous prefix of a UUID. Ids that jobq makes are lower-case, but some programs show them in capitals.
 pub async fn job_id(store: &dyn Inspector, typed: &Id) -> Result<Id, RequestError> {
     let mut resolved = store.resolve(typed).await?;
     if resolved == Resolved::NotFound
@@ -15,8 +15,8 @@ pub async fn job_id(store: &dyn Inspector, typed: &Id) -> Result<Id, RequestErro
         resolved = store.resolve(&lower).await?;
     }
     match resolved {
-        Resolved::Job(id) => Ok(id),
-        Resolved::NotFound => Err(no_such_job(typed).into()),
+        Resolved::Job(id) if id.is_uuid() || id.as_str().eq_ignore_ascii_case(typed.as_str()) => Ok(id),
+        Resolved::Job(_) | Resolved::NotFound => Err(no_such_job(typed).into()),
         Resolved::Ambiguous(ids) => {
             let more = if ids.len() < Resolved::LISTED { "" } else { "\n…" };
             let ids: String = ids.iter().map(|id| format!("\n{}", cell(id.as_str(), 255))).collect();

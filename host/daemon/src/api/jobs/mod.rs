@@ -4,6 +4,7 @@ pub mod bulk;
 pub mod change;
 pub mod dead_groups;
 pub mod edit;
+mod error_pattern;
 pub mod job;
 pub mod log_reader;
 pub mod lookup;

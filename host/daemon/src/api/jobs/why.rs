@@ -394,6 +394,7 @@ mod tests {
             busy: 1,
             quiet_since: None,
             failure: None,
+            external_workers: Vec::new(),
             schedules: Vec::new(),
             plugins: vec![plugin("serving", Some("1"))],
         };

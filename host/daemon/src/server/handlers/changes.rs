@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{DropSteps, JobTime, Payload};
+use jobq_queue::{DropSteps, Filter, JobRef, JobTime, Payload, Selected};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -24,6 +24,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::job_filter::JobFilter;
+use crate::server::request::job_set::JobSet;
 use crate::server::request::view::View;
 use crate::server::response::IfReadable;
 
@@ -62,6 +63,8 @@ pub(crate) struct SelectionBody {
     all: bool,
     /// Change nothing, and answer which jobs match.
     dry_run: bool,
+    /// The `selection` of a dry run: change only those jobs, if they still match.
+    only: Option<JobSet>,
     /// At most this many: those that ended first, or are due first.
     limit: Option<usize>,
     /// For a retry: delete the results of all steps.
@@ -73,8 +76,33 @@ pub(crate) struct SelectionBody {
 #[serde(untagged)]
 pub(crate) enum Changed {
     /// With `dry_run`.
-    Would(DryRun),
+    Would(Counted),
     Done(ChangedJobs),
+}
+
+/// The jobs that a change would apply to.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "DryRun")]
+pub(crate) struct Counted {
+    #[serde(flatten)]
+    dry_run: DryRun,
+    /// Send this as `only` to change no other jobs than these. `null` if there are more than 100,000.
+    selection: Option<JobSet>,
+}
+
+impl From<&Selected> for Changed {
+    fn from(selected: &Selected) -> Self {
+        Self::Would(Counted { dry_run: DryRun::from(selected), selection: JobSet::of(&selected.jobs) })
+    }
+}
+
+/// Keeps the jobs that an earlier dry run has counted.
+pub(super) fn confirmed(mut jobs: Vec<JobRef>, only: Option<&JobSet>, dry_run: bool) -> Result<Vec<JobRef>, Problem> {
+    if dry_run && only.is_some() {
+        return Err(Problem::bad_request("`only` confirms a dry run, so it excludes `dry_run`"));
+    }
+    jobs.retain(|job| only.is_none_or(|only| only.contains(*job)));
+    Ok(jobs)
 }
 
 /// Change a job that has not started, or waits for its next attempt
@@ -187,10 +215,14 @@ async fn many(
     let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
     let filter = body.filter.filter(JobTime::Latest)?;
     let filter = Selection { filter, all: body.all, limit: body.limit }.resolve(operation, &hint)?;
-    let from = filter.states.clone();
-    let selected = View::new(app, client).select(&filter).await?;
+    // Jobs that have come to match since the dry run must not use up the limit.
+    let (limit, from) = (filter.limit, filter.states.clone());
+    let filter = Filter { limit: if body.only.is_some() { usize::MAX } else { limit }, ..filter };
+    let mut selected = View::new(app, client).select(&filter).await?;
+    selected.jobs = confirmed(selected.jobs, body.only.as_ref(), body.dry_run)?;
+    selected.jobs.truncate(limit);
     if body.dry_run {
-        return Ok(Json(Changed::Would(DryRun::from(&selected))));
+        return Ok(Json(Changed::from(&selected)));
     }
     let sum = author.scope(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;
     app.dead.forget();

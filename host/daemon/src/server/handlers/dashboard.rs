@@ -3,11 +3,12 @@
 use std::io::{self, Read};
 
 use axum::body::Body;
-use axum::http::StatusCode;
 use axum::http::header::{
-    ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue, VARY,
+    ACCEPT, ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue, VARY,
 };
-use axum::response::{IntoResponse, Response};
+use axum::http::uri::PathAndQuery;
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Redirect, Response};
 use flate2::read::GzDecoder;
 
 use crate::server::problem::Problem;
@@ -18,22 +19,24 @@ static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/dashboard.r
 
 /// For a binary that was built without the dashboard.
 const NO_DASHBOARD: &str = "<!doctype html><html lang=\"en\"><title>jobq</title><h1>jobq</h1>\
-     <p>This binary was built without the dashboard. The API is at <a href=\"/v1/status\">/v1</a>, \
-     and <a href=\"/openapi.json\">/openapi.json</a> describes it.</p></html>";
+     <p>This binary was built without the dashboard. The API is at <a href=\"v1/status\">/v1</a>, \
+     and <a href=\"openapi.json\">/openapi.json</a> describes it.</p></html>";
 
 /// Paths in this directory contain a hash of their content.
 const ASSETS: &str = "/assets/";
 
-/// The file at `path`, for a client with these headers. Paths without an extension are places in the dashboard.
-pub(crate) fn file(path: &str, client: &HeaderMap) -> Response {
-    let find = |wanted: &str| FILES.iter().find(|(name, _)| *name == wanted.trim_start_matches('/'));
-    let name = path.rsplit('/').next().unwrap_or_default();
-    let found = find(path).or_else(|| find("index.html").filter(|_| !name.contains('.')));
-    let Some((name, content)) = found else {
-        if !name.contains('.') {
-            return ([(CONTENT_TYPE, "text/html; charset=utf-8")], NO_DASHBOARD).into_response();
-        }
-        return Problem::not_found(format!("there is no file `{path}`")).into_response();
+/// Returns the file at `uri`, for a client with these headers.
+pub(crate) fn file(uri: &Uri, client: &HeaderMap) -> Response {
+    let path = uri.path();
+    let wanted = if path == "/" { "index.html" } else { path.strip_prefix('/').unwrap_or(path) };
+    let Some((name, content)) = FILES.iter().find(|(name, _)| *name == wanted) else {
+        let is_browser =
+            client.get(ACCEPT).and_then(|value| value.to_str().ok()).is_some_and(|it| it.contains("text/html"));
+        return match path {
+            "/" => ([(CONTENT_TYPE, "text/html; charset=utf-8")], NO_DASHBOARD).into_response(),
+            _ if is_browser && !path.starts_with(ASSETS) => Redirect::temporary(&route_of(uri)).into_response(),
+            _ => Problem::not_found(format!("there is nothing at `{path}`")).into_response(),
+        };
     };
     let is_compressed = takes_gzip(client);
     let body = if is_compressed { Ok(Body::from(*content)) } else { unpacked(content).map(Body::from) };
@@ -48,6 +51,13 @@ pub(crate) fn file(path: &str, client: &HeaderMap) -> Response {
     let lifetime = if path.starts_with(ASSETS) { "public, max-age=31536000, immutable" } else { "no-cache" };
     headers.insert(CACHE_CONTROL, HeaderValue::from_static(lifetime));
     response
+}
+
+/// Turns a link such as `/jobs/ID` into the page's own route. The result is relative, because a reverse proxy may serve
+/// the daemon under a prefix that it knows nothing about.
+fn route_of(uri: &Uri) -> String {
+    let up = "../".repeat(uri.path().matches('/').count().saturating_sub(1));
+    format!("./{up}#{}", uri.path_and_query().map_or("/", PathAndQuery::as_str))
 }
 
 /// Whether `Accept-Encoding` names gzip, and not with the weight 0.

@@ -4,14 +4,19 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{DropSteps, Status};
+use jobq_queue::{DropSteps, Selected, Status};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use crate::api::jobs::change::{Change, ChangedJobs};
+use super::changes::{Changed, confirmed};
+use crate::api::jobs::change::Change;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
+use crate::server::request::body::JsonBody;
+use crate::server::request::job_set::JobSet;
 use crate::server::request::view::View;
 
 /// The dead jobs in groups of the same error
@@ -27,18 +32,33 @@ async fn visible_groups(app: &App, client: &Client) -> Result<DeadGroups, Proble
     Ok(View::new(app, client).summaries(&DeadGroups::filter()).await?.into())
 }
 
+/// How a group is retried.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct GroupRetry {
+    /// Change nothing, and count the jobs of the group.
+    dry_run: bool,
+    /// The `selection` of a dry run: retry only those jobs.
+    only: Option<JobSet>,
+}
+
 /// Run the dead jobs of a group again
 pub(crate) async fn retry(
     State(app): State<Arc<App>>,
     client: Client,
     Path(fingerprint): Path<String>,
     author: Author,
-) -> Result<Json<ChangedJobs>, Problem> {
+    JsonBody(GroupRetry { dry_run, only }): JsonBody<GroupRetry>,
+) -> Result<Json<Changed>, Problem> {
     let Some(jobs) = visible_groups(&app, &client).await?.jobs_of(&fingerprint) else {
         return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
     };
+    let jobs = confirmed(jobs, only.as_ref(), dry_run)?;
+    if dry_run {
+        return Ok(Json(Changed::from(&Selected { jobs, first: Vec::new() })));
+    }
     let change = Change::Retry(DropSteps::None);
     let sum = author.scope(change.many(&app.queue(), &jobs, &[Status::Dead], |_| ())).await?;
     app.dead.forget();
-    Ok(Json(change.object(&sum)))
+    Ok(Json(Changed::Done(change.object(&sum))))
 }

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::fleet::known_types::KnownTypes;
+use crate::api::format::parse;
 use crate::api::jobs::bulk::{self, Format};
 use crate::api::jobs::new_job::{self, EnqueuedObject, JobFields};
 use crate::config::Settings;
@@ -48,10 +49,11 @@ pub(crate) async fn add(
     body: RawBody<JobFields>,
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
     let force = force(&mut parameters)?;
+    let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
     let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
     let jobs = validate_one(&app, &client, force, &body).await.map(|job| vec![job]);
-    let (results, is_replay) = idempotency::enqueue(&app, key, jobs).await?;
+    let (results, is_replay) = idempotency::enqueue(&app, key, jobs, lock_timeout).await?;
     let Some(result) = results.first() else { return Err(Problem::unavailable("the queue returned no result", 1)) };
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
@@ -86,12 +88,13 @@ pub(crate) async fn add_many(
     body: RawBody<Vec<JobFields>>,
 ) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
     let force = force(&mut parameters)?;
+    let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
     // Hashing and parsing can take a second each, which would delay other requests on an async thread.
     let (headers, bytes, owner) = (body.headers.clone(), body.bytes.clone(), client.clone());
     let key = tokio::task::spawn_blocking(move || idempotency::key_of(&headers, &bytes, &owner)).await??;
     let jobs = validate_many(&app, &client, force, body).await;
-    let (results, is_replay) = idempotency::enqueue(&app, key, jobs).await?;
+    let (results, is_replay) = idempotency::enqueue(&app, key, jobs, lock_timeout).await?;
     let jobs = results.iter().map(EnqueuedObject::from).collect();
     Ok((replay_headers(is_replay), Json(EnqueuedJobs { jobs })))
 }

@@ -25,6 +25,9 @@ const EVENT_STREAM: &str = "text/event-stream";
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
+/// Tells nginx to pass each event on at once.
+const PROXY_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
+
 /// A stream without an event sends a comment this often, so that both sides notice when the other is gone.
 const ALIVE: Duration = Duration::from_secs(15);
 
@@ -62,7 +65,7 @@ fn respond(stream: EventStream) -> Events {
     // The first bytes tell the client that the stream is open.
     let start = unfold(Some(()), |start| async move { start.map(|()| (Ok(COMMENT), None)) });
     let body = futures_util::StreamExt::chain(start, unfold(Some(stream), next));
-    Events(([(CONTENT_TYPE, EVENT_STREAM)], Body::from_stream(body)).into_response())
+    Events(([(CONTENT_TYPE, EVENT_STREAM), (PROXY_BUFFERING, "no")], Body::from_stream(body)).into_response())
 }
 
 struct EventStream {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use jobq_queue::{Activities, Activity, Histogram, Timestamp};
+use jobq_queue::{Activities, Activity, Histogram, Timestamp, VersionRecord, VersionState};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -57,6 +57,26 @@ pub(crate) struct History {
     step_ms: u64,
     /// One for each step, oldest first. The last one is not over.
     buckets: Vec<Bucket>,
+    /// The changes of plugin versions in this range, oldest first.
+    deployments: Vec<Deployment>,
+}
+
+/// A plugin version that began or ceased to serve.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+struct Deployment {
+    time: Instant,
+    r#type: String,
+    /// SHA-256 of the version that was deployed or quarantined.
+    digest: String,
+    kind: DeploymentKind,
+}
+
+/// What happened to a version.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum DeploymentKind {
+    Deployed,
+    RolledBack,
 }
 
 /// What happened in one step.
@@ -78,6 +98,8 @@ struct Bucket {
     run_p95_ms: Option<u64>,
     /// How long a job had been due that nobody had started, at most; `null` if none was due when a daemon looked.
     oldest_due_ms: Option<u64>,
+    /// The number of due jobs: the sum of each type's highest sample.
+    depth: u64,
 }
 
 /// What happened, for charts
@@ -94,7 +116,26 @@ pub(crate) async fn history(
     job_type.iter().try_for_each(|job_type| client.check_type(job_type))?;
     let mut activities = app.reads.activity(range.length()).await?;
     activities.periods.retain(|period| client.covers(&period.job_type));
-    Ok(Json(History::new(&activities, range, job_type.as_deref())))
+    let mut versions = app.reads.versions().await?;
+    versions.retain(|it| client.covers(&it.job_type) && job_type.as_ref().is_none_or(|wanted| *wanted == it.job_type));
+    let history = History::new(&activities, range, job_type.as_deref());
+    Ok(Json(History { deployments: deployments(&versions, history.from), ..history }))
+}
+
+fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
+    let mut all = Vec::new();
+    for version in versions {
+        let (r#type, digest) = (version.job_type.clone(), version.digest.to_string());
+        let deployed =
+            Deployment { time: Instant(version.activated_at), r#type, digest, kind: DeploymentKind::Deployed };
+        if version.state == VersionState::Quarantined {
+            all.push(Deployment { time: Instant(version.since), kind: DeploymentKind::RolledBack, ..deployed.clone() });
+        }
+        all.push(deployed);
+    }
+    all.retain(|deployment| deployment.time >= from);
+    all.sort_by_key(|deployment| (deployment.time, deployment.kind == DeploymentKind::RolledBack));
+    all
 }
 
 impl History {
@@ -103,26 +144,28 @@ impl History {
         let step = range.step();
         let to = activities.now.floor(step).after(step);
         let from = to.before(range.length());
-        let mut steps: BTreeMap<Timestamp, Activity> = BTreeMap::new();
+        let mut steps: BTreeMap<Timestamp, BTreeMap<&str, Activity>> = BTreeMap::new();
         let mut time = from;
         while time < to {
-            steps.insert(time, Activity::default());
+            steps.insert(time, BTreeMap::new());
             time = time.after(step);
         }
         for period in &activities.periods {
             if job_type.is_none_or(|wanted| wanted == period.job_type)
-                && let Some(sum) = steps.get_mut(&period.start.floor(step))
+                && let Some(by_type) = steps.get_mut(&period.start.floor(step))
             {
-                sum.merge(&period.activity);
+                by_type.entry(&period.job_type).or_default().merge(&period.activity);
             }
         }
-        let buckets = steps.iter().map(|(time, activity)| Bucket::new(*time, activity)).collect();
-        Self { from: Instant(from), to: Instant(to), step_ms: millis(step), buckets }
+        let buckets = steps.iter().map(|(time, by_type)| Bucket::new(*time, by_type)).collect();
+        Self { from: Instant(from), to: Instant(to), step_ms: millis(step), buckets, deployments: Vec::new() }
     }
 }
 
 impl Bucket {
-    fn new(time: Timestamp, activity: &Activity) -> Self {
+    fn new(time: Timestamp, by_type: &BTreeMap<&str, Activity>) -> Self {
+        let mut activity = Activity::default();
+        by_type.values().for_each(|of_type| activity.merge(of_type));
         Self {
             time: Instant(time),
             enqueued: activity.enqueued,
@@ -133,6 +176,7 @@ impl Bucket {
             run_p50_ms: percentile(&activity.runs, 50),
             run_p95_ms: percentile(&activity.runs, 95),
             oldest_due_ms: Some(millis(activity.oldest_due)).filter(|age| *age > 0),
+            depth: by_type.values().map(|of_type| of_type.depth).sum(),
         }
     }
 }
@@ -169,15 +213,16 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_due_job_of_a_point_is_that_of_all_types_and_periods() {
+    fn the_backlog_of_a_point_covers_all_types_and_periods() {
         let due = |seconds_ago, job_type, age| {
             let period = ended(seconds_ago, job_type, Outcome::Completed, Duration::ZERO);
-            let activity = Activity { oldest_due: Duration::from_secs(age), ..period.activity };
+            let activity = Activity { oldest_due: Duration::from_secs(age), depth: age, ..period.activity };
             ActivityPeriod { activity, ..period }
         };
         let periods = vec![due(0, "work", 3), due(0, "other", 90), due(0, "work", 7)];
         let history = History::new(&Activities { now: NOW, periods }, Range::Hour, None);
         assert_eq!(history.buckets.last().map(|bucket| bucket.oldest_due_ms), Some(Some(90_000)));
+        assert_eq!(history.buckets.last().map(|bucket| bucket.depth), Some(7 + 90));
     }
 
     #[test]

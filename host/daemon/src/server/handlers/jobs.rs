@@ -1,20 +1,21 @@
 //! `GET` below `/v1/jobs`: lists, counts and single jobs.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{self, Duration};
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
-use jobq_queue::{Filter, Id, JobTime, Order, Position};
+use jobq_queue::{Filter, Id, JobTime, Order, Position, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::events;
 use super::events::wants_events;
+use crate::api::format::instant::Instant;
 use crate::api::format::parse;
-use crate::api::jobs::job::{JobDetails, JobSummary, LogLine};
+use crate::api::jobs::job::{JobDetails, ListedJob, LogLine};
 use crate::api::jobs::why::Why;
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
@@ -47,9 +48,13 @@ const LINES: usize = 10_000;
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Jobs {
     /// There may be fewer than the limit although there is a next page, if many were compared with the filter.
-    jobs: Vec<JobSummary>,
+    jobs: Vec<ListedJob>,
     /// `cursor` of the next page; `null` after the last one.
     next: Option<String>,
+    /// How many jobs this request compared with the filter; 0 if their state and type decide.
+    searched: usize,
+    /// If the search ran out of time: how far it got, as the time by which the list is sorted.
+    searched_to: Option<Instant>,
 }
 
 /// How many jobs match.
@@ -101,15 +106,27 @@ fn in_order(which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
 }
 
 async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
-    let (started, mut rest, mut jobs) = (Instant::now(), filter.clone(), Vec::new());
+    let (started, mut rest, mut jobs, mut searched) = (time::Instant::now(), filter.clone(), Vec::new(), 0);
     loop {
         let page = view.summaries(&rest).await?;
-        jobs.extend(page.jobs.into_iter().map(JobSummary::from));
-        if page.next.is_none() || jobs.len() >= filter.limit || started.elapsed() > TIMEOUT {
-            return Ok(Jobs { jobs, next: page.next.map(|next| next.to_string()) });
+        jobs.extend(page.jobs.into_iter().map(ListedJob::from));
+        searched += page.compared;
+        let is_done = page.next.is_none() || jobs.len() >= filter.limit;
+        rest = Filter { after: page.next, limit: filter.limit.saturating_sub(jobs.len()), ..rest };
+        if is_done || started.elapsed() > TIMEOUT {
+            let searched_to = if is_done { None } else { time_reached(view, &rest).await?.map(Instant) };
+            return Ok(Jobs { jobs, next: rest.after.map(|next| next.to_string()), searched, searched_to });
         }
-        rest = Filter { after: page.next, limit: filter.limit - jobs.len(), ..rest };
     }
+}
+
+/// Returns the time at which the search with this filter will continue.
+async fn time_reached(view: &View<'_>, filter: &Filter) -> Result<Option<Timestamp>, Problem> {
+    if let Some(at) = filter.after.and_then(|position| position.at) {
+        return Ok(Some(at));
+    }
+    let next = view.summaries(&Filter { after: filter.after, limit: 1, ..Filter::default() }).await?;
+    Ok(next.jobs.first().map(|job| job.created_at))
 }
 
 /// Count jobs
@@ -125,7 +142,7 @@ pub(crate) async fn count(
         let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
     }
-    let (started, mut rest, mut count) = (Instant::now(), Filter { limit: COUNTED, ..filter }, 0);
+    let (started, mut rest, mut count) = (time::Instant::now(), Filter { limit: COUNTED, ..filter }, 0);
     loop {
         let page = view.summaries(&rest).await?;
         count += page.jobs.len();
@@ -153,6 +170,7 @@ pub(crate) async fn one(
     let (_, mut details) = JobDetails::read(&*app.reads, &id).await?;
     details.parents = view.relatives(details.parents).await?;
     details.children = view.relatives(details.children).await?;
+    details.follow_ups.retain(|job| client.covers(&job.r#type));
     Ok(Json(details))
 }
 

@@ -1,21 +1,22 @@
-//! `GET /v1/plugins`: also what the plugins may do, without the values of variables and secrets.
+//! `/v1/plugins`: the plugins with their versions and grants, without the values of variables and secrets.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::State;
-use jobq_queue::VersionRecord;
+use axum::extract::{Path, State};
+use jobq_queue::{JobType, VersionRecord};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::fleet::plugins::{PluginFacts, PluginObject};
+use crate::api::fleet::plugins::{self, PluginFacts, PluginObject, Released};
 use crate::api::format::enums::PluginVersionState;
 use crate::api::format::instant::{Instant, millis};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::author::Author;
 
 /// The plugins.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -84,6 +85,18 @@ pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Resu
     };
     let visible = PluginObject::all(&facts).into_iter().filter(|object| client.covers(&object.r#type));
     Ok(Json(Plugins { plugins: visible.map(plugin).collect() }))
+}
+
+/// Puts a quarantined version on trial again.
+pub(crate) async fn release(
+    State(app): State<Arc<App>>,
+    client: Client,
+    Path(job_type): Path<String>,
+    author: Author,
+) -> Result<Json<Released>, Problem> {
+    client.check_type(&job_type)?;
+    let job_type = JobType::parse(&job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
+    Ok(Json(author.scope(plugins::release(&*app.store, &job_type)).await?))
 }
 
 fn grants(job_type: &str, settings: &Settings) -> Grants {

@@ -8,6 +8,7 @@ use jobq_queue::{Schedule, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::api::jobs::job::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::schedules::{ScheduleObject, find, run_now};
 use crate::server::app::App;
@@ -16,17 +17,32 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::response::IfReadable;
 
+/// The number of jobs that are listed for each schedule.
+const RECENT: usize = 5;
+
 /// The schedules.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Schedules {
-    schedules: Vec<ScheduleObject>,
+    schedules: Vec<ScheduleRow>,
+}
+
+/// A schedule, and how its jobs have fared.
+#[derive(Debug, Serialize, JsonSchema)]
+struct ScheduleRow {
+    #[serde(flatten)]
+    object: ScheduleObject,
+    /// Its latest five jobs, newest first.
+    recent: Vec<JobLink>,
 }
 
 /// The schedules with their next times, by name
 pub(crate) async fn schedules(State(app): State<Arc<App>>, client: Client) -> Result<Json<Schedules>, Problem> {
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
-    let visible = all.into_iter().filter(|schedule| client.covers(&schedule.spec.job_type));
-    let schedules = visible.map(|schedule| ScheduleObject::new(schedule, now)).collect();
+    let mut schedules = Vec::new();
+    for schedule in all.into_iter().filter(|schedule| client.covers(&schedule.spec.job_type)) {
+        let recent = app.reads.scheduled_by(&schedule.spec, RECENT).await?.into_iter().map(JobLink::from).collect();
+        schedules.push(ScheduleRow { object: ScheduleObject::new(schedule, now), recent });
+    }
     Ok(Json(Schedules { schedules }))
 }
 

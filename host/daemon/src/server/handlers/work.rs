@@ -161,8 +161,10 @@ fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings)
             format!("`worker` is not a name: expected at most {MAX_NAME} characters, none of them a control character");
         return Err(Problem::bad_request(detail));
     }
-    body.types.iter().try_for_each(|name| client.check_type(name))?;
-    let types: BTreeSet<JobType> = body.types.iter().map(|name| external(name, settings)).collect::<Result<_, _>>()?;
+    let check = |name: &String| client.check_type(name).and_then(|()| external(name, settings));
+    let types: BTreeSet<JobType> = body.types.iter().map(check).collect::<Result<_, _>>().map_err(|problem| {
+        problem.about_types(body.types.iter().filter(|name| check(name).is_err()).cloned().collect())
+    })?;
     Ok(Wanted { types: types.into_iter().collect(), limit, worker, owner: client.name().map(str::to_owned), wait })
 }
 
@@ -241,12 +243,13 @@ pub(crate) async fn renew(
         let detail = format!("`leases` has {} entries: expected at most {MAX_LEASES}", leases.len());
         return Err(Problem::bad_request(detail));
     }
-    let (mut held, refused) = WorkLease::partition(leases, &app, &client).await?;
+    let leases = WorkLease::authorize_each(leases, &app, &client).await?;
+    let mut held: Vec<_> = leases.iter().flatten().cloned().collect();
     let over = app.external.renew(held.clone()).await?;
     held.retain(|lease| !over.iter().any(|(ended, _)| ended == lease));
     let over = over.into_iter().map(|(lease, reason)| EndedLease { lease: lease.into(), reason: reason.into() });
     // Failing the whole request would cost the worker its other jobs.
-    let refused = refused.into_iter().map(|lease| EndedLease { lease, reason: EndReason::Lost });
+    let refused = leases.into_iter().filter_map(Result::err).map(|lease| EndedLease { lease, reason: EndReason::Lost });
     Ok(Json(Renewed { held: held.into_iter().map(WorkLease::from).collect(), ended: over.chain(refused).collect() }))
 }
 
@@ -362,9 +365,14 @@ pub(crate) async fn complete(
     JsonBody(CompleteBody { lease, result, enqueue }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    let result = result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned());
+    let result = result_text(result);
     let follow_ups = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
     to_response(app.external.report(&lease, Report::Completed(result, follow_ups)).await?)
+}
+
+/// Returns a result byte for byte. A missing one is `null`.
+pub(super) fn result_text(result: Option<Box<RawValue>>) -> String {
+    result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned())
 }
 
 /// Checks the jobs that are added with the end of a step or an attempt. Otherwise the table would refuse the end too.
@@ -445,7 +453,7 @@ pub(crate) async fn snooze(
     to_response(app.external.report(&lease, Report::Snoozed(Duration::from_millis(for_ms))).await?)
 }
 
-fn to_response(reported: Reported) -> Result<NoContent, Problem> {
+pub(super) fn to_response(reported: Reported) -> Result<NoContent, Problem> {
     match reported {
         Reported::Recorded => Ok(NoContent),
         Reported::TooLarge { limit } => {

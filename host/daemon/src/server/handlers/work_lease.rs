@@ -21,33 +21,32 @@ pub(crate) struct WorkLease(#[schemars(with = "String")] Lease);
 impl WorkLease {
     /// Returns the lease if `client` may use it.
     pub(crate) async fn authorize(self, app: &App, client: &Client) -> Result<Lease, Problem> {
-        let (mut allowed, _) = Self::partition(vec![self], app, client).await?;
-        allowed.pop().ok_or_else(|| {
-            let detail = "the lease belongs to another token, or to a job type that this token may not use";
-            Problem::forbidden(detail).hint("report with the token that claimed the job")
-        })
+        Self::authorize_each(vec![self], app, client).await?.pop().and_then(Result::ok).ok_or_else(Self::not_allowed)
     }
 
-    /// Splits leases into those that `client` may use, and the others.
-    pub(crate) async fn partition(
+    /// The response to a report about a lease that the client may not use.
+    pub(crate) fn not_allowed() -> Problem {
+        let detail = "the lease belongs to another token, or to a job type that this token may not use";
+        Problem::forbidden(detail).hint("report with the token that claimed the job")
+    }
+
+    /// Returns, in input order, `Ok` for each lease that `client` may use and `Err` for the others.
+    pub(crate) async fn authorize_each(
         leases: Vec<Self>,
         app: &App,
         client: &Client,
-    ) -> Result<(Vec<Lease>, Vec<Self>), Problem> {
-        let (own, mut refused): (Vec<Self>, Vec<Self>) = leases.into_iter().partition(|lease| lease.belongs_to(client));
-        let own: Vec<Lease> = own.into_iter().map(|lease| lease.0).collect();
-        if !client.is_limited() {
-            return Ok((own, refused));
-        }
-        // The token may have lost a type since the claim.
-        let (states, mut allowed) = (app.store.lease_states(own.clone()).await?, Vec::new());
-        for (lease, state) in own.into_iter().zip(states) {
-            match state {
-                LeaseState::Held(job) if !client.covers(job.job_type.as_str()) => refused.push(Self(lease)),
-                _ => allowed.push(lease),
-            }
-        }
-        Ok((allowed, refused))
+    ) -> Result<Vec<Result<Lease, Self>>, Problem> {
+        // A limited token may have lost a type since the claim.
+        let states = match client.is_limited() {
+            true => app.store.lease_states(leases.iter().map(|lease| lease.0.clone()).collect()).await?,
+            false => Vec::new(),
+        };
+        let authorize = |(index, lease): (usize, Self)| match states.get(index) {
+            Some(LeaseState::Held(job)) if !client.covers(job.job_type.as_str()) => Err(lease),
+            _ if !lease.belongs_to(client) => Err(lease),
+            _ => Ok(lease.0),
+        };
+        Ok(leases.into_iter().enumerate().map(authorize).collect())
     }
 
     /// A lease has no owner if it was claimed without a token, or from an older daemon. Any token then passes this check.

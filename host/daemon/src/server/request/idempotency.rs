@@ -1,8 +1,10 @@
 //! `Idempotency-Key`: lets a client retry a request without enqueueing duplicates.
 
+use std::time::Duration;
+
 use axum::http::StatusCode;
 use axum::http::header::{HeaderMap, HeaderName};
-use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, RequestKey};
+use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, RequestKey, StoreError, with_lock_timeout};
 
 use super::access::Client;
 use crate::server::app::App;
@@ -32,11 +34,17 @@ pub(crate) async fn enqueue(
     app: &App,
     key: Option<RequestKey>,
     jobs: Result<Vec<NewJob>, Problem>,
+    lock_timeout: Option<Duration>,
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
     let response = match (admit(app, jobs).await, key) {
-        (Ok((jobs, _room)), None) => KeyedResponse::First(app.store.enqueue(jobs).await?),
-        (Ok((jobs, _room)), Some(key)) => app.store.enqueue_once(key, jobs).await?,
-        (Err(problem), Some(key)) if !problem.is_forbidden() => app.reads.replay(key).await?.ok_or(problem)?,
+        (Ok((jobs, _room)), key) => match lock_timeout {
+            None => write(app, key, jobs).await?,
+            Some(timeout) => match with_lock_timeout(timeout, write(app, key, jobs)).await {
+                Err(StoreError::Busy) => replay(app, key).await?.ok_or_else(Problem::database_locked)?,
+                written => written?,
+            },
+        },
+        (Err(problem), key) if !problem.is_forbidden() => replay(app, key).await?.ok_or(problem)?,
         (Err(problem), _) => return Err(problem),
     };
     match response {
@@ -47,6 +55,18 @@ pub(crate) async fn enqueue(
             Err(Problem::new(StatusCode::CONFLICT, "key_conflict", detail).hint("use a new key for each request"))
         }
     }
+}
+
+async fn write(app: &App, key: Option<RequestKey>, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
+    match key {
+        Some(key) => app.store.enqueue_once(key, jobs).await,
+        None => app.store.enqueue(jobs).await.map(KeyedResponse::First),
+    }
+}
+
+async fn replay(app: &App, key: Option<RequestKey>) -> Result<Option<KeyedResponse>, StoreError> {
+    let Some(key) = key else { return Ok(None) };
+    app.reads.replay(key).await
 }
 
 /// Reserves room for the jobs under `max_pending`, until the second value is dropped.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::{DigestPrefix, Filter, JobTime, Status, Tags};
+use jobq_queue::{DigestPrefix, Filter, Id, JobTime, Search, Status, Tags, Waiting};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -16,6 +16,8 @@ use crate::server::problem::Problem;
 pub(crate) struct JobFilter {
     /// In one of these states.
     pub(crate) status: Vec<String>,
+    /// Pending or failed, and waiting for a worker (`due`), their time (`scheduled`) or their parents (`blocked`).
+    waiting: Option<String>,
     /// Of this type.
     pub(crate) r#type: Option<String>,
     /// With this unique key, held or not.
@@ -26,6 +28,10 @@ pub(crate) struct JobFilter {
     tag: BTreeMap<String, String>,
     /// Whose latest error contains this text, ignoring case.
     pub(crate) error: Option<String>,
+    /// Whose id, payload, unique key, group, error or a tag (`name=value`) contains this text, ignoring ASCII case.
+    search: Option<String>,
+    /// That the handler of the job with this full id has added.
+    enqueued_by: Option<String>,
     /// That ran on this version of a handler: the SHA-256 of its file, or the beginning of it.
     digest: Option<String>,
     /// Whose id begins with this text.
@@ -50,6 +56,9 @@ impl JobFilter {
             group: parameters.one("group")?,
             tag: parse::tags(&tag)?.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             error: parameters.one("error")?,
+            waiting: parameters.one("waiting")?,
+            search: parameters.one("search")?,
+            enqueued_by: parameters.one("enqueued_by")?,
             digest: parameters.one("digest")?,
             id: parameters.one("id")?,
             since: parameters.one("since")?,
@@ -62,7 +71,7 @@ impl JobFilter {
     pub(crate) fn filter(&self, by: JobTime) -> Result<Filter, Problem> {
         let mut tags = Tags::default();
         for (name, value) in &self.tag {
-            tags.set(name, value).map_err(|error| Problem::bad_request(error.to_string()))?;
+            tags.set(name, value).map_err(invalid)?;
         }
         let digest = self.digest.as_deref().map(DigestPrefix::parse).transpose();
         Ok(Filter {
@@ -73,7 +82,10 @@ impl JobFilter {
             group: self.group.clone(),
             tags,
             error: self.error.clone(),
-            digest: digest.map_err(|error| Problem::bad_request(error.to_string()))?,
+            waiting: self.waiting.as_deref().map(waiting).transpose()?,
+            search: self.search.as_deref().map(Search::parse).transpose().map_err(invalid)?,
+            enqueued_by: self.enqueued_by.as_deref().map(Id::parse).transpose().map_err(invalid)?,
+            digest: digest.map_err(invalid)?,
             by: match self.by.as_deref() {
                 None => by,
                 Some("created") => JobTime::Created,
@@ -96,4 +108,13 @@ fn status(word: &str) -> Result<Status, Problem> {
     Status::parse(word).ok_or_else(|| {
         Problem::bad_request(format!("`{word}` is not a state")).hint(format!("expected {}", expected()))
     })
+}
+
+fn waiting(word: &str) -> Result<Waiting, Problem> {
+    let found = Waiting::ALL.into_iter().find(|waiting| waiting.as_str() == word);
+    found.ok_or_else(|| invalid(format!("`waiting` cannot be `{word}`: expected due, scheduled or blocked")))
+}
+
+fn invalid(error: impl ToString) -> Problem {
+    Problem::bad_request(error.to_string())
 }

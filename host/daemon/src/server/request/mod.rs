@@ -7,5 +7,6 @@ pub(crate) mod body;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
 pub(crate) mod job_filter;
+pub(crate) mod job_set;
 pub(crate) mod parameters;
 pub(crate) mod view;

@@ -105,8 +105,10 @@ impl<'a> View<'a> {
     /// Returns disjoint filters that together match the visible jobs of `filter`.
     fn split(&self, filter: &Filter) -> Result<Vec<Filter>, Problem> {
         // These filters match substrings, so match counts would reveal the text character by character.
-        if filter.id.is_some() || filter.error.is_some() {
-            self.client.check(Role::Read).map_err(|problem| problem.hint("filtering by `id` or `error` needs it"))?;
+        if filter.id.is_some() || filter.error.is_some() || filter.search.is_some() {
+            self.client
+                .check(Role::Read)
+                .map_err(|problem| problem.hint("filtering by `id`, `error` or `search` needs it"))?;
         }
         match (&filter.job_type, self.client.types()) {
             (Some(job_type), _) => self.client.check_type(job_type).map(|()| vec![filter.clone()]),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::histogram::Histogram;
-use crate::{Outcome, Receipt, Timestamp};
+use crate::{Outcome, Receipt, Timestamp, TypeOverview};
 
 /// What happened to the jobs of one type in some time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,6 +23,8 @@ pub struct Activity {
     pub peak_memory: u64,
     /// How long a job had been due that nobody had claimed, at most, whenever a daemon polled. Zero: none was due.
     pub oldest_due: Duration,
+    /// The highest number of due jobs that a daemon has sampled.
+    pub depth: u64,
 }
 
 impl Activity {
@@ -41,6 +43,7 @@ impl Activity {
         self.fuel = self.fuel.saturating_add(other.fuel);
         self.peak_memory = self.peak_memory.max(other.peak_memory);
         self.oldest_due = self.oldest_due.max(other.oldest_due);
+        self.depth = self.depth.max(other.depth);
     }
 
     /// Attempts that completed.
@@ -137,9 +140,13 @@ impl Tally {
         }
     }
 
-    /// Notes how long the oldest due job of a type has been due.
-    pub fn record_oldest_due(&mut self, job_type: &str, age: Duration, now: Timestamp) {
-        self.count(now, job_type, |activity| activity.oldest_due = activity.oldest_due.max(age));
+    /// Records a sample of each type's due jobs: how many there are, and how long the oldest has been due.
+    pub fn record_backlog(&mut self, backlog: &[TypeOverview], now: Timestamp) {
+        for sample in backlog {
+            let Some(since) = sample.oldest_due else { continue };
+            let sampled = Activity { oldest_due: now.since(since), depth: sample.due, ..Activity::default() };
+            self.count(now, &sample.job_type, |activity| activity.merge(&sampled));
+        }
     }
 
     /// Counts an attempt that ends `now` without a receipt: it was lost or cancelled.

@@ -8,7 +8,7 @@ use crate::{Activity, Histogram, Outcome};
 
 pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(128);
-    let Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due } = activity;
+    let Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due, depth } = activity;
     for number in [*enqueued, *fuel, *peak_memory, waits.sum, runs.sum] {
         put(&mut bytes, number);
     }
@@ -18,6 +18,7 @@ pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
         put_counts(&mut bytes, histogram.bins.iter().map(|(bin, count)| (*bin, *count)));
     }
     put(&mut bytes, u64::try_from(oldest_due.as_millis()).unwrap_or(u64::MAX));
+    put(&mut bytes, *depth);
     bytes
 }
 
@@ -28,7 +29,7 @@ pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
     let waits = Histogram { bins: take_counts(&mut bytes), sum: waited };
     let runs = Histogram { bins: take_counts(&mut bytes), sum: ran };
     let oldest_due = Duration::from_millis(take(&mut bytes));
-    Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due }
+    Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due, depth: take(&mut bytes) }
 }
 
 /// The number of an outcome is its position. Only append to it.
@@ -103,13 +104,13 @@ mod tests {
     proptest! {
         #[test]
         fn counts_come_back(
-            numbers: [u64; 4],
+            numbers: [u64; 5],
             ended in proptest::collection::btree_map(proptest::sample::select(&Outcome::ALL[..]), any::<u64>(), 0..10),
             millis in proptest::collection::vec(0..u64::from(u32::MAX), 0..50),
         ) {
-            let [enqueued, fuel, peak_memory, age] = numbers;
+            let [enqueued, fuel, peak_memory, age, depth] = numbers;
             let oldest_due = Duration::from_millis(age);
-            let mut activity = Activity { enqueued, fuel, peak_memory, ended, oldest_due, ..Activity::default() };
+            let mut activity = Activity { enqueued, fuel, peak_memory, ended, oldest_due, depth, ..Activity::default() };
             for millis in millis {
                 activity.waits.add(Duration::from_millis(millis));
                 activity.runs.add(Duration::from_millis(millis / 2));

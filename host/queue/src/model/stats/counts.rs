@@ -23,6 +23,8 @@ pub struct TypeOverview {
     pub job_type: String,
     /// Its pending, running, failed and dead jobs.
     pub counts: Counts,
+    /// The number of jobs that are [due](crate::Waiting::Due).
+    pub due: u64,
     /// When the oldest due job became due; `None` if none is due.
     pub oldest_due: Option<Timestamp>,
 }

@@ -36,6 +36,11 @@ impl Id {
         Self(text.into())
     }
 
+    /// Whether the id may be abbreviated. Only UUIDs may: `order-1000` must never stand for `order-10001`.
+    pub fn is_uuid(&self) -> bool {
+        uuid::Uuid::try_parse(&self.0).is_ok()
+    }
+
     /// The text.
     pub fn as_str(&self) -> &str {
         &self.0

@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 
 use crate::ops::locks::session_lock_class;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{Daemon, PluginReport, Timestamp, WorkerName};
+use crate::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
 
 const ANNOUNCE: Sql = sql!(
     r#"
-    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy, failure, schedules {postgres: , session_key})
-    VALUES ($1, $2, $3, $now, $4, $5, $6, $7 {postgres: , $8})
+    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy, failure, schedules, external_workers
+        {postgres: , session_key})
+    VALUES ($1, $2, $3, $now, $4, $5, $6, $7, $8 {postgres: , $9})
     ON CONFLICT (worker) DO UPDATE
-    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5, failure = $6, schedules = $7
-        {postgres: , session_key = $8}"#
+    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5, failure = $6, schedules = $7, external_workers = $8
+        {postgres: , session_key = $9}"#
 );
 
 const ADD_PLUGINS: Sql = sql!(
@@ -39,7 +40,7 @@ const IS_QUIET: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AN
 
 /// A daemon that has lost its session is left out: it has died, or nothing is known of it until it is back.
 const DAEMONS: Sql = sql!(
-    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at, failure, schedules FROM "jobs__daemons"
+    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at, failure, schedules, external_workers FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
            SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = "#,
     session_lock_class!(),
@@ -58,7 +59,9 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
     }
     let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
     let (failure, schedules) = (daemon.failure.as_deref().map(AnyText), daemon.schedules.join(" "));
-    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &session_key]).await?;
+    let external = encode_workers(&daemon.external_workers);
+    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &external, &session_key])
+        .await?;
     tx.execute(REMOVE_PLUGINS, &[worker]).await?;
     let rows: Params<'_> = &[
         worker,
@@ -110,6 +113,7 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
             quiet_since: row.get("drained_at")?,
             failure: row.any_text("failure")?,
             schedules: row.get::<String>("schedules")?.split_whitespace().map(str::to_owned).collect(),
+            external_workers: decode_workers(&row.get::<String>("external_workers")?),
         })
     };
     tx.all(DAEMONS, &[], read).await
@@ -125,4 +129,16 @@ fn read_plugin(row: &dyn Row) -> Result<PluginReport> {
         since: row.get("since")?,
         attempts: row.get("attempts")?,
     })
+}
+
+/// Returns JSON such as `[["web-1", ["invoice"], 1800000000000]]`.
+fn encode_workers(workers: &[ExternalWorker]) -> String {
+    let encode = |worker: &ExternalWorker| serde_json::json!([worker.name, worker.types, worker.seen_at.as_millis()]);
+    workers.iter().map(encode).collect::<serde_json::Value>().to_string()
+}
+
+/// The list is only informative, so an invalid one is read as empty.
+fn decode_workers(json: &str) -> Vec<ExternalWorker> {
+    let decode = |(name, types, millis)| ExternalWorker { name, types, seen_at: Timestamp::from_millis(millis) };
+    serde_json::from_str::<Vec<_>>(json).unwrap_or_default().into_iter().map(decode).collect()
 }

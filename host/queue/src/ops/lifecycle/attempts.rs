@@ -7,11 +7,15 @@ use crate::{AttemptRecord, Id, JobRef, Outcome, Receipt, Timestamp};
 /// A row with the same token can only exist if another program has reset the job's token.
 const INSERT: Sql = sql!(
     r#"
-    INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest)
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+    INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest,
+        worker)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
     ON CONFLICT (seq, lease) DO UPDATE
-    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest) = ($3, $4, $5, $6, $7, $8, $9, $10)"#
+    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker) =
+        ($3, $4, $5, $6, $7, $8, $9, $10, $11)"#
 );
+
+const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
 
 const COMPLETE_CANCELLED: Sql = sql!(
     r#"
@@ -28,7 +32,7 @@ const TRIM: Sql = sql!(
 
 const OF_JOB: Sql = sql!(
     r#"
-    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest
+    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker
     FROM "jobs__attempts" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY lease"#
 );
 
@@ -40,7 +44,19 @@ pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome
     let (job, token, error, started_at) = (lease.job, lease.token, error.map(AnyText), started_at(tx, receipt));
     tx.execute(
         INSERT,
-        &[&job, &token, &attempt, &outcome, &error, &started_at, &duration, &fuel, &peak_memory, &digest],
+        &[
+            &job,
+            &token,
+            &attempt,
+            &outcome,
+            &error,
+            &started_at,
+            &duration,
+            &fuel,
+            &peak_memory,
+            &digest,
+            &lease.worker,
+        ],
     )
     .await?;
     finish(tx, receipt, outcome).await
@@ -70,9 +86,10 @@ impl Interrupted<'_> {
         let (attempt, error, started_at) =
             (self.attempts.saturating_add(1), error.map(AnyText), self.started_at.unwrap_or(tx.now()));
         let (duration, unknown) = (tx.now().since(started_at), None::<i64>);
+        let worker = tx.first(WORKER, &[job], |row| row.get::<Option<String>>("worker")).await?.flatten();
         tx.execute(
             INSERT,
-            &[job, token, &attempt, &outcome, &error, &started_at, &duration, &unknown, &unknown, &unknown],
+            &[job, token, &attempt, &outcome, &error, &started_at, &duration, &unknown, &unknown, &unknown, &worker],
         )
         .await?;
         tx.tally().end_without_receipt(job_type, outcome, tx.now());
@@ -123,5 +140,6 @@ fn read(row: &dyn Row) -> Result<AttemptRecord> {
         fuel: row.get("fuel")?,
         peak_memory: row.get("peak_memory_bytes")?,
         digest: row.get("digest")?,
+        worker: row.get("worker")?,
     })
 }

@@ -4,6 +4,7 @@
 //! in the transaction that adds a dependency or makes a parent unfinished again. Everything else is deferred:
 //! [`parents_changed`] records the parent, and the next claim updates its [`children`](super::children).
 
+use crate::ops::query::origins;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
 
@@ -126,5 +127,5 @@ pub(crate) async fn relatives(tx: &dyn Tx, id: &Id) -> Result<Relatives> {
     for state in DependencyState::ALL {
         children.extend(tx.all(CHILDREN, &[id, &state, &(Relatives::LISTED - children.len())], read).await?);
     }
-    Ok(Relatives { parents, children })
+    Ok(Relatives { parents, children, follow_ups: origins::follow_ups(tx, id).await? })
 }

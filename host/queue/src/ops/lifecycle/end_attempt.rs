@@ -63,7 +63,7 @@ pub(crate) async fn complete(
     let written = record(tx, is_held, receipt, Outcome::Completed, None).await?;
     if written == AttemptWrite::Done {
         completed(tx, &[receipt]).await?;
-        enqueue::enqueue(tx, follow_ups).await?;
+        enqueue::follow_ups(tx, *job, follow_ups.to_vec()).await?;
     }
     Ok(written)
 }

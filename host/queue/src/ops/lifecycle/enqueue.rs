@@ -6,9 +6,11 @@ use super::replace::{self, Replaced};
 use super::{dependencies, holders, insert};
 use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, Result, Sql, Tx, sql};
-use crate::{Enqueued, Id, Key, NewJob, OnHeldKey};
+use crate::{Enqueued, Id, JobRef, Key, NewJob, OnHeldKey};
 
 const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
+
+const ID: Sql = sql!(r#"SELECT id FROM "jobs" WHERE seq = $1"#);
 
 /// The maximum number of tries to enqueue a job with a key. A try fails if the key's holder finishes concurrently.
 const MAX_ROUNDS: usize = 10;
@@ -19,6 +21,16 @@ pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued
     let results = add_all(tx, jobs, &mut plain).await?;
     insert::all(tx, &plain).await?;
     Ok(results)
+}
+
+/// Adds `follow_ups` on behalf of `job`.
+pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<NewJob>) -> Result<()> {
+    if follow_ups.is_empty() {
+        return Ok(());
+    }
+    let id: Option<Id> = tx.first(ID, &[&job], |row| row.get("id")).await?;
+    follow_ups.iter_mut().for_each(|follow_up| follow_up.enqueued_by.clone_from(&id));
+    enqueue(tx, &follow_ups).await.map(drop)
 }
 
 /// Adds the jobs of many callers, with as few statements as possible.

@@ -91,7 +91,7 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
         if let Some((job_type, key)) = tx.first(OWN_KEY, &[&job], read).await? {
             replace::succeed_running(&mut jobs, &job_type, &key);
         }
-        enqueue::enqueue(tx, &jobs).await?;
+        enqueue::follow_ups(tx, job, jobs).await?;
     }
     Ok(StepWrite::Done)
 }

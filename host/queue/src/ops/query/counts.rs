@@ -14,11 +14,11 @@ const HAS_RUNNING: Sql = sql!("SELECT 1", from_index!(running), "LIMIT 1");
 
 const WAITING: [Sql; 4] = of_unblocked!(
     "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending, count(*) FILTER (WHERE status = 'failed') AS failed,
-         min(scheduled_at) FILTER (WHERE scheduled_at <= $now) AS oldest_due",
+         count(*) FILTER (WHERE scheduled_at <= $now) AS due, min(scheduled_at) FILTER (WHERE scheduled_at <= $now) AS oldest_due",
     "GROUP BY type",
     sql!(
         "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending,
-             count(*) FILTER (WHERE status = 'failed') AS failed, NULL AS oldest_due",
+             count(*) FILTER (WHERE status = 'failed') AS failed, 0 AS due, NULL AS oldest_due",
         from_index!(blocked),
         "GROUP BY type"
     )
@@ -58,17 +58,20 @@ pub(crate) async fn overview(tx: &dyn Tx, notes: Option<&StartNotes<'_>>, comple
 
 pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Result<Vec<TypeOverview>> {
     let mut types = BTreeMap::<String, TypeOverview>::new();
-    let mut add = |row: &dyn Row, status: Status, count: u64, due: Option<Timestamp>| {
+    let mut add = |row: &dyn Row, status: Status, count: u64, due: Option<(u64, Timestamp)>| {
         let entry = types.entry(row.get("type")?).or_default();
         if count > 0 {
             *entry.counts.entry(status).or_default() += count;
         }
-        entry.oldest_due = entry.oldest_due.into_iter().chain(due).min();
+        if let Some((count, since)) = due {
+            entry.due += count;
+            entry.oldest_due = Some(entry.oldest_due.map_or(since, |oldest| oldest.min(since)));
+        }
         Ok(())
     };
     for sql in WAITING {
         let mut waiting = |row: &dyn Row| {
-            add(row, Status::Pending, row.get("pending")?, row.get("oldest_due")?)?;
+            add(row, Status::Pending, row.get("pending")?, Some(row.get("due")?).zip(row.get("oldest_due")?))?;
             add(row, Status::Failed, row.get("failed")?, None)
         };
         tx.run(sql, &[], Some(&mut waiting)).await?;
@@ -77,7 +80,7 @@ pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Resu
     let mut leased = |row: &dyn Row| {
         let (worker, attempt) = (row.get::<Option<String>>("worker")?, (row.get("seq")?, row.get("lease")?));
         match notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
-            true => add(row, Status::Pending, 1, row.get("scheduled_at")?),
+            true => add(row, Status::Pending, 1, Some((1, row.get("scheduled_at")?))),
             false => add(row, Status::Running, 1, None),
         }
     };

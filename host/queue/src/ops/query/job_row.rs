@@ -11,13 +11,13 @@ macro_rules! select_job {
     };
     (summary) => {
         // On PostgreSQL, one character may be stored as two.
-        select_job!("'' AS payload, NULL AS result, substr(error, 1, 600) AS error")
+        select_job!("substr({sqlite: payload} {postgres: payload::text}, 1, 300) AS payload, NULL AS result, substr(error, 1, 600) AS error")
     };
     ($large:literal) => {
         concat!(
             "SELECT seq, id, type, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
              completed_at, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, \
-             group_key, tags, start_by, unique_until, traceparent, crashes, blocked, cancelled_by, ",
+             group_key, tags, start_by, unique_until, traceparent, crashes, blocked, cancelled_by, enqueued_by, ",
             $large,
             r#" FROM "jobs" "#
         )
@@ -53,6 +53,7 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         tags: tags(row)?,
         start_by: row.get("start_by")?,
         trace_parent: trace_parent(row)?,
+        enqueued_by: row.get("enqueued_by")?,
         lease: row.get("lease")?,
         lease_until: row.get("lease_until")?,
         worker: row.get("worker")?,

@@ -4,6 +4,7 @@
 //! jobs that can match.
 
 use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
 use super::job_row::{self, select_job};
 use super::search::Candidate;
@@ -18,6 +19,12 @@ const CHUNK_SIZE: usize = 1_000;
 
 /// The rows that one call compares with a filter, so that its snapshot is short.
 const MAX_COMPARED: usize = 20_000;
+
+/// The payloads that are searched at once. Each may be megabytes long.
+const SEARCH_CHUNK_SIZE: usize = 100;
+
+/// After this time, a call searches no more payloads.
+const SEARCH_TIME: Duration = Duration::from_millis(500);
 
 const JOBS: Sql = sql!(select_job!(whole), "WHERE seq = ANY ($1)");
 
@@ -44,32 +51,54 @@ pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filt
 async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, sql: Sql) -> Result<Page<Job>> {
     let candidates = search::candidates(tx, filter).await?.map(|candidates| in_order(filter, candidates));
     let (mut page, mut rest) = (Page { jobs: Vec::new(), next: None, compared: 0 }, filter.clone());
+    let (started, chunk_size) = (Instant::now(), if filter.search.is_some() { SEARCH_CHUNK_SIZE } else { usize::MAX });
     loop {
         rest.limit = if filter.compares_each() { CHUNK_SIZE } else { filter.limit.saturating_sub(page.jobs.len()) };
-        let mut positions = match &candidates {
+        let positions = match &candidates {
             Some(candidates) => candidates.clone(),
             None => positions::next(tx, &rest).await?,
         };
         let is_last = candidates.is_some() || positions.len() < rest.limit;
         rest.after = positions.last().copied().filter(|_| !is_last);
-        page.compared += if filter.compares_each() { positions.len() } else { 0 };
-        search::retain_matching(tx, filter, &mut positions).await?;
-        for chunk in positions.chunks(filter.limit.clamp(1, CHUNK_SIZE)) {
-            let jobs = tx.all(sql, &[&column(chunk, |position| position.job)], job_row::read).await?;
-            let mut jobs: HashMap<JobRef, Job> = jobs.into_iter().map(|job| (job.reference, job)).collect();
-            for position in chunk {
-                page.jobs.extend(
-                    jobs.remove(&position.job).map(|job| notes.show(job)).filter(|job| filter.names(job.status)),
-                );
-                if page.jobs.len() >= filter.limit {
-                    return Ok(Page { next: Some(*position), ..page });
-                }
+        for chunk in positions.chunks(chunk_size) {
+            fill(tx, notes, filter, sql, chunk.to_vec(), &mut page).await?;
+            if filter.search.is_some() && started.elapsed() > SEARCH_TIME {
+                page.next = page.next.or(chunk.last().copied());
+            }
+            if page.next.is_some() {
+                return Ok(page);
             }
         }
         if rest.after.is_none() || page.compared >= MAX_COMPARED {
             return Ok(Page { next: rest.after, ..page });
         }
     }
+}
+
+/// Adds the jobs at `positions` that match the filter to `page`. Sets its `next` if it is then full.
+async fn fill(
+    tx: &dyn Tx,
+    notes: &StartNotes<'_>,
+    filter: &Filter,
+    sql: Sql,
+    mut positions: Vec<Position>,
+    page: &mut Page<Job>,
+) -> Result<()> {
+    page.compared += if filter.compares_each() { positions.len() } else { 0 };
+    search::retain_matching(tx, filter, &mut positions).await?;
+    for chunk in positions.chunks(filter.limit.clamp(1, CHUNK_SIZE)) {
+        let jobs = tx.all(sql, &[&column(chunk, |position| position.job)], job_row::read).await?;
+        let mut jobs: HashMap<JobRef, Job> = jobs.into_iter().map(|job| (job.reference, job)).collect();
+        for position in chunk {
+            let job = jobs.remove(&position.job).map(|job| notes.show(job));
+            page.jobs.extend(job.filter(|job| filter.names(job.status)));
+            if page.jobs.len() >= filter.limit {
+                page.next = Some(*position);
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Returns the candidates that can be on this page or a later one, in order.

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{Filter, JobRef, JobTime, Position, Status, Timestamp};
+use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Status, Timestamp, Waiting};
 
 /// The most candidates that are looked up one by one. With more, jobs are read in the requested order.
 const MAX_CANDIDATES: usize = 10_000;
@@ -22,8 +22,28 @@ const MATCHING: Sql = sql!(
       AND ($6::text IS NULL OR CASE $6 WHEN 'created' THEN created_at WHEN 'started' THEN started_at
               WHEN 'ended' THEN completed_at ELSE coalesce(completed_at, created_at) END BETWEEN $7 AND $8)
       AND ($9::text IS NULL OR group_key = $9)
-      AND ($10::text IS NULL OR substr(id, 1, length($10)) = $10)"#
+      AND ($10::text IS NULL OR substr(id, 1, length($10)) = $10)
+      AND ($11::text IS NULL OR enqueued_by = $11)
+      AND ($12::text IS NULL OR $12 = CASE WHEN blocked THEN 'blocked' WHEN scheduled_at > $now THEN 'scheduled' ELSE 'due' END)"#
 );
+
+/// `$2` is the text, and `$3` its escaped form if that differs.
+const CONTAINING: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND (
+         {sqlite: instr(lower(payload), $2)} {postgres: strpos(lower(payload::text COLLATE "C"), $2)} > 0
+      OR $3::text IS NOT NULL AND {sqlite: instr(lower(payload), $3)} {postgres: strpos(lower(payload::text COLLATE "C"), $3)} > 0
+      OR {sqlite: instr(lower(id), $2)} {postgres: strpos(lower(id COLLATE "C"), $2)} > 0
+      OR {sqlite: instr(lower(unique_key), $2)} {postgres: strpos(lower(unique_key COLLATE "C"), $2)} > 0
+      OR {sqlite: instr(lower(group_key), $2)} {postgres: strpos(lower(group_key COLLATE "C"), $2)} > 0
+      OR {sqlite: instr(lower(error), $2)} {postgres: strpos(lower(error COLLATE "C"), $2)} > 0
+      OR tags IS NOT NULL AND EXISTS (SELECT 1 FROM
+             {sqlite: json_each(job.tags) AS tag WHERE instr(lower(tag.key || '=' || tag.value), $2) > 0}
+             {postgres: jsonb_each_text(job.tags) AS tag WHERE strpos(lower(tag.key || '=' || tag.value COLLATE "C"), $2) > 0}))"#
+);
+
+const BY_ORIGIN: Sql =
+    sql!(r#"SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__enqueued_by"} WHERE enqueued_by = $1 LIMIT $2"#);
 
 const BY_ID: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id >= $1 AND id < $2 LIMIT $3"#);
 
@@ -53,10 +73,20 @@ pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mu
     let error = filter.error.as_deref().map(str::to_ascii_lowercase);
     let [key, error, group, id] =
         [&filter.key, &error, &filter.group, &filter.id].map(|text| text.as_deref().map(AnyText));
-    let (jobs, digest) =
-        (column(positions, |position| position.job), filter.digest.as_ref().map(|digest| digest.as_str()));
-    let params: Params<'_> = &[&jobs, &key, &error, &filter.tags.to_json(), &digest, &by, &first, &last, &group, &id];
-    let matching: HashSet<JobRef> = tx.all(MATCHING, params, |row| row.get("seq")).await?.into_iter().collect();
+    let (tags, digest) = (filter.tags.to_json(), filter.digest.as_ref().map(DigestPrefix::as_str));
+    let (jobs, waiting) = (column(positions, |position| position.job), filter.waiting.map(Waiting::as_str));
+    let params: Params<'_> =
+        &[&jobs, &key, &error, &tags, &digest, &by, &first, &last, &group, &id, &filter.enqueued_by, &waiting];
+    retain(tx, MATCHING, params, positions).await?;
+    let Some(search) = &filter.search else { return Ok(()) };
+    let (jobs, escaped) = (column(positions, |position| position.job), search.escaped());
+    let escaped = Some(escaped.as_str()).filter(|escaped| *escaped != search.as_str());
+    retain(tx, CONTAINING, &[&jobs, &AnyText(search.as_str()), &escaped], positions).await
+}
+
+/// Keeps those of `positions` whose jobs the query returns.
+async fn retain(tx: &dyn Tx, sql: Sql, params: Params<'_>, positions: &mut Vec<Position>) -> Result<()> {
+    let matching: HashSet<JobRef> = tx.all(sql, params, |row| row.get("seq")).await?.into_iter().collect();
     positions.retain(|position| matching.contains(&position.job));
     Ok(())
 }
@@ -69,7 +99,7 @@ pub(super) struct Candidate {
     pub(super) scheduled_at: Timestamp,
 }
 
-/// Returns the jobs of the filter's type that an index finds for its id, key or tags, unless there are too many.
+/// Returns the jobs of the filter's type that an index finds for its id, key, origin or tags, unless there are too many.
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
     let read = |row: &dyn Row| {
@@ -87,6 +117,12 @@ async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>>
     }
     if let Some(id) = &filter.id {
         let found = tx.all(BY_ID, &[&AnyText(id), &AnyText(&format!("{id}{}", char::MAX)), &limit], read).await?;
+        if found.len() < limit {
+            return Ok(Some(found));
+        }
+    }
+    if let Some(origin) = &filter.enqueued_by {
+        let found = tx.all(BY_ORIGIN, &[origin, &limit], read).await?;
         if found.len() < limit {
             return Ok(Some(found));
         }

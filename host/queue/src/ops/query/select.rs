@@ -26,7 +26,7 @@ pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     let (first, last) = has_period.then(|| filter.period(tx.now())).unzip();
     let rest = if has_period { Filter { since: None, until: None, ..filter.clone() } } else { filter.clone() };
     let mut jobs = Vec::new();
-    for status in Status::ALL.into_iter().filter(|status| filter.states.is_empty() || filter.states.contains(status)) {
+    for status in Status::ALL.into_iter().filter(|status| filter.allows(*status)) {
         let mut found = Vec::new();
         if let Some(candidates) = &candidates {
             let of_status = candidates.iter().filter(|candidate| candidate.status == status);

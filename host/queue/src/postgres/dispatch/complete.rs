@@ -15,13 +15,15 @@ const COMPLETE_MANY: Sql = sql!(
                     $8::bigint[], $9::bigint[], $10::bytea[])
             WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, call)
         WHERE job.seq = new.seq AND job.lease = new.lease AND job.worker = new.worker AND job.status = 'running'
-        RETURNING new.seq, new.lease, new.attempt, new.started_at, new.duration_ms, new.fuel, new.peak_memory_bytes, new.digest, call),
+        RETURNING new.seq, new.lease, new.attempt, new.started_at, new.duration_ms, new.fuel, new.peak_memory_bytes, new.digest,
+            new.worker, call),
     recorded AS (
-        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest)
-        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest FROM ended
-        ON CONFLICT (seq, lease) DO UPDATE SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest) =
+        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker)
+        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest, worker FROM ended
+        ON CONFLICT (seq, lease) DO UPDATE
+        SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker) =
             (excluded.attempt, excluded.outcome, NULL, excluded.started_at, excluded.duration_ms, excluded.fuel,
-             excluded.peak_memory_bytes, excluded.digest))
+             excluded.peak_memory_bytes, excluded.digest, excluded.worker))
     SELECT call FROM ended"#
 );
 

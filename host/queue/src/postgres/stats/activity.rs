@@ -64,11 +64,6 @@ pub(crate) async fn write(db: &Session) -> Result<()> {
     add(db, &periods).await
 }
 
-/// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
-pub(crate) fn record_oldest_due(db: &Session, ages: &[(String, Duration)]) {
-    ages.iter().for_each(|(job_type, age)| db.tally().record_oldest_due(job_type, *age, db.now()));
-}
-
 pub(crate) async fn read(db: &Session, last: Duration) -> Result<Activities> {
     let since = db.now().before(last);
     let levels = || LEVELS.map(|(length, _)| length).into_iter().chain([Duration::ZERO]);

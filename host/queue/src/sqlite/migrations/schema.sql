@@ -73,7 +73,9 @@ CREATE TABLE "jobs" (
   -- Whether one of its dependencies is waiting.
   blocked INTEGER NOT NULL DEFAULT 0,
   -- Set while the job is cancelled: operator, parent, expiry, replacement or queue.
-  cancelled_by TEXT
+  cancelled_by TEXT,
+  -- The id of the job whose handler added this one. That job may have been deleted since.
+  enqueued_by TEXT
 ) STRICT;
 
 -- A waiting job is in exactly one of the next four indexes. Each ends with status so that counts and lists needn't read rows.
@@ -120,6 +122,13 @@ CREATE INDEX "jobs__unique_until" ON "jobs" (unique_key, unique_until) WHERE uni
 CREATE UNIQUE INDEX "jobs__exclusive" ON "jobs" (exclusive_schedule)
   WHERE exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed');
 
+-- The follow-ups of each job.
+CREATE INDEX "jobs__enqueued_by" ON "jobs" (enqueued_by) WHERE enqueued_by IS NOT NULL;
+
+-- The jobs of each schedule.
+CREATE INDEX "jobs__scheduled_by" ON "jobs" (json_extract(tags, '$."jobq.schedule"'), type)
+  WHERE json_extract(tags, '$."jobq.schedule"') IS NOT NULL;
+
 -- One row for each attempt that has ended.
 CREATE TABLE "jobs__attempts" (
   seq               INTEGER NOT NULL,
@@ -132,6 +141,7 @@ CREATE TABLE "jobs__attempts" (
   fuel              INTEGER,                          -- NULL: not counted
   peak_memory_bytes INTEGER,                          -- NULL: not known
   digest            BLOB,                             -- SHA-256 of the .wasm that ran
+  worker            TEXT,
   PRIMARY KEY (seq, lease)
 ) STRICT, WITHOUT ROWID;
 
@@ -306,7 +316,8 @@ CREATE TABLE "jobs__daemons" (
   busy       INTEGER NOT NULL,
   drained_at INTEGER,                                 -- since when it is quiet
   failure    TEXT,                                    -- why its claims or writes are failing
-  schedules  TEXT NOT NULL DEFAULT ''                 -- the names of the schedules in its settings
+  schedules  TEXT NOT NULL DEFAULT '',                -- the names of the schedules in its settings
+  external_workers TEXT NOT NULL DEFAULT '[]'         -- JSON: those that have recently asked it for jobs
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE "jobs__plugins" (

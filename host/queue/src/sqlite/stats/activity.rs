@@ -53,12 +53,6 @@ pub(crate) fn write(db: &Session<'_>) -> Result<()> {
     add(db, db.take_tally())
 }
 
-/// Notes how long the oldest due job of each type has been due. The end of the transaction writes it.
-pub(crate) fn record_oldest_due(db: &Session<'_>, ages: &[(String, Duration)]) -> Result<()> {
-    ages.iter().for_each(|(job_type, age)| db.tally().record_oldest_due(job_type, *age, db.now()));
-    Ok(())
-}
-
 pub(crate) fn read(db: &Session<'_>, last: Duration) -> Result<Activities> {
     let since = db.now().before(last);
     let mut periods: Vec<ActivityPeriod> = new_jobs::read(db, MAX_READ)?.tally.into_periods().collect();

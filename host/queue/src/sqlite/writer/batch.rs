@@ -1,6 +1,7 @@
 //! What the writer runs in one transaction: commands of several callers, with their order, their errors and their replies.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use rusqlite::Result;
 use tokio::runtime::Handle;
@@ -13,6 +14,7 @@ use crate::sql::sql;
 use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::stats::activity;
+use crate::store::lock_timeout;
 
 /// More replies than this are sent from the runtime: waking a task from another thread costs several times as much.
 const MAX_DIRECT_REPLIES: usize = 4;
@@ -30,6 +32,7 @@ pub(crate) struct Command<R, T> {
     precheck: Option<Precheck<R, T>>,
     write: Write<R, T>,
     author: Arc<str>,
+    lock_deadline: Option<Instant>,
     result: Option<Result<T>>,
     reply: oneshot::Sender<Result<T, StoreError>>,
 }
@@ -43,7 +46,16 @@ impl<R, T> Command<R, T> {
         write: Write<R, T>,
         reply: oneshot::Sender<Result<T, StoreError>>,
     ) -> Self {
-        Self { order, request, precheck, write, author: author(), result: None, reply }
+        Self {
+            order,
+            request,
+            precheck,
+            write,
+            author: author(),
+            lock_deadline: lock_timeout::deadline(),
+            result: None,
+            reply,
+        }
     }
 }
 
@@ -52,6 +64,8 @@ pub(crate) trait Step: Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
+    /// Whether its caller waits no longer for the lock.
+    fn has_timed_out(&self, now: Instant) -> bool;
     fn has_precheck(&self) -> bool;
     /// Returns whether no write is needed.
     fn precheck(&mut self, session: &Session<'_>) -> bool;
@@ -69,6 +83,10 @@ impl<R: Send, T: Send> Step for Command<R, T> {
 
     fn is_abandoned(&self) -> bool {
         self.reply.is_closed()
+    }
+
+    fn has_timed_out(&self, now: Instant) -> bool {
+        self.lock_deadline.is_some_and(|deadline| deadline <= now)
     }
 
     fn has_precheck(&self) -> bool {

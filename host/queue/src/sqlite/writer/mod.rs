@@ -188,6 +188,8 @@ struct WriterLoop<'c> {
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
     data_version: Cell<Option<i64>>,
+    /// Whether to stop after the current batch.
+    is_closing: Cell<bool>,
 }
 
 impl<'c> WriterLoop<'c> {
@@ -208,37 +210,37 @@ impl<'c> WriterLoop<'c> {
             maintenance: Maintenance::new(files, checkpointer),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
+            is_closing: Cell::new(false),
         }
     }
 
     fn run(&self) {
-        while let Ok(message) = self.inbox.recv() {
-            let (batch, mut closing) = self.gather(Batch::new(), Some(message));
+        while !self.is_closing.get()
+            && let Ok(message) = self.inbox.recv()
+        {
+            let mut batch = Batch::new();
+            self.gather(&mut batch, Some(message));
             let mut batch = self.precheck(batch);
             if !batch.is_empty() {
-                if !closing {
-                    (batch, closing) = self.yield_to_other_writers(batch);
-                }
+                self.yield_to_other_writers(&mut batch);
                 self.write(batch);
             }
             self.maintenance.run(&self.session);
-            if closing {
-                return;
-            }
         }
     }
 
     /// Leaves the lock free for as long as the pacer says, and adds the commands that arrive meanwhile to the batch.
-    fn yield_to_other_writers(&self, batch: Batch) -> (Batch, bool) {
-        match self.pacer.borrow().pause(Instant::now()) {
-            Some(pause) => thread::sleep(pause),
-            None => return (batch, false),
+    fn yield_to_other_writers(&self, batch: &mut Batch) {
+        if !self.is_closing.get()
+            && let Some(pause) = self.pacer.borrow().pause(Instant::now())
+        {
+            thread::sleep(pause);
+            self.gather(batch, self.inbox.try_recv().ok());
         }
-        self.gather(batch, self.inbox.try_recv().ok())
     }
 
-    /// Adds the commands that wait, in the order to run them. Returns whether to stop after this batch.
-    fn gather(&self, mut batch: Batch, mut next: Option<Message>) -> (Batch, bool) {
+    /// Adds the commands that wait, in the order to run them.
+    fn gather(&self, batch: &mut Batch, mut next: Option<Message>) {
         while let Some(Message::Do(step)) = next {
             if !step.is_abandoned() {
                 batch.push(step);
@@ -253,7 +255,9 @@ impl<'c> WriterLoop<'c> {
             batch.extend(self.parked_claim());
         }
         batch.sort_by_key(|step| step.order());
-        (batch, matches!(next, Some(Message::Close)))
+        if matches!(next, Some(Message::Close)) {
+            self.is_closing.set(true);
+        }
     }
 
     /// The parked claim, as a command.
@@ -327,7 +331,7 @@ impl<'c> WriterLoop<'c> {
     }
 
     fn transact(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
-        self.begin()?;
+        self.begin(batch)?;
         let begun = Instant::now();
         let done = self.run_and_commit(batch, run);
         if done.is_err() {
@@ -363,14 +367,25 @@ impl<'c> WriterLoop<'c> {
     }
 
     /// Takes the write lock; waits for other processes up to `busy_timeout`.
-    fn begin(&self) -> Result<(), BatchError> {
+    fn begin(&self, batch: &mut Batch) -> Result<(), BatchError> {
         self.files.check()?;
-        self.lock_wait.retry(|| self.session.execute(sql!("BEGIN IMMEDIATE"), [])).map_err(|error| match error {
+        let try_lock = || self.session.execute(sql!("BEGIN IMMEDIATE"), []).inspect_err(|_| self.time_out(batch));
+        self.lock_wait.retry(try_lock).map_err(|error| match error {
             LockWaitError::Busy => BatchError::Database(StoreError::Busy),
             LockWaitError::Sqlite(error) => BatchError::from(error),
         })?;
         self.session.tick();
         Ok(())
+    }
+
+    /// Fails the commands whose lock timeout has passed, including those that have arrived during the wait.
+    fn time_out(&self, batch: &mut Batch) {
+        if !self.is_closing.get() && batch.len() < MAX_BATCH {
+            self.gather(batch, self.inbox.try_recv().ok());
+        }
+        let now = Instant::now();
+        let batch = batch.extract_if(.., |step| step.has_timed_out(now)).collect();
+        Replies { batch, committed: Err(StoreError::Busy) }.send(self.shared.runtime.get());
     }
 
     fn failed(&self, error: rusqlite::Error) -> StoreError {

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use jobq_queue::{Counts, Filter, Order, Status, Store, Tags};
+use jobq_queue::{Counts, Filter, Order, Search, Status, Store, Tags, Waiting};
 
 use super::invariants::Oracle;
 use super::operation::{MINUTE, TYPES};
@@ -41,7 +41,7 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
     Ok(found)
 }
 
-fn filters() -> [Filter; 6] {
+fn filters() -> [Filter; 9] {
     let few = Filter { limit: 3, ..Filter::default() };
     [
         Filter { order: Order::Scheduled, ..few.clone() },
@@ -49,6 +49,9 @@ fn filters() -> [Filter; 6] {
         Filter { key: Some("key0".into()), states: vec![Status::Pending, Status::Failed], ..few.clone() },
         Filter { group: Some("group0".into()), ..few.clone() },
         Filter { tags: Tags::stored(r#"{"urgent":"yes"}"#), ..few.clone() },
+        Filter { waiting: Some(Waiting::Scheduled), ..few.clone() },
+        Filter { waiting: Some(Waiting::Blocked), ..few.clone() },
+        Filter { search: Search::parse("T=YES").ok(), ..few.clone() },
         Filter { error: Some("PARENT".into()), ..few },
     ]
 }

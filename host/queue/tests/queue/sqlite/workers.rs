@@ -53,6 +53,7 @@ fn report(worker: &str) -> Daemon {
         busy: 0,
         quiet_since: None,
         failure: None,
+        external_workers: Vec::new(),
         schedules: Vec::new(),
         plugins: vec![],
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp};
+use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp, TypeOverview};
 
 use super::{DAY, Queue, failure, job, keyed, policies, receipt};
 
@@ -103,14 +103,17 @@ async fn jobs_that_end_without_an_attempt_count_no_attempt() {
 }
 
 #[test]
-async fn the_longest_a_job_had_been_due_is_kept() {
-    let queue = Queue::fresh();
-    for seconds in [3, 90, 7] {
-        let ages = vec![("work".to_owned(), Duration::from_secs(seconds)), ("other".to_owned(), Duration::ZERO)];
-        queue.store.record_oldest_due(ages).await.unwrap();
+async fn the_largest_sampled_backlog_is_kept() {
+    let (queue, clock) = Queue::with_clock();
+    for due in [3, 90, 7] {
+        let oldest_due = Some(clock.now().before(Duration::from_secs(due)));
+        let work = TypeOverview { job_type: "work".into(), due, oldest_due, ..TypeOverview::default() };
+        let idle = TypeOverview { job_type: "other".into(), ..TypeOverview::default() };
+        queue.store.record_backlog(vec![work, idle]).await.unwrap();
     }
-    assert_eq!(queue.activity("work", MINUTE).await.oldest_due, Duration::from_secs(90));
-    assert_eq!(queue.activity("other", MINUTE).await.oldest_due, Duration::ZERO);
+    let work = queue.activity("work", MINUTE).await;
+    assert_eq!((work.oldest_due, work.depth), (Duration::from_secs(90), 90));
+    assert_eq!(queue.activity("other", MINUTE).await, Activity::default());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Reports of daemons.
 
-use jobq_queue::{Daemon, PluginReport, Timestamp, WorkerName};
+use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
 
 use super::{Queue, is_since};
 
@@ -13,6 +13,11 @@ fn daemon(worker: &str) -> Daemon {
         slots: 8,
         busy: 3,
         quiet_since: None,
+        external_workers: vec![ExternalWorker {
+            name: "web 1".to_owned(),
+            types: vec!["invoice".to_owned()],
+            seen_at: Timestamp::from_millis(5),
+        }],
         failure: Some("cannot claim".into()),
         schedules: vec!["hourly".into(), "nightly".into()],
         plugins: vec![plugin("a"), plugin("b")],

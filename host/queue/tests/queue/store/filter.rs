@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jobq_queue::{
-    AttemptFailure, Digest, DigestPrefix, Filter, Id, JobTime, Moment, NewJob, Next, Order, Receipt, Status, Tags,
-    Timestamp,
+    AttemptFailure, Dependency, Digest, DigestPrefix, Filter, Group, Id, JobTime, Moment, NewJob, Next, Order, Payload,
+    Receipt, Search, Status, Tags, Timestamp, Waiting,
 };
 
-use super::{DAY, HOUR, Queue, failure, job, keyed, receipt};
+use super::{DAY, HOUR, Queue, due_in, failure, job, keyed, receipt};
 
 fn tags(pairs: &[(&str, &str)]) -> Tags {
     let mut tags = Tags::default();
@@ -178,4 +178,62 @@ async fn jobs_are_found_by_the_beginning_of_their_id() {
     }
     let found = queue.store.list(Filter { id: Some("order-".to_owned()), ..Filter::default() }).await.unwrap().jobs;
     assert_eq!(found.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["order-2", "order-1"]);
+}
+
+#[test]
+async fn a_search_covers_ids_payloads_tags_keys_groups_and_errors() {
+    let queue = Queue::fresh();
+    let dead = queue.in_state(Status::Dead).await.id;
+    let with = |payload: &str| NewJob { payload: Payload::parse(payload.into(), 1 << 20).unwrap(), ..job("work") };
+    let plain = queue.add(with(r#"{"to": "José@Example.com", "rate": "5%_off"}"#)).await;
+    let escaped = queue.add(with(r#"{"to": "Jos\u00E9 \"Pepe\" \ud83e\udd80"}"#)).await;
+    let late = queue.add(with(&format!(r#"["{}", "needle"]"#, "x".repeat(100_000)))).await;
+    let tagged = queue.add(tagged(&[("customer", "C-42"), ("region", "eu")])).await;
+    let keyed = queue.add(keyed("Invoice/7")).await;
+    let grouped = queue.add(NewJob { group: Some(Group::parse("Acme").unwrap()), ..job("work") }).await;
+    let by = |text: &str| Filter { search: Some(Search::parse(text).unwrap()), ..Filter::default() };
+    for (text, expected) in [
+        ("josé", &[&plain, &escaped][..]),
+        ("example.COM", &[&plain]),
+        ("\"pepe\" 🦀", &[&escaped]),
+        ("%_", &[&plain]),
+        ("needle", &[&late]),
+        ("customer=c-42", &[&tagged]),
+        ("invoice/7", &[&keyed]),
+        ("acme", &[&grouped]),
+        ("NO LUCK", &[&dead]),
+        (&keyed.as_str()[20..], &[&keyed]),
+        ("\0", &[]),
+    ] {
+        finds(&queue, by(text), expected).await;
+    }
+    finds(&queue, Filter { states: vec![Status::Dead], ..by("josé") }, &[]).await;
+}
+
+#[test]
+async fn a_search_continues_across_chunks() {
+    let queue = Queue::fresh();
+    let mut expected = Vec::new();
+    for _ in 0..5 {
+        expected.push(queue.add(tagged(&[("rare", "yes")])).await);
+        queue.store.enqueue((0..299).map(|_| job("work")).collect()).await.unwrap();
+    }
+    let filter = Filter { search: Some(Search::parse("rare=").unwrap()), ..Filter::default() };
+    finds(&queue, filter, &expected.iter().collect::<Vec<_>>()).await;
+}
+
+#[test]
+async fn due_scheduled_and_blocked_jobs_are_told_apart() {
+    let (queue, clock) = Queue::with_clock();
+    queue.other_jobs_in(&[Status::Running, Status::Completed, Status::Dead]).await;
+    let (due, scheduled) = (queue.add(job("work")).await, queue.add(due_in(HOUR)).await);
+    let after = vec![Dependency { parent: due.clone(), any_end: false }];
+    let blocked = queue.add(NewJob { after, ..due_in(HOUR) }).await;
+    let by = |waiting| Filter { waiting: Some(waiting), ..Filter::default() };
+    for (waiting, id) in [(Waiting::Due, &due), (Waiting::Scheduled, &scheduled), (Waiting::Blocked, &blocked)] {
+        finds(&queue, by(waiting), &[id]).await;
+        assert_eq!(queue.store.summaries(by(waiting)).await.unwrap().jobs[0].waiting(clock.now()), Some(waiting));
+    }
+    clock.set(clock.now().after(HOUR));
+    finds(&queue, by(Waiting::Due), &[&due, &scheduled]).await;
 }

@@ -24,6 +24,7 @@ mod hooks;
 mod key_scope;
 mod lease_states;
 pub(crate) mod limits;
+mod origins;
 mod parked_claim;
 mod pause;
 mod plugin_files;

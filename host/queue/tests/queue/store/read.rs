@@ -227,8 +227,12 @@ async fn an_overview_counts_by_type_and_reports_since_when_jobs_are_due() {
     assert_eq!(types[0].counts, Counts::from([(Status::Dead, 1)]));
     assert_eq!(types[0].oldest_due, None);
     assert!(is_since(types[2].oldest_due.unwrap(), start));
-    let work =
-        TypeOverview { job_type: "work".into(), counts: Counts::from([(Status::Pending, 3)]), oldest_due: Some(due) };
+    let work = TypeOverview {
+        job_type: "work".into(),
+        counts: Counts::from([(Status::Pending, 3)]),
+        due: 2,
+        oldest_due: Some(due),
+    };
     assert_eq!(types[4..], [work]);
 }
 

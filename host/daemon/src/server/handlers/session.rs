@@ -1,0 +1,37 @@
+//! `GET /v1/session`: what the caller's token may do, and the daemon's clock.
+
+use axum::Json;
+use jobq_queue::{JobType, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::format::instant::Instant;
+use crate::config::Role;
+use crate::server::problem::Problem;
+use crate::server::request::access::Client;
+
+/// The caller, as the daemon sees it.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Session {
+    /// The name of the token; `null` if the daemon has no tokens.
+    token: Option<String>,
+    /// Any of `read`, `enqueue`, `work` and `operate`.
+    roles: Vec<&'static str>,
+    /// The job types that the roles apply to; `null` for all types.
+    types: Option<Vec<String>>,
+    /// The daemon's current time.
+    now: Instant,
+}
+
+/// Describes the caller. Any valid token may ask, whatever its roles.
+pub(crate) async fn session(client: Client) -> Result<Json<Session>, Problem> {
+    if client == Client::Anonymous {
+        client.check(Role::Read)?;
+    }
+    Ok(Json(Session {
+        token: client.name().map(str::to_owned),
+        roles: Role::WORDS.iter().filter(|(_, role)| client.check(*role).is_ok()).map(|(word, _)| *word).collect(),
+        types: client.types().map(|types| types.iter().map(JobType::to_string).collect()),
+        now: Instant(Timestamp::now()),
+    }))
+}

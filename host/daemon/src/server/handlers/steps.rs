@@ -1,0 +1,52 @@
+//! `GET /v1/jobs/{id}/steps`: the values that a job's steps have stored.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use jobq_queue::StoredStep;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::access::Client;
+use crate::server::request::view::View;
+
+/// The maximum size of a value in the response, in bytes.
+const MAX_VALUE: usize = 16 << 10;
+
+/// The steps of a job.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct StepValues {
+    /// In the order in which they first began.
+    steps: Vec<StepValue>,
+}
+
+/// What a step has stored.
+#[derive(Debug, Serialize, JsonSchema)]
+struct StepValue {
+    name: String,
+    /// The first 16 KiB as text, usually JSON. Invalid UTF-8 is replaced. `null` if the step hasn't finished.
+    value: Option<String>,
+    /// Whether the stored value is longer.
+    truncated: bool,
+}
+
+impl From<StoredStep> for StepValue {
+    fn from(StoredStep { name, value, .. }: StoredStep) -> Self {
+        let text = value.as_deref().map(String::from_utf8_lossy);
+        let truncated = text.as_ref().is_some_and(|text| text.len() > MAX_VALUE);
+        Self { name, value: text.map(|text| text[..text.floor_char_boundary(MAX_VALUE)].to_owned()), truncated }
+    }
+}
+
+/// Returns the values of a job's steps.
+pub(crate) async fn values(
+    State(app): State<Arc<App>>,
+    client: Client,
+    Path(id): Path<String>,
+) -> Result<Json<StepValues>, Problem> {
+    let id = View::new(&app, &client).resolve(&id).await?;
+    Ok(Json(StepValues { steps: app.reads.step_values(&id).await?.into_iter().map(StepValue::from).collect() }))
+}

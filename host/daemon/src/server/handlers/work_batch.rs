@@ -1,0 +1,71 @@
+//! `POST /v1/work/complete/batch`: completes many attempts with one request and one commit.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use jobq_worker::Report;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::work::{result_text, to_response};
+use super::work_lease::WorkLease;
+use crate::api::jobs::new_job::deserialize_some;
+use crate::server::app::App;
+use crate::server::problem::Problem;
+use crate::server::request::access::Client;
+use crate::server::request::body::JsonBody;
+
+const MAX_COMPLETIONS: usize = 1_000;
+
+/// Attempts that have succeeded.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WorkResults {
+    /// At most 1,000.
+    completions: Vec<Completion>,
+}
+
+/// The result of an attempt that has no follow-up jobs.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Completion {
+    lease: WorkLease,
+    /// Any JSON value, kept byte for byte, up to `max_result` of the type. Default `null`.
+    #[serde(default, deserialize_with = "deserialize_some")]
+    #[schemars(with = "serde_json::Value")]
+    result: Option<Box<RawValue>>,
+}
+
+/// The outcome of each completion.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct CompletionErrors {
+    /// In input order: `null` if it was recorded, or else what `/v1/work/complete` would have responded.
+    errors: Vec<Option<Problem>>,
+}
+
+/// Completes attempts independently of each other.
+pub(crate) async fn complete(
+    State(app): State<Arc<App>>,
+    client: Client,
+    JsonBody(WorkResults { completions }): JsonBody<WorkResults>,
+) -> Result<Json<CompletionErrors>, Problem> {
+    if completions.len() > MAX_COMPLETIONS {
+        let detail = format!("`completions` has {} entries: expected at most {MAX_COMPLETIONS}", completions.len());
+        return Err(Problem::bad_request(detail));
+    }
+    let (leases, results): (Vec<_>, Vec<_>) = completions.into_iter().map(|it| (it.lease, it.result)).unzip();
+    let leases = WorkLease::authorize_each(leases, &app, &client).await?;
+    let mut errors: Vec<_> = leases.iter().map(|lease| lease.is_err().then(WorkLease::not_allowed)).collect();
+    let report =
+        |(lease, result): (Result<_, _>, _)| Some((lease.ok()?, Report::Completed(result_text(result), Vec::new())));
+    let reported = app.external.report_many(leases.into_iter().zip(results).filter_map(report).collect()).await?;
+    if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
+        app.health.request_failed(error);
+    }
+    for (error, reported) in errors.iter_mut().filter(|error| error.is_none()).zip(reported) {
+        *error = reported.map_err(Problem::from).and_then(to_response).err();
+    }
+    Ok(Json(CompletionErrors { errors }))
+}
