@@ -110,6 +110,7 @@ fn every_documented_object_has_the_keys_that_are_printed() {
     fs::remove_dir_all(dir).unwrap();
     daemon.stop();
     add("Build", serde_json::from_str(&plugin_build::build(&plugin_build::project()).stdout).unwrap());
+    add("Added plugin", one(&TestProject::new(""), &["plugin", "add", "flaky"]));
     add("New files", one(&project, &["init", "new"]));
     project.configure(
         "[jobs.follow]\nenqueue = [\"next\"]\n[jobs.gone]\n[schedules.nightly]\ntype = \"follow\"\ncron = \"30 2 * * *\"\n",
@@ -133,7 +134,7 @@ fn every_documented_object_has_the_keys_that_are_printed() {
 }
 
 /// The keys that a job has in `jobq show` alone.
-const ONLY_SHOWN: [&str; 5] = ["attempts_log", "steps", "parents", "children", "changes"];
+const ONLY_SHOWN: [&str; 6] = ["attempts_log", "steps", "parents", "children", "follow_ups", "changes"];
 
 #[test]
 fn a_job_has_the_same_keys_wherever_it_is_printed() {

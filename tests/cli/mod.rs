@@ -23,6 +23,7 @@ mod many;
 mod pages;
 mod passwords;
 mod plugin;
+mod plugin_add;
 mod plugin_build;
 mod plugin_job;
 mod plugin_steps;

@@ -238,7 +238,7 @@ fn check_names_what_does_not_load_and_what_is_not_granted() {
     project.plugin("follow", "follow").plugin_bytes("bad", b"hello");
     let output = project.jobq(&["check"]);
     assert_eq!(output.code, 5, "{output:?}");
-    for text in ["bad.wasm", "text, not WebAssembly", "gone.wasm", "`follow` imports jobq:handler/queue", "enqueue ="] {
+    for text in ["bad.wasm", "text, not WebAssembly", "gone.wasm", "to use jobq:handler/queue", "enqueue ="] {
         assert!(output.stdout.contains(text), "lacks {text:?}: {output:?}");
     }
     let project = TestProject::new("");

@@ -107,6 +107,7 @@ const COMMANDS: &[&[&str]] = &[
     &["schedule", "pause"],
     &["schedule", "resume"],
     &["plugin"],
+    &["plugin", "add"],
     &["plugin", "new"],
     &["plugin", "build"],
     &["plugin", "dev"],

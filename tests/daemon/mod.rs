@@ -28,5 +28,6 @@ mod shutdown;
 mod step_follow_ups;
 mod steps;
 mod suspects;
+mod systemd;
 mod trial;
 mod webhook;

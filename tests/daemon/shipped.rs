@@ -87,8 +87,9 @@ fn a_webhook_without_a_grant_dies_and_names_the_grant() {
 fn check_finds_no_problems_and_notes_the_webhook() {
     let output = project().jobq(&["check"]);
     assert_eq!(output.code, 0, "{output:?}");
-    let note = output.stdout.lines().find(|line| line.contains("type `webhook` imports ")).unwrap_or_default();
+    let note = output.stdout.lines().find(|line| line.contains("type `webhook` needs a grant")).unwrap_or_default();
     assert!(output.stdout.contains("0 problems, 1 note") && note.contains("http"), "{output:?}");
+    assert_eq!(output.stdout.lines().count(), 2, "{output:?}");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use jobq_daemon::api::jobs::change;
 use jobq_daemon::config::{credentials, suggest};
 
@@ -16,7 +16,7 @@ use crate::commands::{
 use crate::context::{Context, Global};
 use crate::exit::Code;
 use crate::print::log;
-use crate::{compiler, exit};
+use crate::{compiler, exit, help};
 
 /// Background jobs in SQLite, handled by WebAssembly components.
 #[derive(Debug, Parser)]
@@ -136,7 +136,7 @@ enum Command {
 /// The definition of the command line, for the tests of the documentation.
 #[doc(hidden)]
 pub fn command() -> clap::Command {
-    Cli::command()
+    help::grouped(Cli::command())
 }
 
 /// Parses the command line, runs the command, and says how it ended.
@@ -147,7 +147,7 @@ pub fn main() -> ExitCode {
     // Parsing the command line takes milliseconds, and a signal without a handler ends the process.
     let is_daemon = std::env::args_os().nth(1).is_some_and(|first| first == "run");
     let early = is_daemon.then(run::Listening::start);
-    let cli = match Cli::try_parse() {
+    let cli = match command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(mut error) => {
             filter_suggestions(&mut error);
@@ -257,5 +257,13 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         super::Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn the_help_lists_every_command_once() {
+        let help = super::command().render_help().to_string();
+        for name in super::Cli::command().get_subcommands().map(clap::Command::get_name) {
+            assert_eq!(help.lines().filter(|line| line.starts_with(&format!("  {name} "))).count(), 1, "{name}");
+        }
     }
 }

@@ -16,6 +16,8 @@ mod args;
 #[doc(hidden)]
 pub mod bench;
 #[cfg(feature = "cli")]
+mod bundled;
+#[cfg(feature = "cli")]
 pub mod cli;
 #[cfg(feature = "cli")]
 mod commands;
@@ -26,9 +28,11 @@ mod context;
 #[cfg(feature = "cli")]
 mod exit;
 #[cfg(feature = "cli")]
+mod help;
+#[cfg(feature = "cli")]
 mod print;
 #[cfg(feature = "cli")]
-mod shipped;
+mod systemd;
 #[cfg(feature = "cli")]
 mod user_cache;
 

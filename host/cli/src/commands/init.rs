@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde::Serialize;
 
+use crate::bundled;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
 use crate::print::output::print_stderr;
-use crate::shipped;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -105,9 +105,9 @@ fn render_text(report: &Report) -> String {
     };
     let next = report.next.iter().map(|step| format!("  {step:<36}{}", explained(step)).trim_end().to_owned());
     let next = next.collect::<Vec<_>>().join("\n");
-    let bundled = shipped::PLUGINS.map(|(job_type, _)| job_type).join(", ");
+    let bundled = bundled::PLUGINS.map(|plugin| plugin.name).join(", ");
     format!(
-        "created in {}:\n  {}\n\nnext:\n{next}\n\nBundled handlers: {bundled}. `jobq demo` runs them.",
+        "created in {}:\n  {}\n\nnext:\n{next}\n\n`jobq plugin add NAME` installs a bundled plugin:\n  {bundled}",
         report.dir,
         report.files.join("\n  ")
     )

@@ -11,12 +11,12 @@ use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::compiler;
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::log::LogArgs;
 use crate::print::output;
 use crate::user_cache::users_cache;
+use crate::{compiler, systemd};
 
 /// The most types named in the line that says that the daemon is ready.
 const LISTED_TYPES: usize = 20;
@@ -98,7 +98,9 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     };
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
     log_ready(&daemon);
+    tokio::spawn(systemd::supervise(daemon.health()));
     let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
+    systemd::stopping();
 
     let (grace, force) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
     let stopped = daemon.stop(force.clone());

@@ -54,7 +54,7 @@ struct Findings {
     problems: Vec<Problem>,
     /// Worth knowing, but no problem.
     notes: Vec<String>,
-    /// Imports that are not granted. Standard libraries import them even if the handler does not use them.
+    /// Imports that are not granted. Runtimes import them even if the handler doesn't use them, so only JSON lists them.
     ungranted: Vec<String>,
     /// Types that can be served.
     types: Vec<String>,
@@ -297,7 +297,7 @@ fn check_imports(name: &str, settings: &Settings, version: &Version, written: &W
     let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
     let (implicit, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
     for what in wanted {
-        let note = format!("type `{name}` imports {}, which is not granted under `[jobs.{name}]`", what.text);
+        let note = format!("type `{name}` needs a grant under `[jobs.{name}]` to use {}", what.text);
         findings.notes.push(written.note(&["jobs", name], &note));
     }
     for what in implicit {
@@ -407,12 +407,6 @@ fn print_problems(problems: &[Problem]) -> anyhow::Result<()> {
 fn render_text(findings: &Findings, is_settings_only: bool) -> String {
     let mut parts = Vec::new();
     parts.extend(findings.notes.iter().map(|note| format!("note: {note}\n")));
-    if !findings.ungranted.is_empty() {
-        parts.push(format!(
-            "Not granted, but standard libraries import these even if the handler does not use them:\n  {}\n",
-            findings.ungranted.join("\n  ")
-        ));
-    }
     let slots = |schedule: &Upcoming| format!("schedule `{}`: {}, …\n", schedule.name, schedule.shown);
     parts.extend(findings.schedules.iter().map(slots));
     let count = |count: usize, what: &str| if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") };
@@ -422,14 +416,10 @@ fn render_text(findings: &Findings, is_settings_only: bool) -> String {
         return parts.concat();
     }
     let types = if findings.types.is_empty() { "none".to_owned() } else { findings.types.join(", ") };
-    let ungranted = match findings.ungranted.len() {
-        0 => String::new(),
-        some => format!(", {} not granted", count(some, "import")),
-    };
     let external = match findings.external.join(", ") {
         none if none.is_empty() => none,
         types => format!("; by external workers: {types}"),
     };
-    parts.push(format!("{problems}, {notes}{ungranted}; types that can be served: {types}{external}"));
+    parts.push(format!("{problems}, {notes}; types that can be served: {types}{external}"));
     parts.concat()
 }

@@ -1,4 +1,4 @@
-//! The directory of the demo: settings with short limits, the shipped plugins, and input data.
+//! The directory of the demo: settings with short limits, bundled plugins, and input data.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -7,8 +7,11 @@ use std::path::{Path, PathBuf};
 use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Settings};
 
+use crate::bundled::Bundled;
 use crate::print::output::print_stderr;
-use crate::shipped::PLUGINS;
+
+/// The bundled plugins that the demo uses.
+const PLUGINS: [&str; 4] = ["process_csv", "send_email", "generate_report", "flaky"];
 
 /// The input file.
 const SALES: &str = include_str!("../../../../../examples/data/sales.csv");
@@ -28,6 +31,7 @@ dirs = [{ host = "outbox", guest = "/outbox", write = true }]
 
 [jobs.generate_report]
 dirs = [{ host = "data", guest = "/data" }, { host = "reports", guest = "/reports", write = true }]
+fatal_exit_codes = [2]
 
 [jobs.flaky_loop]
 plugin = "flaky.wasm"
@@ -54,8 +58,8 @@ impl DemoProject {
         for name in ["plugins", "data", "outbox", "reports"] {
             fs::create_dir(dir.join(name))?;
         }
-        for (name, bytes) in PLUGINS {
-            fs::write(dir.join("plugins").join(format!("{name}.wasm")), bytes)?;
+        for Bundled { name, wasm } in PLUGINS.into_iter().filter_map(Bundled::find) {
+            fs::write(dir.join("plugins").join(format!("{name}.wasm")), wasm)?;
         }
         fs::write(dir.join("data/sales.csv"), SALES)?;
         let schema = database.map(|_| format!("jobq_demo_{:08x}", fastrand::u32(..)));

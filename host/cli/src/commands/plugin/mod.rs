@@ -1,5 +1,6 @@
-//! `jobq plugin`: create and build a plugin, try it without a daemon, inspect it, list what is being served.
+//! `jobq plugin`: install or create a plugin, try it without a daemon, inspect it, list what is being served.
 
+mod add;
 mod attempt;
 mod build;
 mod cases;
@@ -23,6 +24,9 @@ use crate::exit::Code;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
+    /// Install a bundled plugin with its settings
+    #[command(after_help = add::HELP)]
+    Add(add::Args),
     /// Create a project for a new plugin
     #[command(after_help = new::HELP)]
     New(new::Args),
@@ -54,6 +58,7 @@ pub(crate) enum Command {
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
     match command {
+        Command::Add(args) => add::run(args, context),
         Command::New(args) => new::run(args, context),
         Command::Build => build::run(context),
         Command::Dev(args) => dev::run(args, context),

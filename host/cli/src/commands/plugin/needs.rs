@@ -77,6 +77,10 @@ pub(crate) struct Missing {
 
 /// The imports that could be granted and aren't, once for all interfaces that the same line would grant.
 pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
+    // Interpreters import the whole contract, whichever parts of it the handler calls.
+    let imports = |interface: &str| needs.iter().any(|need| bare(&need.interface) == interface);
+    let imports_everything =
+        ["jobq:handler/queue", "jobq:handler/steps", "wasi:http/outgoing-handler"].map(imports) == [true; 3];
     let mut missing: Vec<Missing> = Vec::new();
     for need in needs {
         let name = bare(&need.interface);
@@ -87,7 +91,7 @@ pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
         };
         // These packages are granted by interface, the others as a whole.
         let what = if matches!(package, "jobq:handler" | "wasi:cli") { name } else { package };
-        let is_unasked = !matches!(package, "jobq:handler" | "wasi:http");
+        let is_unasked = imports_everything || !matches!(package, "jobq:handler" | "wasi:http");
         let found = Missing { text: format!("{what} ({hint})"), is_unasked };
         if !missing.contains(&found) {
             missing.push(found);

@@ -1,0 +1,130 @@
+//! `jobq plugin add`: installs a bundled plugin with its settings.
+
+use std::fs::{self, File, Permissions};
+use std::io::{ErrorKind, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use jobq_daemon::config::{self, Environment, Exposure, Settings};
+use serde::Serialize;
+
+use crate::bundled::{Bundled, PLUGINS};
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+use crate::user_cache::users_cache;
+
+/// Examples for `--help`.
+pub(super) const HELP: &str = "\
+Copies the plugin into the plugin directory, appends a [jobs.NAME] section to jobq.toml, and creates
+the directories that the section grants. An existing section isn't changed. docs/plugins.md
+describes the payloads.
+
+Examples:
+  jobq plugin add send_email
+  jobq plugin add send_email --force               update the file after upgrading jobq";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// The bundled plugin
+    #[arg(value_name = "NAME", value_parser = parser())]
+    plugin: Bundled,
+    /// Replace a different file of the same name
+    #[arg(long)]
+    force: bool,
+}
+
+fn parser() -> impl TypedValueParser<Value = Bundled> {
+    PossibleValuesParser::new(PLUGINS.map(|plugin| plugin.name)).try_map(|name| Bundled::find(&name).ok_or("unknown"))
+}
+
+/// What was installed.
+#[derive(Debug, Serialize)]
+struct Added {
+    r#type: &'static str,
+    file: String,
+    /// The text that was appended to the settings; `None` if they already had a section.
+    settings: Option<String>,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let (settings, plugin @ Bundled { name, wasm }) = (context.settings()?, args.plugin);
+    let Some(settings_file) = &settings.file else {
+        let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
+        return Err(failure.hint("`jobq init` creates one, and `--config` names another").into());
+    };
+    let file = destination(name, &settings)?;
+    let is_current = match fs::read(&file) {
+        Ok(found) if found != wasm && !args.force => {
+            let failure = Failure::new(Code::Conflict, format!("`{}` exists and is different", file.display()));
+            return Err(failure.hint("`--force` replaces it").into());
+        }
+        Ok(found) => found == wasm,
+        Err(error) if error.kind() == ErrorKind::NotFound => false,
+        Err(error) => return Err(error).with_context(|| format!("cannot read `{}`", file.display())),
+    };
+    let section = (!settings.names(name)).then(|| plugin.settings());
+    if let Some(section) = &section {
+        add_section(name, section, settings_file)?;
+    }
+    if !is_current {
+        install(wasm, &settings.plugins.dir, &file).with_context(|| format!("cannot write `{}`", file.display()))?;
+    }
+    let added = Added { r#type: name, file: file.display().to_string(), settings: section };
+    output::one(context.format(), &added, || render_text(&added, settings_file))?;
+    Ok(Code::Ok)
+}
+
+/// Returns the file that would serve the type, unless the settings give the type to something else.
+fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
+    let file = format!("{name}.wasm");
+    let is_taken = settings.worker.job_types.of(name).is_external
+        || settings.plugins.types.get(name).is_some_and(|source| source.file != file);
+    if is_taken {
+        let failure = Failure::new(Code::Conflict, format!("the settings give the type `{name}` to another handler"));
+        return Err(failure.hint(format!("remove `handler` or `plugin` from [jobs.{name}]")));
+    }
+    Ok(settings.plugins.dir.join(file))
+}
+
+/// Appends `section` and creates its directories, provided that a daemon would accept the result.
+fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
+    let shown = file.display().to_string();
+    let old = fs::read_to_string(file).with_context(|| format!("cannot read `{shown}`"))?;
+    let addition = format!("{}\n{section}", if old.ends_with('\n') { "" } else { "\n" });
+    let base = file.parent().unwrap_or(Path::new(""));
+    let refused = |error: config::ConfigError| {
+        let message = format!("nothing was changed, because `{shown}` would be invalid with [jobs.{name}]:\n{error}");
+        Failure::new(Code::Conflict, message).hint(format!("write a section like this one, and try again:\n{section}"))
+    };
+    let settings = config::check(&(old + &addition), &shown, base, &Environment::of_process()).map_err(refused)?;
+    Exposure::new(users_cache()).admit(&settings).map_err(refused)?;
+    for dir in &settings.worker.job_types.of(name).grants.dirs {
+        fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;
+    }
+    // Appending keeps the file's owner, mode and links.
+    let appended = File::options().append(true).open(file).and_then(|mut file| file.write_all(addition.as_bytes()));
+    appended.with_context(|| format!("cannot write `{shown}`"))
+}
+
+/// Replaces `file` atomically, so that a daemon never loads half of it.
+fn install(wasm: &[u8], dir: &Path, file: &Path) -> std::io::Result<()> {
+    fs::create_dir_all(dir)?;
+    let mut temporary = tempfile::Builder::new().permissions(Permissions::from_mode(0o644)).tempfile_in(dir)?;
+    temporary.write_all(wasm)?;
+    temporary.persist(file)?;
+    Ok(())
+}
+
+fn render_text(Added { r#type, file, settings }: &Added, settings_file: &Path) -> String {
+    let settings_file = settings_file.display();
+    match settings {
+        Some(section) => format!(
+            "installed {file}, and added this to {settings_file}:\n\n{section}\n\
+             If a daemon is running, send it SIGHUP to apply the settings."
+        ),
+        None => format!("installed {file}; [jobs.{type}] in {settings_file} is unchanged"),
+    }
+}

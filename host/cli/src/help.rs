@@ -1,0 +1,31 @@
+//! Groups the commands in `jobq --help`. clap only has headings for flags.
+
+use std::fmt::Write;
+
+use clap::Command;
+
+/// The headings, each with its commands.
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("Get started", &["init", "demo", "run", "enqueue", "plugin"]),
+    ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
+    ("Change jobs", &["retry", "cancel", "edit", "delete"]),
+    ("Operate the queue", &["pause", "resume", "schedule", "token", "check", "health", "bench"]),
+    ("Manage the database", &["backup", "cleanup", "schema", "import", "move"]),
+    ("Shell and manual", &["completions", "man"]),
+];
+
+/// Makes `command` list its subcommands under headings.
+pub(crate) fn grouped(command: Command) -> Command {
+    let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
+    let width = command.get_subcommands().map(|inner| inner.get_name().len()).max().unwrap_or_default();
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    for (heading, names) in GROUPS {
+        _ = writeln!(template, "\n{header}{heading}:{header:#}");
+        for inner in names.iter().filter_map(|name| command.find_subcommand(name)) {
+            let (name, about) = (inner.get_name(), inner.get_about().unwrap_or_default());
+            _ = writeln!(template, "  {literal}{name:<width$}{literal:#}  {about}");
+        }
+    }
+    _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
+    command.help_template(template)
+}
