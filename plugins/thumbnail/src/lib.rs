@@ -11,6 +11,7 @@
 //!
 //! The file is replaced as a whole, so a job that runs twice leaves the same.
 
+mod blocks;
 mod format;
 mod payload;
 mod scans;

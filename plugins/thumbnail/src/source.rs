@@ -79,8 +79,8 @@ fn decode_jpeg(file: &[u8]) -> Result<Source, Unreadable> {
     let is_grey = decoder.input_colorspace() == Some(ColorSpace::Luma);
     let (colors, channels) = if is_grey { (ColorSpace::Luma, 1) } else { (ColorSpace::RGB, 3) };
     check_size((width, height), u64::from(width) * u64::from(height) * channels)?;
-    if info.sof.is_progressive() && !scans::are_complete(file, info.components) {
-        return Err(damaged("scans are missing"));
+    if !scans::are_intact(file) {
+        return Err(damaged("its image data is corrupt or ends early"));
     }
 
     decoder.set_options(options.jpeg_set_out_colorspace(colors));
@@ -168,9 +168,30 @@ mod tests {
     #[test]
     fn a_truncated_jpeg_is_refused_despite_an_end_marker_or_padding() {
         for (name, file) in fixtures("jpg") {
-            let start = &file[..file.len() * 3 / 4];
-            for end in [&b"\xff\xd9"[..], &[0; 2000]] {
-                assert!(decode(&[start, end].concat()).is_err(), "{name} + {} bytes", end.len());
+            for length in (0..file.len() - 2).rev().step_by(13) {
+                for end in [&b"\xff\xd9"[..], &[0; 2000]] {
+                    let result = decode(&[&file[..length], end].concat());
+                    assert!(result.is_err(), "{name}: {length} + {} bytes", end.len());
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_jpeg_with_surplus_image_data_is_refused() {
+        for (name, file) in fixtures("jpg") {
+            let (start, end) = file.split_at(file.len() - 2);
+            assert!(decode(&[start, b"surplus", end].concat()).is_err(), "{name}");
+        }
+    }
+
+    #[test]
+    fn no_changed_byte_of_a_jpeg_panics_the_verifier() {
+        for (_, mut file) in fixtures("jpg") {
+            for at in (0..file.len()).step_by(5) {
+                file[at] ^= 0x11;
+                scans::are_intact(&file);
+                file[at] ^= 0x11;
             }
         }
     }
