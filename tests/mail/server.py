@@ -1,6 +1,7 @@
 """A mail server for the tests: aiosmtpd, once with TLS and a login, once with neither.
 
-Prints a line of JSON with its ports, then one for every message that it takes. It knows nobody whose address begins with `nobody@`.
+Prints a line of JSON with its ports, then one for every message that it takes.
+It refuses `nobody@` permanently and `busy@` temporarily.
 
   server.py AUTHORITY      writes the certificate authority of its certificate into this file
 """
@@ -26,6 +27,8 @@ class Mailbox:
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("nobody@"):
             return "550 5.1.1 nobody of that name here"
+        if address.startswith("busy@"):
+            return "450 4.2.1 try again later"
         envelope.rcpt_tos.append(address)
         return "250 2.1.5 fine"
 

@@ -39,6 +39,9 @@ impl Email {
         if self.text.is_none() && self.html.is_none() {
             return Err("there is nothing to send: `text` or `html` is missing");
         }
+        if self.text.iter().chain(&self.html).any(|body| body.contains('\0')) {
+            return Err("`text` or `html` contains a NUL character, which mail can't carry; remove it");
+        }
         if self.subject.contains(char::is_control) {
             return Err("`subject` has a line break or another control character in it");
         }

@@ -96,7 +96,7 @@ fn hand_over(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> Resu
         from: &sender,
         recipients: everyone.map(|mailbox| &*mailbox.address).collect(),
         text: &text,
-        can_wait: ctx.attempt() < ctx.max_attempts(),
+        primary: if email.to.is_empty() { email.recipients() } else { email.to.len() },
     };
     let accepted = relay.send(&mail, ctx)?;
     let recipients = mail.recipients.len() - accepted.refused.len();
@@ -168,6 +168,10 @@ mod tests {
             (
                 r#"{"to": "a@b.example", "subject": "S\r\nBcc: all@b.example", "text": "T"}"#,
                 "`subject` has a line break or another control character in it",
+            ),
+            (
+                r#"{"to": "a@b.example", "subject": "S", "text": "a\u0000b"}"#,
+                "`text` or `html` contains a NUL character, which mail can't carry; remove it",
             ),
             (r#"{"to": "a@b.example", "text": "T"}"#, "bad payload: missing field `subject` at line 1 column 34"),
         ] {

@@ -78,7 +78,7 @@ mod tests {
         let relay = parse("127.0.0.1:1", &[]).unwrap();
         let result = Fake::new().run(
             |_: jobq_guest::RawJson, ctx: &Context| {
-                let mail = Mail { from: "a@example.com", recipients: vec!["b@example.com"], text: b"", can_wait: true };
+                let mail = Mail { from: "a@example.com", recipients: vec!["b@example.com"], text: b"", primary: 1 };
                 relay.send(&mail, ctx).map(|accepted| accepted.reply)
             },
             "{}",

@@ -1,7 +1,7 @@
 //! Hands a message to a mail server (RFC 5321), over any connection.
 //!
 //! What may pass is worth another attempt: replies that begin with 4, a broken connection, and whatever the settings can mend.
-//! What the server refuses for good is fatal: all recipients, or the message itself.
+//! What the server refuses for good is fatal: all primary recipients, or the message itself.
 
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 
@@ -20,8 +20,8 @@ pub(crate) struct Mail<'a> {
     pub(crate) from: &'a str,
     pub(crate) recipients: Vec<&'a str>,
     pub(crate) text: &'a [u8],
-    /// Whether another attempt follows, for recipients that can't be served now.
-    pub(crate) can_wait: bool,
+    /// The number of leading recipients that the message is for. The others get copies.
+    pub(crate) primary: usize,
 }
 
 /// Who the server knows.
@@ -77,28 +77,28 @@ impl<C: Read + Write> Session<C> {
         self.command(&format!("AUTH PLAIN {token}"))?.or_retry("MAIL_USER and MAIL_PASSWORD").map(drop)
     }
 
-    /// Names the recipients, and returns those that are refused if there are others.
+    /// Names the recipients, and returns those that are refused permanently.
+    ///
+    /// It fails before anybody has the message, so another attempt sends no duplicates.
     fn recipients(&mut self, mail: &Mail<'_>) -> Result<Vec<String>> {
         let (mut refused, mut reasons) = (Vec::new(), Vec::new());
-        for recipient in &mail.recipients {
+        for (index, recipient) in mail.recipients.iter().enumerate() {
             let reply = self.command(&format!("RCPT TO:<{recipient}>"))?;
-            if reply.is_temporary() && mail.can_wait {
-                // Nobody has got the message yet, so the next attempt doubles none.
-                return Err(retry(reply.about(recipient)));
+            if reply.is_positive() {
+                continue;
             }
-            if !reply.is_positive() {
-                let reason = reply.about(recipient);
-                log::warn!("{reason}");
-                refused.push((*recipient).to_owned());
-                reasons.push((reason, reply.is_temporary()));
+            let reason = reply.about(recipient);
+            if reply.is_temporary() {
+                return Err(retry(reason));
+            }
+            log::warn!("{reason}");
+            refused.push((*recipient).to_owned());
+            reasons.push(reason);
+            if index < mail.primary && refused.len() == mail.primary {
+                return Err(fatal(reasons.join("; ")));
             }
         }
-        if refused.len() < mail.recipients.len() {
-            return Ok(refused);
-        }
-        let may_pass = reasons.iter().any(|(_, is_temporary)| *is_temporary);
-        let reasons = reasons.into_iter().map(|(reason, _)| reason).collect::<Vec<_>>().join("; ");
-        Err(if may_pass { retry(reasons) } else { fatal(reasons) })
+        Ok(refused)
     }
 
     fn data(&mut self, text: &[u8]) -> Result<Reply> {
@@ -242,7 +242,7 @@ mod tests {
             from: "shop@example.com",
             recipients: recipients.to_vec(),
             text: b"Subject: S\r\n\r\n.\r\n..x\r\n",
-            can_wait: true,
+            primary: recipients.len(),
         }
     }
 
@@ -309,11 +309,14 @@ mod tests {
         let waits = send(connection, None, &mail(&["a@example.org", "b@example.org"]));
         assert_eq!(waits, Err(Error::Retry("the mail server refuses b@example.org: 450 later".into())));
         assert!(!serving.join().unwrap().contains("DATA"));
+    }
 
-        let last = Mail { can_wait: false, ..mail(&["a@example.org", "b@example.org"]) };
-        assert_eq!(send(server(script).0, None, &last).unwrap().refused, ["b@example.org"]);
-        let alone = Mail { can_wait: false, ..mail(&["b@example.org"]) };
-        assert!(matches!(send(server(script).0, None, &alone), Err(Error::Retry(_))));
+    #[test]
+    fn a_copy_is_not_sent_without_the_original() {
+        let (connection, serving) = server(&[("RCPT TO:<a@", "550 unknown\r\n")]);
+        let result = send(connection, None, &Mail { primary: 1, ..mail(&["a@example.org", "archive@example.org"]) });
+        assert_eq!(result, Err(Error::Fatal("the mail server refuses a@example.org: 550 unknown".into())));
+        assert!(!serving.join().unwrap().contains("DATA"));
     }
 
     #[test]
