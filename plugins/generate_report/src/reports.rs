@@ -1,6 +1,7 @@
 //! The directory where reports are left: each is whole or not there.
 
 use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
@@ -11,12 +12,15 @@ pub(crate) fn write(dir: &Path, file: &str, page: &str) -> Result<(), String> {
     if !dir.is_dir() {
         return Err(format!("this job type has no directory {guest}; {}", advice()));
     }
-    let beside = dir.join(format!(".{file}.tmp"));
-    replace(&beside, &dir.join(file), page).map_err(|error| match error.kind() {
-        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-            format!("failed to write {file} into {guest}: {error}; {}", advice())
+    // Jobs that write the same report at the same time must not share a temporary file.
+    let beside = dir.join(format!(".{:016x}.tmp", RandomState::new().hash_one(file)));
+    replace(&beside, &dir.join(file), page).inspect_err(|_| _ = fs::remove_file(&beside)).map_err(|error| {
+        match error.kind() {
+            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
+                format!("failed to write {file} into {guest}: {error}; {}", advice())
+            }
+            _ => format!("failed to write {file} into {guest}: {error}"),
         }
-        _ => format!("failed to write {file} into {guest}: {error}"),
     })
 }
 

@@ -8,10 +8,11 @@ use crate::candidates::{Candidates, Format, Unreadable};
 
 /// The formats that are inferred. With dots, no locale puts the month first.
 #[rustfmt::skip]
-const KNOWN: [&str; 24] = [
+const KNOWN: [&str; 30] = [
     "%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%Y%m%d",
     "%d/%m/%Y", "%m/%d/%Y", "%d-%m-%Y", "%m-%d-%Y", "%d.%m.%Y",
     "%d/%m/%y", "%m/%d/%y", "%y/%m/%d", "%d-%m-%y", "%m-%d-%y", "%y-%m-%d", "%d.%m.%y",
+    "%d. %m. %Y", "%Y. %m. %d", "%d/%b/%Y", "%d %b %y", "%d%b%Y", "%A, %d %B %Y",
     "%d-%b-%Y", "%d-%b-%y", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%b %d, %Y", "%B %d, %Y", "%A, %B %d, %Y",
 ];
 
@@ -54,6 +55,8 @@ impl Format for DateFormat {
             parsed.set_day(Some(1)).ok()?;
         }
         let (date, rest) = (parsed.to_date().ok()?, text.get(length..)?);
+        // Hungarian and Croatian dates end with a dot.
+        let rest = rest.strip_prefix('.').filter(|_| self.0.contains('.')).unwrap_or(rest);
         // `%Y` also matches fewer than four digits.
         let is_valid = date.year() >= 1000 && (rest.is_empty() || is_time(rest));
         is_valid.then_some(Month { year: date.year(), month: date.month() })
@@ -68,6 +71,7 @@ impl Format for DateFormat {
 /// Whether `text` is what follows the date in a timestamp, such as `T10:30:00.5+01:00` or ` 9:05 PM PST`.
 fn is_time(text: &str) -> bool {
     let Some(time) = text.strip_prefix(['T', ' ', ',']).map(str::trim_start) else { return false };
+    let time = time.strip_prefix("at ").unwrap_or(time);
     let is_suffix = |c: char| c.is_ascii_alphanumeric() || c.is_whitespace() || ":.,+-".contains(c);
     BrokenDownTime::parse_prefix("%H:%M", time).is_ok() && time.chars().all(is_suffix)
 }
@@ -129,6 +133,14 @@ mod tests {
             "01/01/2026",
             "05.01.2026",
             "05.01.26 10:30",
+            "5. 1. 2026",
+            "5.1.2026.",
+            "2026. 01. 05. 10:30",
+            "05/Jan/2026",
+            "05JAN2026",
+            "05 Jan 26",
+            "Jan 5, 2026 at 9:05\u{202f}AM",
+            "Monday, 5 January 2026",
             "5-Jan-26",
             "5 January 2026",
             "Jan 5, 2026",

@@ -2,24 +2,58 @@
 
 use std::io::{Read, Seek};
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{MACINTOSH, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252, X_USER_DEFINED};
+use oem_cp::code_table::{DECODING_TABLE_CP437, DECODING_TABLE_CP850, DECODING_TABLE_CP852};
 
 use crate::failure::Failure;
-use crate::lines::{CHUNK, read_chunk};
+use crate::lines::read_chunk;
 
-/// An encoding of the WHATWG Encoding Standard, named by one of its labels.
-#[derive(Clone, Copy, Debug, serde::Deserialize)]
+/// For error messages: the encodings in which Excel saves CSV, other than Unicode.
+pub(crate) const EXAMPLES: &str =
+    r#"such as "windows-1252" (Western), "windows-1250" (Central European), "cp850" (MS-DOS) or "macintosh""#;
+
+/// An encoding of the WHATWG Encoding Standard, named by one of its labels, or an MS-DOS code page such as `cp850`.
+#[derive(Clone, Copy, Debug, PartialEq, serde::Deserialize)]
 #[serde(try_from = "String")]
-pub struct Encoding(pub(crate) &'static encoding_rs::Encoding);
+pub struct Encoding {
+    pub(crate) base: &'static encoding_rs::Encoding,
+    /// The characters of the bytes from 0x80 on, for a code page that the standard lacks.
+    code_page: Option<&'static [char; 128]>,
+}
+
+impl Encoding {
+    /// Completes the decoding of `text[start..]`, which `base` has produced.
+    pub(crate) fn finish_decoding(self, text: &mut String, start: usize) {
+        let Some(code_page) = self.code_page else { return };
+        // x-user-defined maps these bytes to U+F780 and above.
+        let translate = |c: char| (c as usize).checked_sub(0xf780).map_or(c, |index| code_page[index]);
+        let decoded = text.split_off(start);
+        text.extend(decoded.chars().map(translate));
+    }
+}
+
+impl From<&'static encoding_rs::Encoding> for Encoding {
+    fn from(base: &'static encoding_rs::Encoding) -> Encoding {
+        Encoding { base, code_page: None }
+    }
+}
 
 impl TryFrom<String> for Encoding {
     type Error = String;
 
     fn try_from(label: String) -> Result<Encoding, String> {
-        encoding_rs::Encoding::for_label_no_replacement(label.as_bytes()).map(Encoding).ok_or_else(|| {
-            format!(r#"{label:?} is not a known encoding, such as "utf-8", "utf-16", "windows-1252" or "shift_jis""#)
-        })
+        let code_page = match &*label.to_ascii_lowercase() {
+            "cp437" => &DECODING_TABLE_CP437,
+            "cp850" => &DECODING_TABLE_CP850,
+            "cp852" => &DECODING_TABLE_CP852,
+            _ => {
+                let base = encoding_rs::Encoding::for_label_no_replacement(label.as_bytes());
+                return base
+                    .map(Encoding::from)
+                    .ok_or_else(|| format!("{label:?} is not a known encoding, {EXAMPLES}"));
+            }
+        };
+        Ok(Encoding { base: X_USER_DEFINED, code_page: Some(code_page) })
     }
 }
 
@@ -32,63 +66,40 @@ pub(crate) fn determine(file: &mut (impl Read + Seek), chosen: Option<Encoding>)
         return Err(Failure::Fatal("is a workbook or an archive, not text; export it as CSV".into()));
     }
     match (encoding_rs::Encoding::for_bom(&start), chosen, &start[..]) {
-        (Some((marked, _)), Some(Encoding(chosen)), _)
+        (Some((marked, _)), Some(Encoding { base: chosen, .. }), _)
             if marked != chosen && !(is_utf_16(marked) && is_utf_16(chosen)) =>
         {
-            let (marked, chosen) = (marked.name(), chosen.name());
+            let marked = marked.name();
             Err(Failure::Fatal(format!(
-                "has the byte order mark of {marked}, but `encoding` is {chosen}; remove `encoding`"
+                "has the byte order mark of {marked}, which contradicts `encoding`; remove `encoding`"
             )))
         }
-        (Some((marked, _)), ..) => Ok(Encoding(marked)),
+        (Some((marked, _)), ..) => Ok(marked.into()),
         (None, Some(chosen), _) => Ok(chosen),
-        (None, None, [1..=255, 0, ..]) => Ok(Encoding(UTF_16LE)),
-        (None, None, [0, 1..=255, ..]) => Ok(Encoding(UTF_16BE)),
+        (None, None, [1..=255, 0, ..]) => Ok(UTF_16LE.into()),
+        (None, None, [0, 1..=255, ..]) => Ok(UTF_16BE.into()),
         (None, None, _) => infer(start, file),
     }
 }
 
-/// Tells UTF-8 from Windows-1252. Other encodings are too similar to each other to rely on a guess.
+/// Assumes Windows-1252 if the file has bytes beyond ASCII, but none that form a UTF-8 character.
+///
+/// Damaged UTF-8 and mixed encodings count as UTF-8, so that decoding them reports the line.
 fn infer(mut chunk: Vec<u8>, file: &mut impl Read) -> Result<Encoding, Failure> {
-    let has_mac_line_ends = chunk.contains(&b'\r') && !chunk.contains(&b'\n');
-    let (mut sample, mut is_malformed, mut has_utf_8) = (Vec::new(), false, false);
+    let mut is_malformed = false;
     while !chunk.is_empty() {
         // A character may continue in the next chunk.
         let tail = chunk.iter().rev().take(3).position(|byte| *byte >= 0xc0).map_or(0, |position| position + 1);
         let next = read_chunk(file)?;
         let carried = if next.is_empty() { Vec::new() } else { chunk.split_off(chunk.len() - tail) };
         if !chunk.is_ascii() {
-            // A file that ends in the middle of a character is truncated UTF-8. Decoding it reports the line.
-            is_malformed |= str::from_utf8(&chunk).is_err_and(|error| error.error_len().is_some());
-            has_utf_8 |= chunk.utf8_chunks().any(|part| !part.valid().is_ascii());
-            if sample.len() < CHUNK {
-                sample.extend(non_ascii_words(&chunk).flat_map(|word| word.iter().chain(b" ")));
+            if chunk.utf8_chunks().any(|part| !part.valid().is_ascii()) {
+                return Ok(UTF_8.into());
             }
+            // A file that ends in the middle of a character may be truncated UTF-8.
+            is_malformed |= str::from_utf8(&chunk).is_err_and(|error| error.error_len().is_some());
         }
         chunk = [carried, next].concat();
     }
-    if !is_malformed {
-        return Ok(Encoding(UTF_8));
-    }
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(&sample, false);
-    let guess = match detector.guess(None, Utf8Detection::Deny) {
-        // The detector doesn't know Mac Roman, whose accented letters are mostly in this range.
-        _ if has_mac_line_ends && sample.iter().any(|byte| (0x81..0xa0).contains(byte)) => MACINTOSH,
-        guess => guess,
-    };
-    if has_utf_8 && guess.is_single_byte() {
-        // Damaged UTF-8, or a mix of encodings.
-        Ok(Encoding(UTF_8))
-    } else if guess.decode_without_bom_handling(&sample) == WINDOWS_1252.decode_without_bom_handling(&sample) {
-        Ok(Encoding(WINDOWS_1252))
-    } else {
-        Err(Failure::Fatal(format!("is not UTF-8, and may be {:?}; set `encoding`", guess.name())))
-    }
-}
-
-/// Leaves out Windows-1252's €, £, ¥ and no-break space around numbers, which the detector would take for letters.
-fn non_ascii_words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let words = text.split(|byte| byte.is_ascii() && !byte.is_ascii_alphabetic());
-    words.filter(|word| word.iter().any(|byte| !byte.is_ascii() && !b"\x80\xa3\xa5\xa0".contains(byte)))
+    Ok(if is_malformed { WINDOWS_1252 } else { UTF_8 }.into())
 }

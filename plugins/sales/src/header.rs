@@ -15,9 +15,11 @@ const DELIMITERS: [Delimiter; 4] = [Delimiter(b','), Delimiter(b';'), Delimiter(
 /// How many records may precede the header, such as a title or the details of a bank account.
 const MAX_PREAMBLE: usize = 50;
 
+pub(crate) const SWALLOWED_ROWS: &str = "has a quoted field that contains other rows; close its quote";
+
 pub(crate) struct Header {
-    encoding: Encoding,
-    delimiter: Delimiter,
+    pub(crate) encoding: Encoding,
+    pub(crate) delimiter: Delimiter,
     record: Record,
     pub(crate) columns: Columns,
     dates: Candidates<DateFormat>,
@@ -73,12 +75,17 @@ impl Header {
         Err(closest.1)
     }
 
-    /// Fails if skipping the preamble would lose a sale.
+    /// Fails if the preamble or the header itself hides a sale.
     fn below(self, preamble: &[Record]) -> Result<Header, Failure> {
-        match preamble.iter().find(|record| self.looks_like_sale(&record.source)) {
-            Some(sale) => Err(Failure::at(sale.line, "looks like a sale, but is above the header; move or remove it")),
-            None => Ok(self),
+        for record in preamble.iter().chain([&self.record]) {
+            if record.last_line > record.line && self.sales_in_source(record) > 0 {
+                return Err(Failure::at(record.line, SWALLOWED_ROWS));
+            }
+            if self.looks_like_sale(&record.fields().collect::<Vec<_>>()) {
+                return Err(Failure::at(record.line, "looks like a sale, but is above the header; move or remove it"));
+            }
         }
+        Ok(self)
     }
 
     /// Returns the records below the header.
@@ -100,11 +107,21 @@ impl Header {
         self.record.fields().rposition(|name| !name.is_empty()).map_or(0, |last| last + 1)
     }
 
-    /// Whether a line, with its quotes ignored, has a date and a digit where a sale has its date and amount.
-    pub(crate) fn looks_like_sale(&self, line: &str) -> bool {
-        let fields: Vec<&str> = line.split(char::from(self.delimiter.0)).collect();
+    /// Whether the column at `index` has a name.
+    pub(crate) fn is_named(&self, index: usize) -> bool {
+        !self.record.field(index).is_empty()
+    }
+
+    /// The number of lines of a record that would look like a sale if it had no quotes.
+    pub(crate) fn sales_in_source(&self, record: &Record) -> usize {
+        let fields = |line| str::split(line, char::from(self.delimiter.0)).map(|field| field.trim().trim_matches('"'));
+        record.source.lines().filter(|line| self.looks_like_sale(&fields(line).collect::<Vec<_>>())).count()
+    }
+
+    /// Whether `fields` have a date and a digit where a sale has its date and amount.
+    fn looks_like_sale(&self, fields: &[&str]) -> bool {
         fields.len() >= self.named_len()
-            && self.dates.fits(fields[self.columns.date].trim().trim_matches('"'))
+            && self.dates.fits(fields[self.columns.date])
             && fields[self.columns.amount..].iter().any(|field| field.contains(|c: char| c.is_ascii_digit()))
     }
 }

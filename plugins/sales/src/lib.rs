@@ -20,6 +20,7 @@ mod options;
 mod records;
 mod sales;
 mod totals;
+mod western;
 
 pub use add_up::{Progress, add_up};
 pub use amount::Amount;

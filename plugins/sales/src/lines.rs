@@ -21,6 +21,7 @@ pub(crate) fn read_chunk(file: &mut impl Read) -> io::Result<Vec<u8>> {
 
 pub(crate) struct Lines<R> {
     file: R,
+    encoding: Encoding,
     decoder: Decoder,
     /// Decoded text, of which `text[position..]` is unread.
     text: String,
@@ -46,9 +47,18 @@ pub(crate) struct Line<'a> {
 }
 
 impl<R: Read> Lines<R> {
-    pub(crate) fn new(file: R, Encoding(encoding): Encoding) -> Lines<R> {
-        let decoder = encoding.new_decoder_with_bom_removal();
-        Lines { file, decoder, text: String::new(), position: 0, rest: Rest::Unread, number: 0, bytes_read: 0 }
+    pub(crate) fn new(file: R, encoding: Encoding) -> Lines<R> {
+        let decoder = encoding.base.new_decoder_with_bom_removal();
+        Lines {
+            file,
+            encoding,
+            decoder,
+            text: String::new(),
+            position: 0,
+            rest: Rest::Unread,
+            number: 0,
+            bytes_read: 0,
+        }
     }
 
     pub(crate) fn next(&mut self) -> Result<Option<Line<'_>>, Failure> {
@@ -85,12 +95,14 @@ impl<R: Read> Lines<R> {
         self.text.drain(..self.position);
         self.position = 0;
         self.text.reserve(self.decoder.max_utf8_buffer_length_without_replacement(chunk.len()).unwrap_or_default());
+        let start = self.text.len();
         self.rest = match self.decoder.decode_to_string_without_replacement(&chunk, &mut self.text, chunk.is_empty()).0
         {
             DecoderResult::InputEmpty if chunk.is_empty() => Rest::Nothing,
             DecoderResult::InputEmpty => Rest::Unread,
             DecoderResult::Malformed(..) | DecoderResult::OutputFull => Rest::Malformed,
         };
+        self.encoding.finish_decoding(&mut self.text, start);
         Ok(())
     }
 }

@@ -9,7 +9,7 @@ const CURRENCY_SYMBOLS: &str = "$€£¥￥₹₩₽₺₪₫₴₦₱฿";
 /// A list, because other letters change the value of a number, as in `5k` or `100 DR`.
 const CURRENCY_NAMES: &str = "AED ARS AUD BGN BRL CAD CHF CLP CNY COP CZK DKK EGP EUR GBP HKD HUF IDR ILS INR ISK JPY KES \
     KRW KWD MXN MYR NGN NOK NZD PEN PHP PKR PLN RON RSD RUB SAR SEK SGD THB TRY TWD UAH USD VND ZAR \
-    A$ AU$ C$ CA$ HK$ MX$ NT$ NZ$ R$ S$ US$ Fr. Ft Kč R RM Rp Rs Rs. kr kr. lei zł 円 元";
+    A$ AU$ C$ CA$ HK$ MX$ NT$ NZ$ R$ S$ US$ Fr. Ft Kč R RM Rp Rs Rs. SFr. kr kr. lei zł 円 元";
 
 /// The character before the fraction. The other one may separate thousands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -104,7 +104,7 @@ impl Candidates<DecimalSeparator> {
     /// The value of a number, and its currency if it has one.
     pub(crate) fn number<'a>(&self, text: &'a str) -> Result<(Decimal, Option<&'a str>), &'static str> {
         const INVALID: &str = "is not a number such as -1234.50 or 1.234,50 €";
-        let number = Number::split(text).ok_or(INVALID)?;
+        let number = Number::split(text).ok_or(if text.is_empty() { "is empty" } else { INVALID })?;
         let value = self.parse(number.digits).map_err(|error| match error {
             Unreadable::Invalid(None) => INVALID,
             Unreadable::Invalid(Some(DecimalSeparator::Point)) => {
@@ -134,7 +134,7 @@ mod tests {
                 "1234.50",
                 &["1234.50", "1234,50", "+1,234.50", "1.234,50 €", "1\u{202f}234,50\u{a0}€", "R$ 1.234,50"][..],
             ),
-            ("1234.50", &["CHF 1'234.50", "Fr.1’234.50", "$1,234.50", "1 234,50 kr.", "1234.50USD"]),
+            ("1234.50", &["CHF 1'234.50", "Fr.1’234.50", "SFr. 1'234.50", "$1,234.50", "1 234,50 kr.", "1234.50USD"]),
             ("-12.50", &["-12.50", "−12,50", "12,50-", "(12.50)", "($12.50)", "$ (12.50)", "-£12.50", "€ -12,50"]),
             ("1234567", &["1,234,567", "1.234.567", "1 234 567", "₹12,34,567"]),
             ("0.125", &["0.125", "0,125", ".125", "$.125"]),
@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn refuses_what_is_not_a_number() {
-        let texts = "|-|$|5.|--5|-5-|(5|(-5)|1-2|1e3|1.2E+11|NaN|#REF!|0x10|٣|1.2.3|1,23.45|1,2345.6|1 2|1_000|1,234 567|5k|\
+        let texts = "-|$|5.|--5|-5-|(5|(-5)|1-2|1e3|1.2E+11|NaN|#REF!|0x10|٣|1.2.3|1,23.45|1,2345.6|1 2|1_000|1,234 567|5k|\
                      5 MIO|100 DR|12%|50¢|$5€|$$5|99999999999999999999999999999999";
         for text in texts.split('|') {
             assert!(value(text).is_err_and(|error| error.starts_with("is not a number")), "{text}");

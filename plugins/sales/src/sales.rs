@@ -2,14 +2,18 @@
 
 use std::io::Read;
 
+use encoding_rs::WINDOWS_1252;
+
 use crate::amount::Amount;
 use crate::candidates::Candidates;
 use crate::date::{DateFormat, Month};
+use crate::encoding::EXAMPLES;
 use crate::failure::{Failure, excerpt};
-use crate::header::Header;
+use crate::header::{Header, SWALLOWED_ROWS};
 use crate::number::{DecimalSeparator, Number};
 use crate::options::Options;
 use crate::records::{Record, Records};
+use crate::western;
 
 const MAX_CATEGORY: usize = 100;
 
@@ -24,6 +28,8 @@ pub(crate) struct Sale<'a> {
 
 pub(crate) struct SaleParser<'a> {
     header: &'a Header,
+    /// Whether the file is read as Windows-1252 only because it isn't Unicode.
+    is_encoding_assumed: bool,
     dates: Candidates<DateFormat>,
     numbers: Candidates<DecimalSeparator>,
     /// The number of fields of the first valid row.
@@ -34,6 +40,8 @@ pub(crate) struct SaleParser<'a> {
     currency: Option<String>,
     /// The number of amounts so far, and the fewest decimals that any of them had.
     decimals: (u64, u32),
+    /// The sum of the amounts so far.
+    sum: Amount,
 }
 
 impl<'a> SaleParser<'a> {
@@ -53,7 +61,18 @@ impl<'a> SaleParser<'a> {
                 numbers.narrow(number.digits);
             }
         }
-        Ok(SaleParser { header, dates, numbers, width: None, symbol: None, currency: None, decimals: (0, u32::MAX) })
+        let is_encoding_assumed = options.encoding.is_none() && header.encoding.base == WINDOWS_1252;
+        Ok(SaleParser {
+            header,
+            is_encoding_assumed,
+            dates,
+            numbers,
+            width: None,
+            symbol: None,
+            currency: None,
+            decimals: (0, u32::MAX),
+            sum: Amount::default(),
+        })
     }
 
     /// The error names the first problem of the row.
@@ -61,7 +80,7 @@ impl<'a> SaleParser<'a> {
         self.check_shape(record)?;
         let columns = &self.header.columns;
         let month = field(record, columns.date, "date", |text| self.dates.month(text))?;
-        let category = field(record, columns.category, "category", category)?;
+        let category = field(record, columns.category, "category", |text| self.category(text))?;
         let amount = field(record, columns.amount, "amount", |text| self.amount(text, record))?;
         let quantity = columns.quantity.map(|index| field(record, index, "quantity", |text| self.quantity(text)));
         let quantity = quantity.transpose()?;
@@ -70,26 +89,27 @@ impl<'a> SaleParser<'a> {
                 check_currency(&mut self.currency, text).map_err(|problem| problem + &opt_out("currency"))
             })?;
         }
+        if amount == self.sum && is_label_of_total(category) {
+            return Err("is the total of the rows above, which would count twice; remove it".into());
+        }
+        self.sum += amount;
         Ok(Sale { month, category, amount, quantity })
     }
 
     fn check_shape(&mut self, record: &Record) -> Result<(), String> {
         let (header, count) = (self.header, record.len());
-        if record.last_line > record.line
-            && record.source.lines().filter(|line| header.looks_like_sale(line)).count() > 1
-        {
-            return Err("has a quoted field that contains other rows; close its quote".into());
+        if record.last_line > record.line && header.sales_in_source(record) > 1 {
+            return Err(SWALLOWED_ROWS.into());
         }
         // Some exports end only the header, or only the rows, with a delimiter. An unquoted `12,50` looks the same.
-        let may_be_split = || {
-            let (amount, next) = (record.field(header.columns.amount), record.field(header.columns.amount + 1));
-            let is_digit = |c: char| c.is_ascii_digit();
-            amount.ends_with(is_digit) && !amount.contains(['.', ',']) && next.starts_with(is_digit)
-        };
+        let (amount, next) = (record.field(header.columns.amount), record.field(header.columns.amount + 1));
+        let is_digit = |c: char| c.is_ascii_digit();
+        let may_be_split = header.delimiter.0 == b','
+            && next.starts_with(is_digit)
+            && amount.ends_with(is_digit)
+            && !amount.contains(['.', ',']);
         let is_padded = || {
-            count >= header.named_len()
-                && record.fields().skip(header.named_len()).all(str::is_empty)
-                && !may_be_split()
+            count >= header.named_len() && record.fields().skip(header.named_len()).all(str::is_empty) && !may_be_split
         };
         let (other, expected) = match self.width {
             Some(width) if width != header.len() => ("the first row", width),
@@ -101,8 +121,24 @@ impl<'a> SaleParser<'a> {
                 if count < expected { "it may be truncated" } else { "quote values that contain the delimiter" };
             return Err(format!("has {count} fields, but {other} has {expected}; {remedy}"));
         }
+        if may_be_split && !header.is_named(header.columns.amount + 1) {
+            return Err(
+                "has digits in the unnamed column after the amount; quote the amount, or name the column".into()
+            );
+        }
         self.width = Some(count);
         Ok(())
+    }
+
+    fn category<'r>(&self, text: &'r str) -> Result<&'r str, String> {
+        match text.len() {
+            0 => Err("is empty; fill it in, or choose another column with `columns`".into()),
+            _ if self.is_encoding_assumed && !western::is_plausible(text) => {
+                Err(format!("may be misread, because the file is not UTF-8; set `encoding`, {EXAMPLES}"))
+            }
+            1..=MAX_CATEGORY => Ok(text),
+            _ => Err(format!("is longer than {MAX_CATEGORY} bytes; choose another column with `columns`")),
+        }
     }
 
     fn amount(&mut self, text: &str, record: &Record) -> Result<Amount, String> {
@@ -124,7 +160,6 @@ impl<'a> SaleParser<'a> {
         let problem = match self.numbers.number(text) {
             Ok((value, None)) if value.is_integer() => return i32::try_from(value).map_err(|_| "is too large".into()),
             Ok(_) => "is not a whole number",
-            Err(_) if text.is_empty() => "is empty",
             Err(problem) => problem,
         };
         Err(format!("{problem}{}", opt_out("quantity")))
@@ -142,12 +177,9 @@ fn field<'r, T>(
     parse(text).map_err(|problem| format!("{role} {} {problem}", excerpt(text, 40)))
 }
 
-fn category(text: &str) -> Result<&str, String> {
-    match text.len() {
-        0 => Err("is empty; fill it in, or choose another column with `columns`".into()),
-        1..=MAX_CATEGORY => Ok(text),
-        _ => Err(format!("is longer than {MAX_CATEGORY} bytes; choose another column with `columns`")),
-    }
+fn is_label_of_total(category: &str) -> bool {
+    let labels = ["total", "totals", "subtotal", "totale", "totaal", "sum", "summe", "gesamt"];
+    category.split([' ', ':']).any(|word| labels.iter().any(|label| word.eq_ignore_ascii_case(label)))
 }
 
 /// Fails if `currency` differs from the `first` one, which it sets.

@@ -72,9 +72,20 @@ fn encodings_are_inferred_or_chosen() {
             assert_refused(&bytes[..bytes.len() - 5], options, "line 2: is not valid UTF-16");
         }
     }
-    for category in
-        ["Café", "Bücher", "Niños", "Crème brûlée", "Größe", "Eletrônicos", "Smørrebrød", "Men’s", "€ shop", "£"]
-    {
+    for category in [
+        "Café",
+        "Bücher",
+        "Niños",
+        "Crème brûlée",
+        "Größe",
+        "Eletrônicos",
+        "Men’s",
+        "€ shop",
+        "£",
+        "Vêtements",
+        "Alimentação",
+        "Thé à la menthe",
+    ] {
         let text = file(category);
         assert_eq!(read(encoding_rs::WINDOWS_1252.encode(&text).0, "{}"), Ok(format!("2026-01 {category} 1.00")));
     }
@@ -85,7 +96,35 @@ fn encodings_are_inferred_or_chosen() {
         assert_refused(&bytes, "{}", "`encoding`");
         assert_eq!(read(&bytes, &format!(r#"{{"encoding": "{label}"}}"#)), Ok(format!("2026-01 {category} 1.00")));
     }
-    assert_refused(b"date,category,amount\r2026-01-05,Caf\x8e,1\r", "{}", "may be \"macintosh\"");
+}
+
+#[test]
+fn one_word_in_another_encoding_is_not_taken_for_windows_1252() {
+    let file = |category: &[u8]| [HEADER.as_bytes(), b"2026-01-05,", category, b",1\n"].concat();
+    let check = |label: &str, category: &str, bytes: &[u8]| {
+        assert_refused(file(bytes), "{}", "`encoding`");
+        let options = format!(r#"{{"encoding": "{label}"}}"#);
+        assert_eq!(read(file(bytes), &options), Ok(format!("2026-01 {category} 1.00")));
+    };
+    for (label, categories) in [
+        ("windows-1250", "Hračky Čaj Mięso Odzież Nářadí Oděvy Cipő Băuturi Obuća Słodycze Tańce"),
+        ("windows-1251", "Чай Ёж ПК Я"),
+        ("windows-1253", "Ζώα"),
+        ("windows-1254", "Gıda Sağlık Şeker"),
+        ("windows-1257", "Gėrimai Grāmatas Spēles"),
+        ("macintosh", "Café Bücher Niños Librería Men’s Fußball"),
+        ("shift_jis", "本"),
+        ("gbk", "书"),
+        ("euc-kr", "도서"),
+    ] {
+        for category in categories.split(' ') {
+            check(label, category, &encoding_rs::Encoding::for_label(label.as_bytes()).unwrap().encode(category).0);
+        }
+    }
+    check("cp437", "Café", b"Caf\x82");
+    check("cp850", "Fußball", b"Fu\xe1ball");
+    check("cp850", "Möbel", b"M\x94bel");
+    check("cp852", "Hračky", b"Hra\x9fky");
 }
 
 #[test]
@@ -134,7 +173,7 @@ fn no_option_is_ignored() {
     for (options, expected) in [
         (r#"{"delimiter": ";"}"#, "line 1: `sep=,` contradicts `delimiter`"),
         (r#"{"delimiter": "tab"}"#, "is not a delimiter"),
-        (r#"{"encoding": "cp1252"}"#, "has the byte order mark of UTF-8, but `encoding` is windows-1252"),
+        (r#"{"encoding": "cp1252"}"#, "has the byte order mark of UTF-8, which contradicts `encoding`"),
         (r#"{"encoding": "ebcdic"}"#, "is not a known encoding"),
         (r#"{"columns": {"amuont": "x"}}"#, "unknown field `amuont`"),
         (r#"{"columns": {"date": "a", "date": "date"}}"#, "duplicate field `date`"),
@@ -178,6 +217,7 @@ fn damaged_or_inconsistent_rows_are_refused() {
         (b"2026-01-05,Caf\xc3\xa9,1\n2026-01-05,Caf\xe9,1\n", "`encoding`"),
         (b"2026-01-05,Caf\xc3", "line 2: is not valid UTF-8"),
         (b"2026-01-05,A,1\nTotal,,1\n", "line 3: date `Total` is not a valid date"),
+        (b"2026-01-05,Total,1\n2026-01-05,A,2\n2026-01-31,Grand Total,3\n", "added up\n  line 4: is the total of"),
         (b"2026-01-05,A,1\ndate,category,amount\n", "line 3: date `date`"),
         (
             b"13/01/2026,A,1\n01/13/2026,A,1\n",
@@ -187,7 +227,7 @@ fn damaged_or_inconsistent_rows_are_refused() {
         (b"2026-01-05,A,$1\n2026-01-05,A,1 EUR\n", "line 3: amount `1 EUR` can't be added to earlier amounts in `$`"),
         (b"15/01/26,A,1\n31/02/26,A,1\n", "line 2: date `15/01/26` is ambiguous"),
         (b"2026-01-05,,1\n", "line 2: category `` is empty"),
-        (b"2026-01-05,A,\n", "line 2: amount `` is not a number"),
+        (b"2026-01-05,A,\n", "line 2: amount `` is empty"),
         (b"2026-01-05,A,100000000000000000\n", "is too large"),
         (&b"2026-01-05,A,x\n".repeat(100), "20 bad lines, stopped reading"),
         (&b"x".repeat(2 << 20), "line 2: is longer than 1 MiB"),
@@ -195,6 +235,7 @@ fn damaged_or_inconsistent_rows_are_refused() {
         assert_refused([HEADER.as_bytes(), rows].concat(), "{}", expected);
     }
     assert_refused("date,category,amount,note\n2026-01-05,A,12,50,\n", "{}", "line 2: has 5 fields");
+    assert_refused("date,category,amount,\n2026-01-05,A,12,50\n", "{}", "line 2: has digits in the unnamed column");
     let numbered: String = (0..5_001).map(|number| format!("2026-01-01,{number},1\n")).collect();
     assert_refused(format!("{HEADER}{numbered}"), "{}", "more than 5000 groups");
 }
@@ -211,6 +252,11 @@ fn a_file_without_the_header_is_refused() {
         ("date:category:amount\n", "set `delimiter` or `columns`"),
         ("date,date,category,amount\n", "line 1: the header names `date` more than once"),
         ("2026-01-05,A,1\ndate,category,amount\n", "line 1: looks like a sale, but is above the header"),
+        ("\"Jan 5, 2026\",A,1\ndate,category,amount\n", "line 1: looks like a sale, but is above the header"),
+        (
+            "date,category,amount,\"note\n2026-01-05,A,1,27\"\n2026-01-06,B,10,x\n",
+            "line 1: has a quoted field that contains other rows",
+        ),
     ] {
         assert_refused(file, "{}", expected);
     }
