@@ -126,16 +126,18 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "wrong_state": WrongState,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
-    "too_large": TooLarge,
-    "too_many_requests": TooManyRequests,
-    "timeout": Unavailable,
     "database_locked": DatabaseLocked,
 }
+
+# These statuses mean the same when a proxy sends them.
+_BY_STATUS: dict[int, type[ApiError]] = {408: Unavailable, 413: TooLarge, 429: TooManyRequests}
 
 
 def api_error(status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> ApiError:
     """Returns the error for a response. `problem` is empty if the response came from a proxy."""
-    by_status = Unavailable if status >= 500 else TooLarge if status == 413 else ApiError
+    by_status = Unavailable if status >= 500 else _BY_STATUS.get(status, ApiError)
     error = _BY_CODE.get(problem.get("code", ""), by_status)(status, problem, retry_after)
-    error.outcome_unknown = status >= 500 and not isinstance(error, DatabaseLocked)
+    # A proxy may have forwarded the request before it gave up, or may have rejected the daemon's response.
+    is_refusal = isinstance(error, (TooLarge, DatabaseLocked)) or (error.code != "" and status < 500)
+    error.outcome_unknown = not is_refusal
     return error

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 
-import { ApiError, ConnectionFailed, DatabaseLocked, JobqError } from '../errors.js'
+import { ApiError, ConnectionFailed, DatabaseLocked, JobqError, TooLarge } from '../errors.js'
 import { Batcher } from '../http/batcher.js'
 import { jsonArray } from '../json.js'
 
@@ -119,7 +119,9 @@ const isEnqueued = (body) => typeof body?.id === 'string' && typeof body.added =
 /** @param {unknown} error of one try */
 function isOutcomeUnknown(error) {
   if (error instanceof ConnectionFailed) return error.wasSent
-  return error instanceof ApiError && error.status >= 500 && !(error instanceof DatabaseLocked)
+  if (!(error instanceof ApiError) || error instanceof TooLarge || error instanceof DatabaseLocked) return false
+  // A proxy may have forwarded the request before it gave up, or may have rejected the daemon's response.
+  return error.code === '' || error.status >= 500
 }
 
 /**
