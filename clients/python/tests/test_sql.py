@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import datetime, timezone
 from functools import wraps
+from itertools import count
 from typing import Any
 
 import psycopg
@@ -114,6 +115,29 @@ class SqliteTest(DaemonTest):
             self.client.enqueue("other", tags=tags, after=["missing"], connection=db)
         kept = self.client.enqueue("other", tags=tags, connection=db)
         self.assertEqual(self.tagged("test=autocommit"), [kept.id])
+
+    def test_an_interrupted_call_leaves_no_transaction_open(self) -> None:
+        class Cursor(sqlite3.Cursor):
+            def execute(self, sql: str, parameters: Any = (), /) -> "Cursor":
+                if next(moments) == moment:
+                    raise KeyboardInterrupt
+                super().execute(sql, parameters)
+                if next(moments) == moment:
+                    raise KeyboardInterrupt
+                return self
+
+        class Connection(sqlite3.Connection):
+            def cursor(self, factory: Any = Cursor) -> Any:
+                return super().cursor(factory)
+
+        with closing(Connection(self.daemon.path / "interrupted.db", isolation_level=None)) as db:
+            db.executescript("CREATE TABLE jobs (id DEFAULT 'id', type, payload)")
+            # Before and after each of the five statements.
+            for moment in range(10):
+                moments = count()
+                with self.assertRaises(KeyboardInterrupt):
+                    self.client.enqueue_many([NewJob("other")] * 2, connection=db)
+                self.assertFalse(db.in_transaction, moment)
 
     def test_a_savepoint_takes_back_only_its_own_jobs(self) -> None:
         db, tags = self.autocommit(), {"test": "savepoint"}

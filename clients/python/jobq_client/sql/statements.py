@@ -75,25 +75,34 @@ class Inserter:
     def _atomically(self, script: Script[T]) -> Script[T]:
         begin, commit = "SAVEPOINT jobq", "RELEASE SAVEPOINT jobq"
         rollback = ["ROLLBACK TO SAVEPOINT jobq", commit]
+        # An interrupted `begin` or `commit` may or may not have run, and must not leave a transaction of ours open.
+        cleanup = rollback
         if self._is_sqlite:
             # The sqlite3 module begins its implicit transaction only before a write. Without one, the savepoint would
             # be the outermost transaction, and releasing it would commit.
             yield f"INSERT INTO {self._jobs} (type) SELECT NULL WHERE false", {}
-        elif not (yield from _is_in_postgres_transaction()):
-            begin, commit, rollback = "BEGIN", "COMMIT", ["ROLLBACK"]
-        yield begin, {}
+        elif (yield from _is_in_postgres_transaction()):
+            # A leftover savepoint is harmless, but rolling back to a missing one would abort the caller's transaction.
+            cleanup = []
+        else:
+            begin, commit = "BEGIN", "COMMIT"
+            cleanup = rollback = ["ROLLBACK"]
+        undo = cleanup
         try:
+            yield begin, {}
+            undo = rollback
             result = yield from script
+            undo = cleanup
+            yield commit, {}
         except GeneratorExit:
             raise
         except BaseException as error:
             try:
-                for statement in rollback:
+                for statement in undo:
                     yield statement, {}
             except Exception:
                 pass  # The transaction or the connection is already gone, and the first error says why.
             raise error
-        yield commit, {}
         return result
 
     def _add_all(self, jobs: Sequence[NewJob]) -> Script[list[Enqueued]]:
