@@ -53,6 +53,15 @@ class AsyncTest(DaemonTest):
         self.assertEqual(job.status, "dead")
         self.assertIn("before step `forgotten` had finished", job.error or "")
 
+    def test_a_step_that_fails_unnoticed_in_a_task_fails_the_attempt(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            await asyncio.wait([asyncio.create_task(job.step("divide", lambda: 1 / 0))])
+
+        self.start(handler)
+        job = self.ended(self.client.enqueue("work", max_attempts=1).id)
+        self.assertEqual(job.status, "dead")
+        self.assertIn("ZeroDivisionError", job.error or "")
+
     def test_a_handler_is_cancelled_at_its_timeout_and_cannot_complete_then(self) -> None:
         async def handler(job: AsyncRunningJob) -> str:
             try:

@@ -92,7 +92,7 @@ export class Attempt {
       if (result instanceof Retry || result instanceof Fatal || result instanceof Snooze) throw result
       return completion(result, this.#steps?.followUps ?? [])
     } catch (error) {
-      this.#steps?.abandon()
+      if (this.#steps) await this.#steps.close()
       return failure(this.#steps?.fatal ?? error)
     } finally {
       this.hasReturned = true

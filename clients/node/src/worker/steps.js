@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { once } from 'node:events'
 
 import { ApiError, LeaseLost } from '../errors.js'
 import { decode, encode, jsonArray } from '../json.js'
@@ -19,6 +20,7 @@ export class Steps {
   #working = new Set()
   /** The steps that haven't settled. @type {Map<string, Promise<unknown>>} */
   #pending = new Map()
+  #isClosed = false
   /** The jobs to add when the attempt completes. @type {EncodedJob[]} */
   followUps = []
   /** Ends the job even if the handler catches it, because a retry would repeat a step. @type {Fatal | undefined} */
@@ -35,6 +37,11 @@ export class Steps {
    * @returns {Promise<any>}
    */
   run(name, work) {
+    if (this.#isClosed || this.#attempt.hasReturned) {
+      return Promise.reject(
+        new Fatal(`step \`${name}\` started after its handler had ended; await everything that the handler starts`),
+      )
+    }
     if (this.#used.has(name)) {
       return Promise.reject(
         new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`),
@@ -119,8 +126,13 @@ export class Steps {
     throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
   }
 
-  /** Called when the handler has thrown. The steps that it left running will fail, which must not end the process. */
-  abandon() {
-    for (const step of this.#pending.values()) step.catch(() => {})
+  /**
+   * Called when the handler has thrown. Refuses further steps and, unless the attempt is over, waits for the running
+   * ones, which a retry would otherwise repeat.
+   */
+  async close() {
+    this.#isClosed = true
+    const { signal } = this.#attempt
+    await Promise.race([Promise.allSettled(this.#pending.values()), signal.aborted || once(signal, 'abort')])
   }
 }

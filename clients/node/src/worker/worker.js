@@ -31,9 +31,6 @@ import { RunningHandlers } from './running-handlers.js'
 
 const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT'])
 
-/** How long reports may still take after the grace period, in milliseconds. */
-const FINAL_REPORT_TIMEOUT = 2000
-
 /** How long the application has to clean up after `run` has thrown `HandlerHung`, in milliseconds. */
 const EXIT_DELAY = 2000
 
@@ -225,9 +222,15 @@ export class Worker {
     const timer = setTimeout(() => this.#graceOver.abort(), this.#grace)
     await this.#until(() => this.#leases.size === 0, this.#graceOver.signal)
     clearTimeout(timer)
-    const isReported = () => !this.#leases.held().some((attempt) => attempt.hasReturned)
-    await this.#until(isReported, AbortSignal.timeout(FINAL_REPORT_TIMEOUT))
-    await Promise.all(this.#leases.held().map((attempt) => attempt.cancelled || this.#requeue(attempt)))
+    const active = () => this.#leases.held().filter((attempt) => !attempt.cancelled)
+    // Handing back a job whose report is still being retried would repeat its work.
+    const requeued = active().map((attempt) => attempt.hasReturned || this.#requeue(attempt))
+    const reported = this.#until(
+      () => !active().some((attempt) => attempt.hasReturned),
+      AbortSignal.timeout(Math.min(Math.max(1000, this.#api.timeout), MAX_TIMER)),
+    )
+    await Promise.all([...requeued, reported])
+    for (const attempt of active()) attempt.cancel('stopping')
   }
 
   /** @param {Attempt} attempt */

@@ -7,7 +7,7 @@ import signal
 import socket
 import threading
 from collections.abc import Awaitable, Callable, Iterator
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import contextmanager
 from typing import Any, Protocol, TypeVar, overload
 
@@ -23,6 +23,9 @@ H = TypeVar("H", bound=Callable[[Any], object])
 R = TypeVar("R")
 
 log = logging.getLogger("jobq")
+
+# The longest that a signal can go unnoticed, in seconds.
+SIGNAL_POLL_INTERVAL = 0.2
 
 
 class _TypedDecorator(Protocol[P]):
@@ -93,7 +96,11 @@ class Worker:
         Raises `ApiError` if the daemon refuses the token or, at startup, all of the job types.
         """
         with self._stop_on_signals():
-            self._start(None).result()
+            done = self._start(None)
+            # Signal handlers run in this thread, but a signal that another thread receives doesn't wake it.
+            while not done.done():
+                wait([done], timeout=SIGNAL_POLL_INTERVAL)
+            done.result()
 
     async def run_async(self) -> None:
         """Like `run`, but async handlers run on the current event loop, and no signal handlers are installed.

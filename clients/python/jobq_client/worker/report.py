@@ -36,6 +36,7 @@ def raised(error: BaseException) -> Report:
     if isinstance(error, Snooze):
         return snoozed(error.delay)
     text = _describe(error.__cause__, str(error)) if isinstance(error, (Retry, Fatal)) else _describe(error)
+    text = text or f"the handler raised {type(error).__name__}"
     delay = round(error.after * 1000) if isinstance(error, Retry) and error.after is not None else None
     return Report("fail", {"error": printable(text), "retry": not isinstance(error, Fatal), "retry_in_ms": delay})
 

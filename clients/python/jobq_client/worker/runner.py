@@ -5,7 +5,7 @@ import contextvars
 import logging
 import threading
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -18,6 +18,7 @@ from .reporter import Reporter
 from .running import AsyncRunningJob, BaseRunningJob, RunningJob
 
 T = TypeVar("T")
+J = TypeVar("J", bound=BaseRunningJob)
 
 log = logging.getLogger("jobq")
 
@@ -80,21 +81,27 @@ class Runner:
             job = self._enter(RunningJob, handler, attempt)
             report = job._end(handler.function(job), None)
         except BaseException as error:
-            report = _failure(attempt, job, error)
+            wait(_on_failure(attempt, job, error))
+            report = job._end(None, error) if job else raised(error)
         self._io.call(self._on_end, attempt, report)
 
     async def _run_in_task(self, handler: Handler, attempt: Attempt) -> Report:
         job = None
         try:
             job = self._enter(AsyncRunningJob, handler, attempt)
-            return job._end(await handler.function(job), None)
+            result = await handler.function(job)
+            job._raise_unnoticed_error()
+            return job._end(result, None)
         except BaseException as error:
-            return _failure(attempt, job, error)
+            if steps := _on_failure(attempt, job, error):
+                with suppress(asyncio.CancelledError):
+                    await asyncio.wait([asyncio.wrap_future(step) for step in steps])
+            return job._end(None, error) if job else raised(error)
         finally:
             if attempt.cancel_reason:
                 await self._executor.wait_for_calls_of(attempt)
 
-    def _enter(self, kind: type[BaseRunningJob], handler: Handler, attempt: Attempt) -> BaseRunningJob:
+    def _enter(self, kind: type[J], handler: Handler, attempt: Attempt) -> J:
         if attempt.cancel_reason:
             raise asyncio.CancelledError
         current_attempt.set(attempt)
@@ -121,7 +128,10 @@ class Runner:
             loop.call_soon_threadsafe(function, *args)
 
 
-def _failure(attempt: Attempt, job: BaseRunningJob | None, error: BaseException) -> Report:
-    if not attempt.cancel_reason and not isinstance(error, (Retry, Fatal, Snooze)):
-        log.error("%s has failed", attempt, exc_info=error)
-    return job._end(None, error) if job else raised(error)
+def _on_failure(attempt: Attempt, job: BaseRunningJob | None, error: BaseException) -> list[Future[None]]:
+    """Logs the error, and returns the steps that must end before it is reported, or else a retry would repeat them."""
+    if attempt.cancel_reason:
+        return []
+    if not isinstance(error, (Retry, Fatal, Snooze)):
+        log.error("%s has failed", attempt, exc_info=(type(error), error, error.__traceback__))
+    return job._close_steps() if job else []

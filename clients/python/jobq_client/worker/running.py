@@ -42,6 +42,14 @@ class _Begun:
     interrupted: int
 
 
+@dataclass
+class _Work:
+    """A step whose work is running."""
+
+    interrupted: int
+    follow_ups: list[NewJob]
+
+
 _parse_begun = json_as(_Begun)
 
 
@@ -60,8 +68,6 @@ class BaseRunningJob(Generic[P]):
         self.tags: Mapping[str, str] = job.tags
         self.traceparent: str | None = job.traceparent
         """The W3C Trace Context of the trace that the job continues."""
-        self.interrupted = 0
-        """Inside a step: how many earlier attempts began it without finishing. Each may have had its effect."""
         self.cancelled: threading.Event = attempt.cancelled
         """Set when the handler should stop, because its result will be discarded. See `cancel_reason`."""
 
@@ -70,16 +76,28 @@ class BaseRunningJob(Generic[P]):
         self._follow_ups: list[NewJob] = []
         self._step_names: set[str] = set()
         self._unfinished_steps: set[str] = set()
-        # The follow-up jobs of each step whose work is running.
-        self._step_jobs: dict[str, list[NewJob]] = {}
+        # One future for each step that has started, which is done when the step has ended.
+        self._started_steps: set[Future[None]] = set()
+        self._step_tasks: set[asyncio.Task[Any]] = set()
+        self._working: dict[str, _Work] = {}
         # An error that ends the job even if the handler catches it.
         self._fatal: Fatal | None = None
+        self._allows_steps = True
         self._has_ended = False
 
     @property
     def cancel_reason(self) -> CancelReason | None:
         """Why `cancelled` is set. After `lost` (the lease) and `stopping` (the worker), the job runs again."""
         return self._attempt.cancel_reason
+
+    @property
+    def interrupted(self) -> int:
+        """Inside a step: how many earlier attempts began it without finishing. Each may have had its effect."""
+        step, working = _current_step.get(), self._working.copy()
+        if step is not None and step[0] is self and step[1] in working:
+            return working[step[1]].interrupted
+        # A thread that a step has started doesn't inherit its context.
+        return max((work.interrupted for work in working.values()), default=0)
 
     def log(self, message: object, level: Level = "info") -> None:
         """Adds a line to the job's log. It is sent within about a second."""
@@ -103,13 +121,13 @@ class BaseRunningJob(Generic[P]):
             self._pending_jobs().append(job)
 
     def _pending_jobs(self) -> list[NewJob]:
-        running, step = list(self._step_jobs.values()), _current_step.get()
+        running, step = [work.follow_ups for work in self._working.values()], _current_step.get()
         if self._has_ended:
             raise Fatal("a job was enqueued after the handler had returned; wait for everything that it starts")
         if step is not None and step[0] is self:
-            if step[1] not in self._step_jobs:
+            if step[1] not in self._working:
                 raise Fatal(f"step `{step[1]}` enqueued a job after it had ended; wait for everything that it starts")
-            return self._step_jobs[step[1]]
+            return self._working[step[1]].follow_ups
         if not running or current_attempt.get() is self._attempt:
             return self._follow_ups
         # A thread that a step has started doesn't inherit its context.
@@ -127,22 +145,44 @@ class BaseRunningJob(Generic[P]):
             self._step_names.add(name)
             self._unfinished_steps.add(name)
 
+    @contextmanager
+    def _step_started(self, name: str) -> Iterator[None]:
+        ended: Future[None] = Future()
+        with self._lock:
+            if not self._allows_steps:
+                raise Fatal(f"step `{name}` started after the handler had ended; wait for everything that it starts")
+            self._started_steps.add(ended)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._started_steps.remove(ended)
+                self._unfinished_steps.discard(name)
+            ended.set_result(None)
+
+    def _close_steps(self) -> list[Future[None]]:
+        """Refuses further steps, and returns a future for the end of each running one."""
+        with self._lock:
+            self._allows_steps = False
+            return list(self._started_steps)
+
     def _begin_step(self, name: str) -> Future[_Begun]:
         return self._post_step("begin", name, {}, _parse_begun)
 
     @contextmanager
     def _step_work(self, name: str, begun: _Begun) -> Iterator[list[NewJob]]:
         """Collects the jobs that are enqueued while the step's work runs."""
-        self.interrupted = begun.interrupted
+        if self.cancel_reason:
+            raise LeaseLost(409, {"code": "lease_lost", "detail": f"the attempt is over: {self.cancel_reason}"})
         with self._lock:
-            jobs = self._step_jobs[name] = []
+            work = self._working[name] = _Work(begun.interrupted, [])
         token = _current_step.set((self, name))
         try:
-            yield jobs
+            yield work.follow_ups
         finally:
             _current_step.reset(token)
             with self._lock:
-                del self._step_jobs[name]
+                del self._working[name]
 
     def _finish_step(self, name: str, value: object, jobs: list[NewJob]) -> Future[Any]:
         """Stores the value. The future's result is the value as a later attempt would get it."""
@@ -181,9 +221,10 @@ class BaseRunningJob(Generic[P]):
     def _end(self, result: object, error: BaseException | None) -> Report:
         """Returns the report for a handler that has returned `result` or raised `error`."""
         with self._lock:
-            self._has_ended = True
+            self._has_ended, self._allows_steps = True, False
             unfinished = min(self._unfinished_steps, default=None)
-        if error := self._fatal or error:
+        # An exception can be falsy, for example if it is an empty collection of errors.
+        if (error := self._fatal or error) is not None:
             return raised(error)
         try:
             require_evaluated(result, "the handler")
@@ -206,15 +247,13 @@ class RunningJob(BaseRunningJob[P]):
         Raises `Fatal` if this attempt has already used `name`, or if the value can't be stored.
         """
         self._declare_step(name)
-        try:
+        with self._step_started(name):
             begun = self._begin_step(name).result()
             if begun.value is not None:
                 return json.loads(begun.value)
             with self._step_work(name, begun) as jobs:
                 value = work()
             return self._finish_step(name, value, jobs).result()
-        finally:
-            self._unfinished_steps.discard(name)
 
 
 class AsyncRunningJob(BaseRunningJob[P]):
@@ -226,8 +265,17 @@ class AsyncRunningJob(BaseRunningJob[P]):
         self._declare_step(name)
         return self._step(name, work)
 
+    def _raise_unnoticed_error(self) -> None:
+        """Raises the error of a task that has run a step, if nothing has retrieved it."""
+        for task in self._step_tasks:
+            # asyncio has no public way to ask. This is the flag behind "Task exception was never retrieved".
+            if getattr(task, "_log_traceback", False):
+                task.result()
+
     async def _step(self, name: str, work: Callable[[], object]) -> Any:
-        try:
+        if task := asyncio.current_task():
+            self._step_tasks.add(task)
+        with self._step_started(name):
             begun = await asyncio.wrap_future(self._begin_step(name))
             if begun.value is not None:
                 return json.loads(begun.value)
@@ -236,8 +284,6 @@ class AsyncRunningJob(BaseRunningJob[P]):
                 if inspect.isawaitable(value):
                     value = await value
             return await asyncio.wrap_future(self._finish_step(name, value, jobs))
-        finally:
-            self._unfinished_steps.discard(name)
 
 
 def require_evaluated(value: T, source: str) -> T:
