@@ -15,9 +15,9 @@ fi
 
 (
   cd python
-  "$tools/bin/ruff" format --check jobq_client tests
-  "$tools/bin/ruff" check --quiet jobq_client tests
-  "$tools/bin/mypy" .
+  "$tools/bin/ruff" format --config pyproject.toml --check jobq_client tests ../scenarios
+  "$tools/bin/ruff" check --config pyproject.toml --quiet jobq_client tests ../scenarios
+  "$tools/bin/mypy" . ../scenarios
   "$tools/bin/python" -m unittest
 )
 (
@@ -34,5 +34,7 @@ fi
   npm run check
   npm test
 )
+# The scenarios spend most of their time waiting, so their files run in parallel.
+printf '%s\n' scenarios/test_*.py | PYTHONPATH=$PWD/python xargs -n 1 -P 3 "$tools/bin/python" -m unittest
 ../examples/django/run
 ../examples/express/run

@@ -6,7 +6,6 @@ import { after, before, test } from 'node:test'
 import { BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, Worker, WrongState } from 'jobq-client'
 
 import { Daemon, reservePort, WAIT_TIMEOUT } from './daemon.js'
-import { Proxy, relay } from './proxy.js'
 
 /** @type {Daemon} */
 let daemon
@@ -62,17 +61,6 @@ test('many jobs are added together or not at all', async () => {
     (error) => error instanceof BadRequest && error.errors.length === 1 && error.errors[0].index === 1,
   )
   assert.equal((await client.enqueue('work', {}, { key: 'none', in: '1h' })).added, true)
-})
-
-test('a job whose response is lost is added once', async (t) => {
-  const proxy = new Proxy(daemon.port)
-  t.after(() => proxy.close())
-  const url = await proxy.listen()
-  proxy.lose('/v1/jobs', 'request', 'response')
-  const added = await new Client({ url }).enqueue('work', {}, { in: '1h', tags: { test: 'lost' } })
-  assert.ok(proxy.hasLostAll)
-  const { jobs } = await client.request('GET', '/v1/jobs?tag=test%3Dlost')
-  assert.deepEqual(jobs.map((/** @type {{ id: string }} */ job) => job.id), [added.id])
 })
 
 test('requests outlast a restart', async () => {
@@ -135,14 +123,6 @@ test('the URL can be the first argument, and wrong arguments are errors', async 
   }
 })
 
-test('concurrent calls share a request, except those with a key', async (t) => {
-  const { url, requests } = await relay(t, daemon.url)
-  const own = new Client(url, { timeout: WAIT_TIMEOUT })
-  const calls = Array.from({ length: 50 }, (_, n) => own.enqueue('work', n, { key: n === 7 ? 'alone' : undefined }))
-  for (const [n, { id }] of (await Promise.all(calls)).entries()) assert.equal((await client.get(id)).payload, n)
-  assert.deepEqual(requests.map(({ path }) => path).sort(), ['/v1/jobs', '/v1/jobs/bulk'])
-})
-
 test('a bad or aborted call affects no other of its batch', async () => {
   const options = { tags: { test: 'batch' } }
   const controller = new AbortController()
@@ -157,31 +137,4 @@ test('a bad or aborted call affects no other of its batch', async () => {
   const outcomes = (await calls).map((call) => (call.status === 'fulfilled' ? call.value.added : call.reason.name))
   assert.deepEqual(outcomes, [true, 'NotFound', 'AbortError', 'TypeError', true])
   assert.equal((await client.request('GET', '/v1/jobs?tag=test%3Dbatch')).jobs.length, 2)
-})
-
-test('a batch whose outcome is unknown is never split', async (t) => {
-  const statuses = [502, 429]
-  const { url, requests } = await relay(t, daemon.url, () => [statuses.shift() ?? 400, ''])
-  const own = new Client(url, { timeout: WAIT_TIMEOUT })
-  const error = { name: 'TooManyRequests', mayHaveBeenAdded: true }
-  await Promise.all([1, 2].map((n) => assert.rejects(own.enqueue('work', n), error)))
-  assert.deepEqual(requests, [requests[0], requests[0]])
-})
-
-test('a payload that is too large is an ordinary error', async () => {
-  for (const megabytes of [2, 6, 40]) {
-    await assert.rejects(client.enqueue('work', 'x'.repeat(megabytes << 20)), { name: 'TooLarge', mayHaveBeenAdded: false })
-  }
-})
-
-test('a response that is not from a daemon is an error', async (t) => {
-  /** @type {[number, string][]} */
-  const answers = [[308, ''], [302, '{"id":"1","added":true}'], [200, ''], [200, '<h1>Log in</h1>'], [200, '{}']]
-  for (const answer of answers) {
-    const own = new Client((await relay(t, daemon.url, () => answer)).url, { timeout: WAIT_TIMEOUT })
-    const calls = [own.enqueue('work'), own.enqueueMany([{ type: 'work' }]), own.get('1'), own.cancel('1')]
-    await Promise.all(calls.map((call) => assert.rejects(call, { name: 'UnexpectedResponse' })))
-  }
-  const nobody = new Client(`http://127.0.0.1:${await reservePort()}`, { timeout: 0 })
-  await assert.rejects(nobody.enqueue('work'), { name: 'ConnectionFailed', mayHaveBeenAdded: false })
 })

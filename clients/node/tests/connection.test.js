@@ -144,14 +144,6 @@ describe('better-sqlite3', () => {
     assert.deepEqual(connection.prepare("SELECT id FROM jobs WHERE type = 'sync'").pluck().all(), ids)
     await daemon.start()
   })
-
-  test('enqueueing over HTTP inside a transaction fails, and adds nothing later', async () => {
-    connection.exec('BEGIN IMMEDIATE')
-    const error = { name: 'DatabaseLocked', mayHaveBeenAdded: false, message: /pass `\{ connection \}`/ }
-    await assert.rejects(new Client(daemon.url).enqueue('work', {}, { key: 'locked' }), error)
-    connection.exec('COMMIT')
-    assert.equal((await daemon.client.enqueue('work', {}, { key: 'locked' })).added, true)
-  })
 })
 
 describe('pg', () => {

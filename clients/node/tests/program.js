@@ -10,7 +10,6 @@ const worker = new Worker(new Client(), { concurrency: 1, ...JSON.parse(process.
 worker.handle('work', async (job) => {
   writeSync(1, `begun ${job.id}\n`)
   job.signal.onabort = () => console.log(`aborted ${job.id}`)
-  while (job.payload === 'spin');
   if (job.payload === 'hang') await new Promise(() => setInterval(() => {}, 1000))
   await once(process.stdin, 'data')
   return 'finished'

@@ -4,12 +4,11 @@ import { EventEmitter, once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 
-import { BadRequest, Client, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
+import { BadRequest, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
 
 import { Daemon, WAIT_TIMEOUT, Program, waitUntil } from './daemon.js'
-import { Proxy, relay } from './proxy.js'
 
-/** @import { Job, RunningJob } from 'jobq-client' */
+/** @import { Client, Job, RunningJob } from 'jobq-client' */
 
 /** @type {Daemon} */
 let daemon
@@ -28,10 +27,10 @@ const quiet = { info() {}, warn() {}, error() {} }
  * Runs a worker until the end of the test.
  * @param {import('node:test').TestContext} t
  * @param {(job: RunningJob) => unknown} handler
- * @param {{ client?: Client, concurrency?: number }} [options]
+ * @param {{ concurrency?: number }} [options]
  */
-function start(t, handler, { client: own = client, ...options } = {}) {
-  const worker = new Worker(own, { grace: 0, cancelGrace: '1d', logger: quiet, ...options }).handle('work', handler)
+function start(t, handler, options = {}) {
+  const worker = new Worker(client, { grace: 0, cancelGrace: '1d', logger: quiet, ...options }).handle('work', handler)
   const running = worker.run()
   t.after(() => {
     worker.stop()
@@ -179,10 +178,6 @@ test('a listener that has lost the context of its step cannot enqueue', async (t
 
 test('log and progress are recorded', async (t) => {
   const shown = signal()
-  const proxy = new Proxy(daemon.port)
-  t.after(() => proxy.close())
-  const url = await proxy.listen()
-  proxy.lose('/v1/work/log', 'request')
   /** @param {RunningJob} job */
   const handler = async (job) => {
     job.log('the first line', 'debug')
@@ -190,7 +185,7 @@ test('log and progress are recorded', async (t) => {
     await shown.promise
     for (let lines = 0; lines < 4; lines++) job.log('x'.repeat(50_000))
   }
-  start(t, handler, { client: new Client({ url }) })
+  start(t, handler)
   const { id } = await client.enqueue('work')
   await waitUntil('the progress is shown', async () => (await client.get(id)).progress)
   assert.deepEqual((await client.get(id)).progress, { percent: 40, message: '4 of 10' })
@@ -245,42 +240,6 @@ test('a long job keeps its lease', async (t) => {
   assert.deepEqual(attempts, [1])
 })
 
-test('each of many jobs is done once although the daemon is killed', async (t) => {
-  /** @type {string[]} */
-  const done = []
-  const added = await client.enqueueMany(Array.from({ length: 500 }, (_, n) => ({ type: 'work', payload: n })))
-  start(
-    t,
-    (job) => {
-      done.push(job.id)
-      return job.payload
-    },
-    { concurrency: 8 },
-  )
-  for (const part of [100, 300]) {
-    await waitUntil(`${part} jobs are done`, () => done.length >= part)
-    await daemon.kill()
-    await daemon.start()
-  }
-  for (const [n, { id }] of added.entries()) assert.equal((await ended(id)).result, n)
-  assert.deepEqual(done.toSorted(), added.map(({ id }) => id).toSorted())
-})
-
-test('a result survives lost reports and responses', async (t) => {
-  const proxy = new Proxy(daemon.port)
-  t.after(() => proxy.close())
-  const url = await proxy.listen()
-  /** @type {number[]} */
-  const attempts = []
-  start(t, (job) => void attempts.push(job.attempt), { client: new Client({ url }) })
-  proxy.lose('/v1/work/complete', 'request', 'response')
-  for (let jobs = 0; jobs < 2; jobs++) {
-    assert.equal((await ended((await client.enqueue('work')).id)).status, 'completed')
-  }
-  assert.ok(proxy.hasLostAll)
-  assert.deepEqual(attempts, [1, 1])
-})
-
 test('a signal lets running jobs finish', async (t) => {
   const program = new Program(daemon, { grace: '1d' })
   t.after(() => program.kill('SIGKILL'))
@@ -326,21 +285,6 @@ test('a worker that can serve none of its types fails', async () => {
   await assert.rejects(new Worker(client).run(), /no handlers/)
 })
 
-test('a step returns the same value on the first attempt as on a retry', async (t) => {
-  /** @type {unknown[]} */
-  const values = []
-  start(t, async (job) => {
-    values.push(await job.step('value', () => ({ at: new Date(0), id: 2n ** 63n, gone: undefined })))
-    values.push(await job.step('nothing', () => {}))
-    if (job.attempt === 1) throw new Retry()
-    return job.payload
-  })
-  const { id } = await client.enqueue('work', [1234567890123456789n])
-  assert.deepEqual((await ended(id)).result, [1234567890123456789n])
-  const value = { at: '1970-01-01T00:00:00.000Z', id: 2n ** 63n }
-  assert.deepEqual(values, [value, null, value, null])
-})
-
 test('work that is unfinished or cannot be recorded makes the job dead at once', async (t) => {
   /** @type {[(job: RunningJob) => unknown, RegExp][]} */
   const cases = [
@@ -352,7 +296,6 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
     [() => ({ sent: Promise.resolve() }), /result\.sent has the type Promise/],
     [() => new Fatal('returned instead of thrown'), /returned instead of thrown/],
     [() => 'x'.repeat(2 << 20), /the result was refused.*max_result/],
-    [() => 'x'.repeat(30 << 20), /the result was refused/],
     [(job) => job.enqueue('no_such_type'), /no_such_type/],
   ]
   start(t, (job) => cases[job.payload][0](job), { concurrency: 1 })
@@ -361,32 +304,6 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
     assert.deepEqual([job.status, job.attempts], ['dead', 1], String(error))
     assert.match(job.error ?? '', error)
   }
-})
-
-test('claims and completions are batched, and a refused one affects no other', async (t) => {
-  const { url, requests } = await relay(t, daemon.url)
-  const added = await client.enqueueMany(Array.from({ length: 20 }, (_, n) => ({ type: 'work', payload: n })))
-  const cancelled = client.wait(added[3].id).catch(() => {})
-  /** @param {RunningJob} job */
-  const handler = async (job) => {
-    if (job.payload === 0) client.cancel(added[3].id)
-    await cancelled
-    return job.payload
-  }
-  start(t, handler, { client: new Client(url, { timeout: WAIT_TIMEOUT }), concurrency: 20 })
-  const jobs = await Promise.all(added.map(({ id }) => ended(id)))
-  assert.deepEqual(jobs.map((job) => job.result), added.map((_, n) => (n === 3 ? null : n)))
-  assert.equal(JSON.parse(requests[0].body).max, 20)
-  assert.deepEqual(requests.map(({ path }) => path).filter((path) => path.includes('complete')), ['/v1/work/complete/batch'])
-})
-
-test('a report is repeated until the daemon itself has responded', async (t) => {
-  /** @type {[number, string][]} */
-  const answers = [[200, ''], [308, ''], [200, '{}'], [403, '<h1>Log in</h1>']]
-  const { url } = await relay(t, daemon.url, (path) => (path === '/v1/work/complete' ? answers.shift() : undefined))
-  start(t, (job) => job.attempt, { client: new Client(url) })
-  assert.equal((await ended((await client.enqueue('work')).id)).result, 1)
-  assert.deepEqual(answers, [])
 })
 
 test('a refused type is logged once, and served as soon as it is declared', async (t) => {
@@ -415,15 +332,6 @@ test('a handler that hangs ends the process, after the other jobs have finished'
   assert.deepEqual(await program.exit, [1, null])
   assert.match(await program.stderr, new RegExp(`job ${hung.id} of type work has hung`))
   assert.deepEqual([(await ended(other.id)).status, (await ended(hung.id)).status], ['completed', 'dead'])
-})
-
-test('a handler that blocks the event loop ends the process', async (t) => {
-  const program = new Program(daemon, { cancelGrace: '100ms' })
-  t.after(() => program.kill('SIGKILL'))
-  const { id } = await client.enqueue('work', 'spin', { timeout: '100ms', maxAttempts: 1 })
-  assert.deepEqual(await program.exit, [null, 'SIGKILL'])
-  assert.match(await program.stderr, new RegExp(`blocking the event loop.*job ${id}`))
-  assert.equal((await ended(id)).status, 'dead')
 })
 
 test('the handler of a cancelled job has until its timeout', async (t) => {

@@ -25,9 +25,10 @@ listen = "127.0.0.1:{port}"
 [queue]
 database = "{database}"
 durability = "normal"
+max_payload = "3MiB"
 
 [worker]
-lease = "3s"
+lease = "{lease}"
 
 [defaults]
 backoff = {{ base = "10ms", max = "10ms", jitter = 0.0 }}
@@ -47,14 +48,14 @@ max_attempts = 2
 class Daemon:
     """Listens at the same address after each start."""
 
-    def __init__(self, database: str = "jobq.db") -> None:
+    def __init__(self, database: str = "jobq.db", lease: str = "3s") -> None:
         self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
         self.path = Path(self._dir.name)
         self._reservation = reserve_port()
         self.port: int = self._reservation.getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
         (self.path / "plugins").mkdir()
-        (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port, database=database))
+        (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port, database=database, lease=lease))
         self.client = Client(self.url, timeout=WAIT_TIMEOUT)
         self.start()
 
@@ -72,6 +73,13 @@ class Daemon:
             return "jobq is ready" in text
 
         wait_until("the daemon is ready", is_ready)
+
+    def declare(self, *types: str) -> None:
+        """Adds external job types, and restarts the daemon."""
+        with open(self.path / "jobq.toml", "a") as settings:
+            settings.writelines(f'[jobs.{type}]\nhandler = "external"\n' for type in types)
+        self.kill()
+        self.start()
 
     def kill(self) -> None:
         self.process.kill()
@@ -98,9 +106,9 @@ class DaemonTest(unittest.TestCase):
         # The tests provoke the warnings.
         logging.getLogger("jobq").setLevel(logging.CRITICAL)
 
-    def start(self, handler: Callable[[Any], Any], client: Client | None = None, **options: Any) -> Worker:
+    def start(self, handler: Callable[[Any], Any], **options: Any) -> Worker:
         """Runs a worker for the type `work` until the end of the test."""
-        worker = Worker(client or self.client, **{"grace": 0, **options})
+        worker = Worker(self.client, **{"grace": 0, **options})
         worker.job("work")(handler)
         return self.run_worker(worker)
 

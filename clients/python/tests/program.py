@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import re
+import signal
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -22,6 +23,8 @@ def work(job: RunningJob) -> str:
         ThreadPoolExecutor().submit(never.wait).result()
     if job.payload == "hold the GIL":
         re.fullmatch("(a+)+b", "a" * 100)
+    if job.payload == "signal this thread":
+        signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
     sys.stdin.readline()
     return "finished"
 

@@ -4,11 +4,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from jobq_client import AsyncClient, BadRequest, ConnectionFailed, Enqueued, NotFound
+from jobq_client import AsyncClient, ConnectionFailed
 from jobq_client.http.background import background
 
 from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port
-from .proxy import Proxy
 
 
 @contextmanager
@@ -24,9 +23,7 @@ def simultaneously() -> Iterator[None]:
 
 class BatchingTest(DaemonTest):
     def setUp(self) -> None:
-        self.proxy = Proxy(self.daemon.port)
-        self.addCleanup(self.proxy.close)
-        self.aio = AsyncClient(self.proxy.url, timeout=WAIT_TIMEOUT)
+        self.aio = AsyncClient(self.daemon.url, timeout=WAIT_TIMEOUT)
         self.tag = self._testMethodName[:40]
 
     def enqueue(self, calls: list[dict[str, Any]], cancel: int | None = None) -> list[Any]:
@@ -43,20 +40,6 @@ class BatchingTest(DaemonTest):
             return await asyncio.gather(*tasks, return_exceptions=True)
 
         return asyncio.run(main())
-
-    def test_a_batch_whose_response_is_lost_gives_each_caller_its_own_job_once(self) -> None:
-        self.proxy.lose("/v1/jobs/bulk", "request", "response")
-        results = self.enqueue([{"payload": n} for n in range(20)])
-        self.assertTrue(self.proxy.has_lost_all())
-        self.assertEqual([self.client.get(job.id).payload for job in results], list(range(20)))
-        self.assertEqual(len(self.tagged(f"test={self.tag}")), 20)
-
-    def test_a_bad_job_fails_only_its_own_call(self) -> None:
-        self.proxy.lose("/v1/jobs/bulk", "response")
-        results = self.enqueue([{}, {"max_attempts": 0}, {"type": "unknown"}, {}])
-        self.assertEqual([type(result) for result in results], [Enqueued, BadRequest, NotFound, Enqueued])
-        self.assertFalse(results[1].may_have_been_added)
-        self.assertEqual(len(self.tagged(f"test={self.tag}")), 2)
 
     def test_cancelling_a_call_withdraws_only_its_job(self) -> None:
         first, _, last = self.enqueue([{}, {}, {}], cancel=1)

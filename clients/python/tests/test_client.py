@@ -1,29 +1,22 @@
-import sqlite3
 import subprocess
 import sys
 import threading
-from contextlib import closing
 from datetime import datetime, timedelta, timezone
-from http.server import BaseHTTPRequestHandler, HTTPServer
 from unittest.mock import patch
 
 from jobq_client import (
     BadRequest,
     Client,
     ConnectionFailed,
-    DatabaseLocked,
     JobFailed,
     JobOptions,
     NewJob,
     NotFound,
-    TooLarge,
-    UnexpectedResponse,
     WaitTimeout,
     WrongState,
 )
 
 from .daemon import WAIT_TIMEOUT, DaemonTest, reserve_port
-from .proxy import Proxy
 
 
 class ClientTest(DaemonTest):
@@ -70,16 +63,6 @@ class ClientTest(DaemonTest):
             self.client.enqueue_many([NewJob("work", key="none"), NewJob("work", max_attempts=0)])
         self.assertEqual([error["index"] for error in refused.exception.errors], [1])
         self.assertTrue(self.client.enqueue("work", key="none", in_="1h").added)
-
-    def test_a_job_whose_response_is_lost_is_added_once(self) -> None:
-        proxy = Proxy(self.daemon.port)
-        self.addCleanup(proxy.close)
-        proxy.lose("/v1/jobs?", "request", "response")
-        client = Client(proxy.url)
-        added = client.enqueue("work", in_="1h", tags={"test": "lost"})
-        self.assertTrue(proxy.has_lost_all())
-        jobs = self.client.request("GET", "/v1/jobs", params={"tag": "test=lost"})["jobs"]
-        self.assertEqual([job["id"] for job in jobs], [added.id])
 
     def test_requests_outlast_a_restart(self) -> None:
         waiting = self.client.enqueue("work", in_="1h")
@@ -137,42 +120,6 @@ class ClientTest(DaemonTest):
             Client(token="secret\n")
         with self.assertRaisesRegex(ValueError, "table"):
             Client(table='jobs"; --')
-
-    def test_a_payload_that_is_too_large_is_refused(self) -> None:
-        with self.assertRaises(TooLarge) as refused:
-            self.client.enqueue("work", "x" * 30_000_000)
-        self.assertFalse(refused.exception.may_have_been_added)
-
-    def test_an_enqueue_behind_the_callers_own_lock_adds_nothing(self) -> None:
-        with closing(sqlite3.connect(self.daemon.path / "jobq.db", timeout=WAIT_TIMEOUT)) as db:
-            db.execute("BEGIN IMMEDIATE")
-            with patch("jobq_client.http.enqueuer.MAX_LOCK_TIMEOUT", 0.1):
-                with self.assertRaisesRegex(DatabaseLocked, "connection=") as refused:
-                    self.client.enqueue("work", tags={"test": "locked"})
-        self.assertFalse(refused.exception.may_have_been_added)
-        later = self.client.enqueue("work", in_="1h", tags={"test": "locked"})
-        self.assertEqual(self.tagged("test=locked"), [later.id])
-
-    def test_only_the_daemons_response_counts_as_success(self) -> None:
-        class Impostor(BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                self.rfile.read(int(self.headers["Content-Length"]))
-                self.send_response(status)
-                self.send_header("Location", f"{daemon_url}{self.path}")
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *args: object) -> None: ...
-
-        daemon_url = self.daemon.url
-        server = self.enterContext(HTTPServer(("127.0.0.1", 0), Impostor))
-        threading.Thread(target=server.serve_forever).start()
-        self.addCleanup(server.shutdown)
-        client = Client(f"http://127.0.0.1:{server.server_port}", timeout=WAIT_TIMEOUT)
-        for status, body in [(308, b""), (302, b""), (200, b""), (200, b"<html>"), (200, b"{}"), (204, b"")]:
-            with self.subTest(status=status, body=body), self.assertRaises(UnexpectedResponse):
-                # An enqueue would retry all but the redirects until its timeout.
-                client.enqueue("work") if status >= 300 else client.cancel("1")
 
     def test_under_gevent_the_clients_event_loop_is_invisible(self) -> None:
         program = """if True:

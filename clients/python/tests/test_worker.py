@@ -2,19 +2,14 @@ import contextvars
 import logging
 import signal
 import threading
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
-from decimal import Decimal
 from typing import Any
 from unittest.mock import patch
 
 from jobq_client import (
     BadRequest,
-    Client,
     Fatal,
     JobLogHandler,
-    NewJob,
     Retry,
     RunningJob,
     Snooze,
@@ -22,7 +17,6 @@ from jobq_client import (
 )
 
 from .daemon import WAIT_TIMEOUT, DaemonTest, Program, wait_until
-from .proxy import Proxy
 
 
 class WorkerTest(DaemonTest):
@@ -165,11 +159,7 @@ class WorkerTest(DaemonTest):
             for _ in range(4):
                 job.log("x" * 50_000)
 
-        proxy = Proxy(self.daemon.port)
-        self.addCleanup(proxy.close)
-        proxy.lose("/v1/work/log", "request")
-        client = Client(proxy.url)
-        self.start(handler, client)
+        self.start(handler)
         id = self.client.enqueue("work").id
         wait_until("the progress is shown", lambda: self.client.get(id).progress is not None)
         progress = self.client.get(id).progress
@@ -226,37 +216,6 @@ class WorkerTest(DaemonTest):
         finish.set()
         self.assertEqual((self.ended(id).status, attempts), ("completed", [1]))
 
-    def test_each_of_many_jobs_is_done_once_although_the_daemon_is_killed(self) -> None:
-        done: Counter[str] = Counter()
-        lock = threading.Lock()
-
-        def handler(job: RunningJob) -> int:
-            with lock:
-                done[job.id] += 1
-            return int(job.payload)
-
-        ids = [job.id for job in self.client.enqueue_many(NewJob("work", n) for n in range(500))]
-        self.start(handler, concurrency=8)
-        for part in (100, 300):
-            wait_until(f"{part} jobs are done", lambda: len(done) >= part)
-            self.daemon.kill()
-            self.daemon.start()
-        self.assertEqual([self.ended(id).result for id in ids], list(range(500)))
-        self.assertEqual(done, Counter(ids))
-
-    def test_a_result_survives_lost_reports_and_responses(self) -> None:
-        proxy = Proxy(self.daemon.port)
-        self.addCleanup(proxy.close)
-        attempts = []
-        client = Client(proxy.url)
-        self.start(lambda job: attempts.append(job.attempt), client)
-        proxy.lose("/v1/work/complete", "request", "response")
-        id = self.client.enqueue("work").id
-        self.assertEqual(self.ended(id).status, "completed")
-        self.assertTrue(proxy.has_lost_all())
-        self.assertEqual(self.ended(self.client.enqueue("work").id).status, "completed")
-        self.assertEqual(attempts, [1, 1])
-
     def test_a_signal_lets_running_jobs_finish(self) -> None:
         program = Program(self.daemon, grace="1d")
         self.addCleanup(program.close)
@@ -269,6 +228,13 @@ class WorkerTest(DaemonTest):
         self.assertEqual(self.client.get(running).result, "finished")
         self.assertEqual(self.client.get(waiting).status, "pending")
         self.client.cancel(waiting)
+
+    def test_a_signal_that_another_thread_receives_stops_the_worker(self) -> None:
+        program = Program(self.daemon, grace="0s")
+        self.addCleanup(program.close)
+        id = self.client.enqueue("work", "signal this thread", timeout="1h").id
+        self.addCleanup(self.client.cancel, id)
+        self.assertEqual(program.process.wait(WAIT_TIMEOUT), 0)
 
     def test_jobs_that_outlast_the_grace_are_requeued(self) -> None:
         program = Program(self.daemon, grace="0s")
@@ -315,44 +281,6 @@ class WorkerTest(DaemonTest):
             self.assertEqual(self.ended(self.client.enqueue("later", force=True).id).result, "served later")
         self.assertEqual(["later" in line for line in logs.output], [True])
 
-    def test_a_step_returns_the_same_value_in_every_attempt(self) -> None:
-        values = []
-
-        def handler(job: RunningJob) -> None:
-            values.append(job.step("charge", lambda: (Decimal("1.10"), datetime(2030, 1, 2, tzinfo=timezone.utc))))
-            if job.attempt == 1:
-                raise Retry(after=0)
-
-        self.start(handler)
-        self.ended(self.client.enqueue("work").id)
-        self.assertEqual(values, [["1.10", "2030-01-02T00:00:00.000Z"]] * 2)
-
-    def test_a_step_that_cannot_be_stored_ends_the_job_even_if_its_error_is_caught(self) -> None:
-        def handler(job: RunningJob) -> None:
-            try:
-                job.step("charge", lambda: {1} if job.payload == "set" else "x" * 300_000)
-            except Exception as error:
-                raise Retry from error
-
-        self.start(handler)
-        for payload in ("set", "large"):
-            job = self.ended(self.client.enqueue("work", payload).id)
-            self.assertEqual((job.status, job.attempts), ("dead", 1))
-            self.assertIn("step `charge` can't be stored", job.error or "")
-
-    def test_a_result_that_is_too_large_fails_its_job_and_frees_the_slot(self) -> None:
-        self.start(lambda job: "x" * job.payload, concurrency=1)
-        jobs = [self.ended(self.client.enqueue("work", size).id) for size in (30_000_000, 2_000_000, 1)]
-        self.assertEqual([(job.status, job.attempts) for job in jobs], [("dead", 1), ("dead", 1), ("completed", 1)])
-        self.assertIn("the result was refused", jobs[0].error or "")
-
-    def test_a_large_result_that_a_proxy_keeps_cutting_off_fails_its_job(self) -> None:
-        proxy = Proxy(self.daemon.port)
-        self.addCleanup(proxy.close)
-        proxy.lose("/v1/work/complete", "request", "request", "request", "request", "request")
-        self.start(lambda job: "x" * 2_000_000, Client(proxy.url, timeout=WAIT_TIMEOUT))
-        self.assertIn("the connection broke 5 times", self.ended(self.client.enqueue("work").id).error or "")
-
     def test_a_handler_that_leaves_its_work_undone_does_not_complete(self) -> None:
         async def send() -> None: ...
 
@@ -366,17 +294,3 @@ class WorkerTest(DaemonTest):
             job = self.ended(self.client.enqueue("work", payload).id)
             self.assertEqual((job.status, job.attempts), ("dead", 1))
             self.assertIn("instead of doing its work", job.error or "")
-
-    def test_a_lost_lease_affects_no_other_completion_of_its_batch(self) -> None:
-        together = threading.Barrier(9)
-
-        def handler(job: RunningJob) -> None:
-            together.wait(WAIT_TIMEOUT)
-            together.wait(WAIT_TIMEOUT)
-
-        self.start(handler)
-        ids = [job.id for job in self.client.enqueue_many(NewJob("work") for _ in range(8))]
-        together.wait(WAIT_TIMEOUT)
-        self.client.cancel(ids[3])
-        together.wait(WAIT_TIMEOUT)
-        self.assertEqual([self.ended(id).status == "completed" for id in ids], [id != ids[3] for id in ids])

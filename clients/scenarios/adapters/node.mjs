@@ -1,0 +1,127 @@
+// The adapter for the Node client, as described in ../README.md.
+
+import { createRequire } from 'node:module'
+import { createInterface } from 'node:readline'
+
+import { Client, Fatal, Worker } from '../../node/src/index.js'
+
+const NATIVE = {
+  $instant: (text) => new Date(text),
+  // JavaScript has no types for these three.
+  $date: String,
+  $decimal: String,
+  $uuid: String,
+  $integer: BigInt,
+  $float: Number,
+  $set: (items) => new Set(items),
+  $text: (length) => 'x'.repeat(length),
+}
+
+const gates = new Map()
+
+const emit = (event) => console.log(JSON.stringify(event))
+
+const native = (text) =>
+  JSON.parse(text, (_, value) => {
+    const [key] = Object.keys(value ?? {})
+    return Object.hasOwn(NATIVE, key) ? NATIVE[key](value[key]) : value
+  })
+
+/** Returns JSON in which a value that is still native, such as a `Date`, is recognizable. */
+function described(value = null) {
+  const json = JSON.stringify(value, function (key, item) {
+    if (this[key] instanceof Date) return `Date(${item})`
+    return typeof item === 'bigint' ? `bigint(${item})` : item
+  })
+  return json.replace(/"bigint\((-?\d+)\)"/g, '$1')
+}
+
+function gate(name) {
+  if (!gates.has(name)) gates.set(name, new AbortController())
+  return gates.get(name)
+}
+
+const aborted = (signal) => signal.aborted || new Promise((resolve) => signal.addEventListener('abort', resolve))
+
+const outcome = (promise) =>
+  promise.then(
+    ({ id }) => ({ id }),
+    (error) => ({ error: error.name, message: error.message, may_have_been_added: error.mayHaveBeenAdded ?? null }),
+  )
+
+const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
+
+const commands = {
+  enqueue({ url, timeout, calls }) {
+    const client = new Client(url, { timeout })
+    const outcomes = calls.map(({ type, payload, options, cancel_at }) => {
+      options = Object.fromEntries(Object.entries(options).map(([name, value]) => [camelCase(name), value]))
+      if (!cancel_at) return outcome(client.enqueue(type, native(payload), options))
+      const result = outcome(client.enqueue(type, native(payload), { ...options, signal: gate(cancel_at).signal }))
+      return result.finally(() => emit({ cancelled: true }))
+    })
+    emit({ called: calls.length })
+    return Promise.all(outcomes)
+  },
+
+  async transaction({ url, timeout, database, payload, use_connection, end }) {
+    const Database = createRequire(new URL('../../node/', import.meta.url))('better-sqlite3')
+    const db = new Database(database, { timeout: 600_000 }).exec('BEGIN IMMEDIATE')
+    const options = use_connection ? { connection: db } : {}
+    const enqueue = async () => new Client(url, { timeout }).enqueue('work', native(payload), options)
+    return outcome(enqueue()).finally(() => db.exec(end).close())
+  },
+
+  async get({ url, id }) {
+    return described((await new Client(url, { timeout: '10m' }).get(id)).result)
+  },
+
+  cancel: ({ url, id }) => outcome(new Client(url, { timeout: '10m' }).cancel(id).then(() => ({ id }))),
+
+  work({ url, types, concurrency, cancel_grace }) {
+    const worker = new Worker(new Client(url, { timeout: '10m' }), { concurrency, grace: 0, cancelGrace: cancel_grace })
+    gate('stop').signal.addEventListener('abort', () => worker.stop())
+    for (const type of types) worker.handle(type, (job) => run(job, job.payload.script))
+    return worker.run()
+  },
+
+  open: ({ name }) => gate(name).abort(),
+}
+
+async function run(job, script, interrupted = 0) {
+  let value
+  const actions = {
+    step: async (name, inner) => (value = await job.step(name, (count) => run(job, inner, count))),
+    together: async (...scripts) => (value = await Promise.all(scripts.map((inner) => run(job, inner)))),
+    catch: async (inner) => (value = await run(job, inner).catch(() => value)),
+    first_attempt: async (inner) => job.attempt === 1 && (value = await run(job, inner)),
+    wait: (name) => aborted(gate(name).signal),
+    wait_for_cancellation: () => aborted(job.signal),
+    value: (text) => void (value = native(text)),
+    payload: () => void (value = job.payload.value),
+    note: (name) => emit({ note: name, job: job.id, value: described(value), interrupted }),
+    log: (line) => job.log(line),
+    enqueue: (type) => job.enqueue(type, { parent: job.id }),
+    throw(kind, message) {
+      throw kind === 'falsy' ? undefined : new { error: Error, fatal: Fatal }[kind](message)
+    },
+    hang(how) {
+      if (how === 'blocking') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+      while (how === 'spinning');
+      return actions.wait('never')
+    },
+  }
+  for (const [name, ...parameters] of script) await actions[name](...parameters)
+  return value
+}
+
+async function execute({ command, ticket, arguments: parameters }) {
+  try {
+    emit({ ticket, reply: (await commands[command](parameters)) ?? null })
+  } catch (error) {
+    emit({ ticket, crash: error.stack })
+  }
+}
+
+for await (const line of createInterface(process.stdin)) execute(JSON.parse(line))
+process.exit()

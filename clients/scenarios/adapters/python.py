@@ -1,0 +1,221 @@
+"""The adapter for the Python client, as described in ../README.md. With the argument `asyncio`, it uses that API."""
+
+import asyncio
+import json
+import logging
+import sqlite3
+import sys
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import closing, suppress
+from datetime import date, datetime
+from decimal import Decimal
+from functools import partial
+from typing import Any
+from uuid import UUID
+
+from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, RunningJob, Worker
+
+IS_ASYNC = sys.argv[1:] == ["asyncio"]
+
+NATIVE: dict[str, Callable[[Any], object]] = {
+    "$instant": datetime.fromisoformat,
+    "$date": date.fromisoformat,
+    "$decimal": Decimal,
+    "$uuid": UUID,
+    "$integer": int,
+    "$float": float,
+    "$set": set,
+    "$text": lambda length: "x" * length,
+}
+
+gates: dict[str, Future[None]] = {}
+output = threading.Lock()
+
+
+class FalsyError(Exception):
+    def __len__(self) -> int:
+        return 0
+
+
+def emit(**event: object) -> None:
+    with output:
+        print(json.dumps(event), flush=True)
+
+
+def native(text: str) -> Any:
+    def revive(members: dict[str, Any]) -> object:
+        return next((NATIVE[key](value) for key, value in members.items() if key in NATIVE), members)
+
+    return json.loads(text, object_hook=revive)
+
+
+def described(value: object) -> str:
+    """Returns JSON in which a value that is still native, such as a `Decimal`, is recognizable."""
+    return json.dumps(value, default=repr)
+
+
+def gate(name: str) -> Future[None]:
+    opened: Future[None] = Future()
+    # A running future can't be cancelled by one of its waiters.
+    opened.set_running_or_notify_cancel()
+    return gates.setdefault(name, opened)
+
+
+def outcome(result: Enqueued | BaseException) -> dict[str, object]:
+    if isinstance(result, Enqueued):
+        return {"id": result.id}
+    may_have_been_added = getattr(result, "may_have_been_added", None)
+    return {"error": type(result).__name__, "message": str(result), "may_have_been_added": may_have_been_added}
+
+
+def enqueue(url: str, timeout: str, calls: list[dict[str, Any]]) -> object:
+    client = (AsyncClient if IS_ASYNC else Client)(url, timeout=timeout)
+    sends: list[Callable[[], Any]] = [
+        partial(client.enqueue, call["type"], native(call["payload"]), **call["options"]) for call in calls
+    ]
+
+    async def gather() -> list[Any]:
+        tasks = [asyncio.create_task(send()) for send in sends]
+        await asyncio.sleep(0)
+        for call, task in zip(calls, tasks):
+            if call["cancel_at"]:
+                asyncio.wrap_future(gate(call["cancel_at"])).add_done_callback(task.cancel)
+                task.add_done_callback(lambda _: emit(cancelled=True))
+        emit(called=len(calls))
+        return await asyncio.gather(*tasks, return_exceptions=True)
+
+    if IS_ASYNC:
+        return list(map(outcome, asyncio.run(gather())))
+    with ThreadPoolExecutor(len(calls)) as threads:
+        futures = [threads.submit(send) for send in sends]
+        emit(called=len(calls))
+    return [outcome(future.exception() or future.result()) for future in futures]
+
+
+def transaction(url: str, timeout: str, database: str, payload: str, use_connection: bool, end: str) -> object:
+    with closing(sqlite3.connect(database, timeout=600, isolation_level=None)) as db:
+        db.execute("BEGIN IMMEDIATE")
+        try:
+            client = Client(url, timeout=timeout)
+            return outcome(client.enqueue("work", native(payload), connection=db if use_connection else None))
+        except Exception as error:
+            return outcome(error)
+        finally:
+            db.execute(end)
+
+
+def get(url: str, id: str) -> object:
+    return described(Client(url, timeout=600).get(id).result)
+
+
+def cancel(url: str, id: str) -> object:
+    try:
+        Client(url, timeout=600).cancel(id)
+    except Exception as error:
+        return outcome(error)
+    return {"id": id}
+
+
+def work(url: str, types: list[str], concurrency: int, cancel_grace: str) -> None:
+    worker = Worker(Client(url, timeout=600), concurrency=concurrency, grace=0, cancel_grace=cancel_grace)
+    for type in types:
+        worker.job(type)(run_async if IS_ASYNC else run)
+    gate("stop").add_done_callback(lambda _: worker.stop())
+    worker.run()
+
+
+def run(job: RunningJob, script: list[Any] | None = None) -> object:
+    value: object = None
+    for action in job.payload["script"] if script is None else script:
+        match action:
+            case ["step", name, inner]:
+                value = job.step(name, partial(run, job, inner))
+            case ["together", *scripts]:
+                threads = ThreadPoolExecutor()
+                futures = [threads.submit(run, job, inner) for inner in scripts]
+                value = [future.result() for future in wait(futures, return_when="FIRST_EXCEPTION").done]
+            case ["catch", inner]:
+                with suppress(Exception):
+                    value = run(job, inner)
+            case ["first_attempt", inner]:
+                value = run(job, inner) if job.attempt == 1 else value
+            case ["wait", name]:
+                gate(name).result()
+            case ["wait_for_cancellation"]:
+                job.cancelled.wait()
+            case ["hang", "waiting"]:
+                gate("never").result()
+            case _:
+                value = act(job, action, value)
+    return value
+
+
+async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> object:
+    value: object = None
+    for action in job.payload["script"] if script is None else script:
+        match action:
+            case ["step", name, inner]:
+                value = await job.step(name, partial(run_async, job, inner))
+            case ["together", *scripts]:
+                value = await asyncio.gather(*(run_async(job, inner) for inner in scripts))
+            case ["catch", inner]:
+                with suppress(Exception):
+                    value = await run_async(job, inner)
+            case ["first_attempt", inner]:
+                value = await run_async(job, inner) if job.attempt == 1 else value
+            case ["wait", name]:
+                await asyncio.wrap_future(gate(name))
+            case ["wait_for_cancellation"]:
+                with suppress(asyncio.CancelledError):
+                    await asyncio.Event().wait()
+            case ["hang", "waiting"]:
+                while True:
+                    await run_async(job, [["wait_for_cancellation"]])
+            case _:
+                value = act(job, action, value)
+    return value
+
+
+def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> object:
+    """Performs an action that is the same in both kinds of handler."""
+    match action:
+        case ["value", text]:
+            return native(text)
+        case ["payload"]:
+            return job.payload["value"]
+        case ["note", name]:
+            emit(note=name, job=job.id, value=described(value), interrupted=job.interrupted)
+        case ["log", line]:
+            job.log(line)
+        case ["enqueue", type]:
+            job.enqueue(type, {"parent": job.id})
+        case ["throw", "falsy"]:
+            raise FalsyError
+        case ["throw", kind, message]:
+            raise {"error": RuntimeError, "fatal": Fatal}[kind](message)
+        case ["hang", "blocking"]:
+            gate("never").result()
+        case ["hang", "spinning"]:
+            while True:
+                pass
+        case _:
+            sys.exit(f"unknown action: {action}")
+    return value
+
+
+def execute(command: str, ticket: int, arguments: dict[str, Any]) -> None:
+    commands: dict[str, Callable[..., object]] = {
+        function.__name__: function for function in (enqueue, transaction, get, cancel, work)
+    }
+    commands["open"] = lambda name: gate(name).set_result(None)
+    try:
+        emit(ticket=ticket, reply=commands[command](**arguments))
+    except Exception as error:
+        emit(ticket=ticket, crash=repr(error))
+
+
+logging.basicConfig(level=logging.INFO)
+for line in sys.stdin:
+    threading.Thread(target=execute, kwargs=json.loads(line), daemon=True).start()
