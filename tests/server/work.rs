@@ -570,6 +570,7 @@ fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
     let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
     assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));
     bury(5);
+    served.post("/v1/jobs/delete", r#"{"all": true, "only": null}"#).problem(400, "bad_request");
     assert_eq!(served.post(&group, &json!({ "only": of_group["selection"] }).to_string()).json()["retried"], 3);
     let delete = json!({ "all": true, "limit": 3, "only": of_filter["selection"] }).to_string();
     assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 0, "they no longer match");

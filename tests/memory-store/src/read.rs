@@ -152,5 +152,5 @@ fn has_text(job: &Job, search: &Search) -> bool {
     let tags = job.tags.iter().map(|(name, value)| format!("{name}={value}"));
     let fields = [&job.key, &job.group, &job.error].into_iter().flatten().chain([&job.payload]).cloned();
     fields.chain([job.id.to_string()]).chain(tags).any(|text| text.to_ascii_lowercase().contains(search.as_str()))
-        || job.payload.to_ascii_lowercase().contains(&search.escaped())
+        || search.escaped().iter().any(|text| job.payload.to_ascii_lowercase().contains(text))
 }

@@ -45,6 +45,8 @@ pub struct Filter {
     pub order: Order,
     /// Of a list, only those after this position.
     pub after: Option<Position>,
+    /// Whether summaries include the beginning of each payload, which means reading all of it.
+    pub previews: bool,
     /// The most jobs.
     pub limit: usize,
 }
@@ -69,6 +71,7 @@ impl Default for Filter {
             until: None,
             order: Order::Created,
             after: None,
+            previews: false,
             limit: usize::MAX,
         }
     }

@@ -88,7 +88,8 @@ pub struct JobSummary {
     pub id: Id,
     /// Type.
     pub job_type: String,
-    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload.
+    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload. May be empty unless a list asks for
+    /// [`previews`](crate::Filter::previews).
     pub payload_prefix: String,
     /// State.
     pub status: Status,

@@ -1,6 +1,17 @@
 //! Text to search for in jobs.
 
+use std::collections::BTreeSet;
+
 use thiserror::Error;
+
+/// Whether an encoder escapes non-ASCII characters, and which ASCII ones it escapes although JSON doesn't require it.
+const ENCODERS: [(bool, &str); 5] = [
+    (false, ""),        // JavaScript, Rust
+    (true, ""),         // Python
+    (true, "/"),        // PHP
+    (false, "<>&"),     // Go, Rails
+    (true, "<>&+'`\""), // .NET
+];
 
 /// A substring of a job's id, payload, unique key, group or error, or of one of its tags written as `name=value`.
 ///
@@ -30,15 +41,24 @@ impl Search {
         &self.0
     }
 
-    /// Returns the text as it appears inside a JSON string from an encoder that only writes ASCII, such as Python's.
+    /// Returns the other ways in which common encoders write the text inside a JSON string, in lowercase.
     ///
-    /// Payloads are stored byte for byte, so both forms occur.
-    pub fn escaped(&self) -> String {
-        let quoted = serde_json::Value::from(self.as_str()).to_string();
-        let escape = |unit: u16| match u8::try_from(unit) {
-            Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
-            _ => format!("\\u{unit:04x}"),
+    /// Payloads are stored byte for byte, so any of them can occur.
+    pub fn escaped(&self) -> BTreeSet<String> {
+        let escape = |(escapes_unicode, also): (bool, &str)| {
+            let mut text = String::new();
+            for c in self.0.chars() {
+                match c {
+                    '/' if also.contains(c) => text += "\\/",
+                    _ if also.contains(c) || escapes_unicode && !c.is_ascii() => {
+                        text.extend(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")));
+                    }
+                    '"' | '\\' => text.extend(['\\', c]),
+                    _ => text.push(c),
+                }
+            }
+            text
         };
-        quoted[1..quoted.len() - 1].encode_utf16().map(escape).collect()
+        ENCODERS.into_iter().map(escape).filter(|text| *text != self.0).collect()
     }
 }

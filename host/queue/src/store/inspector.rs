@@ -24,7 +24,7 @@ pub trait Inspector: Send + Sync + 'static {
     /// for [`find`](Self::find), [`history`](Self::history) and [`overview`](crate::Monitor::overview).
     async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError>;
 
-    /// Like [`list`](Self::list), without results and with only the beginning of each payload.
+    /// Like [`list`](Self::list), without payloads and results.
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError>;
 
     /// Counts the jobs that match `filter`, up to `limit`. The filter's own limit is ignored.

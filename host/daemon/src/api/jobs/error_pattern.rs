@@ -1,33 +1,53 @@
 //! Reduces an error message to a pattern, so that errors that differ only in a value can be grouped.
+//!
+//! These are heuristics. When in doubt they keep text, because a group that mixes two causes is worse than two groups.
 
-const PLACEHOLDER: char = '…';
+use hyper::StatusCode;
+
+const PLACEHOLDER: &str = "…";
 
 /// Longer quotations are usually a message of their own, such as the body of an HTTP response.
 const MAX_QUOTED_WORDS: usize = 2;
 
+/// Words after which a quotation is a name in the program, not a value.
+const NAME_WORDS: [&str; 9] =
+    ["field", "attribute", "property", "reading", "column", "table", "named", "variable", "KeyError"];
+
 /// Words that introduce an HTTP or SMTP status code.
-const STATUS_WORDS: [&str; 10] =
-    ["http", "smtp", "status", "code", "error", "answered", "answers", "responded", "returned", "with"];
+const STATUS_WORDS: [&str; 8] = ["http", "smtp", "status", "code", "answered", "answers", "responded", "returned"];
+
+const FILE_EXTENSIONS: [&str; 10] = ["csv", "jpeg", "jpg", "json", "pdf", "png", "txt", "xlsx", "xml", "zip"];
 
 /// Replaces numbers, ids, quoted values, email addresses and paths with `…`. Keeps status codes and the hosts of URLs.
 pub(super) fn error_pattern(error: &str) -> String {
-    let unquoted = mask_quoted(error);
-    let words: Vec<&str> = unquoted.split_whitespace().collect();
-    let masked = words.iter().enumerate().map(|(index, word)| {
-        let start = word.find(is_content).unwrap_or(word.len());
-        let content = word[start..].trim_end_matches(|c| !is_content(c));
-        let before = index.checked_sub(1).map(|index| words[index]);
-        if is_status(content, before, words.get(index + 1).copied()) {
-            return (*word).to_owned();
+    let text = mask_quoted(error);
+    let (mut pattern, mut rest) = (String::new(), text.as_str());
+    while let Some(start) = rest.find(is_in_token) {
+        pattern += &rest[..start];
+        rest = &rest[start..];
+        let mut length = rest.find(|c| !is_in_token(c)).unwrap_or(rest.len());
+        if rest[length..].starts_with("://") {
+            length = rest.find(|c: char| c.is_whitespace() || "\"'`)>".contains(c)).unwrap_or(rest.len());
         }
-        format!("{}{}{}", &word[..start], mask_word(content), &word[start + content.len()..])
-    });
-    masked.collect::<Vec<_>>().join(" ")
+        // A token has at least one character, so the loop advances.
+        let (token, after) = rest.split_at(rest[..length].trim_end_matches(['.', ':', ',']).len().max(1));
+        pattern += &if is_status(token, &pattern, after) { token.to_owned() } else { mask(token, &pattern) };
+        rest = after;
+    }
+    pattern + rest
 }
 
-/// Whether `c` can begin or end a word, unlike the punctuation around it.
-fn is_content(c: char) -> bool {
-    c.is_alphanumeric() || matches!(c, '/' | '-')
+fn is_in_token(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "._-+@/\\".contains(c)
+}
+
+/// Returns the words of `text`, last first.
+fn last_words(text: &str) -> impl Iterator<Item = &str> {
+    text.rsplit(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
+}
+
+fn is_one_of(word: &str, words: &[&str]) -> bool {
+    words.iter().any(|listed| word.eq_ignore_ascii_case(listed))
 }
 
 fn mask_quoted(text: &str) -> String {
@@ -38,45 +58,57 @@ fn mask_quoted(text: &str) -> String {
         masked.push(c);
         rest = &rest[c.len_utf8()..];
         if let Some((quoted, after)) = rest.split_once(c).filter(|_| opens) {
-            let is_value = quoted.split_whitespace().count() <= MAX_QUOTED_WORDS && !is_in_object(&masked);
-            masked += &if is_value { format!("{PLACEHOLDER}{c}") } else { format!("{}{c}", mask_quoted(quoted)) };
+            masked += &if is_value(quoted, &masked) { PLACEHOLDER.to_owned() } else { mask_quoted(quoted) };
+            masked.push(c);
             rest = after;
         }
     }
     masked
 }
 
-/// Whether the text ends inside a JSON object, whose short strings are names and error codes.
-fn is_in_object(text: &str) -> bool {
-    text.matches('{').count() > text.matches('}').count()
+/// Whether a quotation that follows `before` is a value. In a JSON object, short strings are keys and error codes.
+fn is_value(quoted: &str, before: &str) -> bool {
+    let is_in_object = before.matches('{').count() > before.matches('}').count();
+    let is_name = last_words(before).next().is_some_and(|word| is_one_of(word, &NAME_WORDS));
+    quoted.split_whitespace().count() <= MAX_QUOTED_WORDS && !is_in_object && !is_name && !quoted.contains("://")
 }
 
-/// Tells `HTTP 404` and `404 Not Found` from `no order 404`.
-fn is_status(word: &str, before: Option<&str>, after: Option<&str>) -> bool {
-    let introduces = |before: &str| {
-        let before = before.trim_matches(|c| !is_content(c));
-        STATUS_WORDS.iter().any(|word| before.eq_ignore_ascii_case(word))
+/// Tells `HTTP 404`, `404 Not Found` and `550 5.1.1` from `no order 404`.
+fn is_status(token: &str, before: &str, after: &str) -> bool {
+    let is_enhanced = |text: &str| matches!(text.as_bytes(), [b'4' | b'5', b'.', b'0'..=b'9', b'.', ..]);
+    let code = |text: &str| text.parse::<StatusCode>().ok().filter(|code| (300..600).contains(&code.as_u16()));
+    let Some(status) = code(token) else {
+        return is_enhanced(token) && last_words(before).next().and_then(code).is_some();
     };
-    // A reason phrase, or an enhanced SMTP status such as `5.1.1`.
-    let explains = |after: &str| after.starts_with(char::is_uppercase) || after.matches('.').count() == 2;
-    matches!(word.parse::<u16>(), Ok(300..600)) && (before.is_some_and(introduces) || after.is_some_and(explains))
+    let after = after.trim_start();
+    let introduction = last_words(before).find(|word| *word != "with");
+    introduction.is_some_and(|word| is_one_of(word, &STATUS_WORDS))
+        || status.canonical_reason().is_some_and(|reason| after.starts_with(reason))
+        || is_enhanced(after)
 }
 
-fn mask_word(word: &str) -> String {
-    if let Some((scheme, rest)) = word.split_once("://") {
+fn mask(token: &str, before: &str) -> String {
+    if let Some((scheme, rest)) = token.split_once("://") {
         let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        return format!("{scheme}://{}/{PLACEHOLDER}", mask_word(host));
+        return format!("{scheme}://{}/{PLACEHOLDER}", mask(host, ""));
     }
-    if let Some((name, value)) = word.split_once('=') {
-        let is_status = is_status(value, Some(name), None);
-        return format!("{}={}", mask_word(name), if is_status { value.to_owned() } else { PLACEHOLDER.to_string() });
-    }
-    // Ids such as `cus_NffrFeUfNVaHib` don't always contain a digit.
-    let is_prefixed_id = word
+    let is_assigned = before.ends_with('=');
+    let is_path = token.len() > "i/o".len() && token.contains(['/', '\\'])
+        || token.rsplit_once('.').is_some_and(|(_, extension)| is_one_of(extension, &FILE_EXTENSIONS));
+    if is_assigned || is_path || token.contains('@') || is_id(token) { PLACEHOLDER } else { token }.to_owned()
+}
+
+/// Whether `token` is a number or an id, unlike `S3UploadError` or `psycopg2.errors`.
+fn is_id(token: &str) -> bool {
+    let is_name = token.starts_with(|c: char| c.is_ascii_alphabetic())
+        && token.ends_with(|c: char| c.is_ascii_alphabetic())
+        && token.matches(|c: char| c.is_ascii_digit()).count() <= 2;
+    let is_hex = token.len() >= 8 && token.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
+    // Ids such as `cus_NffrFeUfNVaHib`.
+    let is_prefixed = token
         .rsplit_once('_')
         .is_some_and(|(_, id)| id.len() >= 12 && id.contains(char::is_uppercase) && id.contains(char::is_lowercase));
-    let is_value = is_prefixed_id || word.contains(|c: char| c.is_ascii_digit() || matches!(c, '@' | '/' | '\\'));
-    if is_value { PLACEHOLDER.to_string() } else { word.to_owned() }
+    is_hex || is_prefixed || !is_name && token.contains(|c: char| c.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -87,13 +119,16 @@ mod tests {
     fn errors_that_differ_in_a_value_have_the_same_pattern() {
         for (one, other, pattern) in [
             ("no customer 42 (id 0193a5c2-7f3b)", "no customer 404 (id abcdef12-ffff)", "no customer … (id …)"),
-            ("took 1.5s: HTTP 503 from 10.0.0.7:80", "took 2s: HTTP 503 from 10.0.0.8", "took …: HTTP 503 from …"),
-            ("550 5.1.1 <ana@example.com>: unknown", "550 5.1.1 <b.o@x.org>: unknown", "550 … <…>: unknown"),
+            ("took 1.5s: HTTP 503 from 10.0.0.7", "took 2s: HTTP 503 from 10.0.0.8", "took …: HTTP 503 from …"),
+            ("550 5.1.1 <ana@example.com>: unknown", "550 5.1.1 <b.o@x.org>: unknown", "550 5.1.1 <…>: unknown"),
             ("can't find 'Ana Gil'", "can't find 'Bo'", "can't find '…'"),
             ("cannot open /in/a.csv: gone", "cannot open old/b.csv: gone", "cannot open …: gone"),
             ("GET https://x.org/a?b failed", "GET https://x.org failed", "GET https://x.org/… failed"),
             ("No such customer: cus_NffrFeUfNVaHib", "No such customer: cus_9s6XKzkNRiz8i3", "No such customer: …"),
             ("status=502 user=ana", "status=502 user=bo", "status=502 user=…"),
+            ("failed with 312 rows in a.csv.", "failed with 450 rows in b.csv.", "failed with … rows in …."),
+            ("order 301 Ana", "order user12 Ana", "order … Ana"),
+            ("用户123不存在", "用户4不存在", "用户…不存在"),
             ("größe: 7", "größe: -8", "größe: …"),
         ] {
             assert_eq!([error_pattern(one), error_pattern(other)], [pattern; 2]);
@@ -105,9 +140,16 @@ mod tests {
         for (one, other) in [
             ("connection refused", "connection reset"),
             ("HTTP 404", "HTTP 500"),
+            ("responded with 404", "responded with 500"),
+            ("550 5.1.1 rejected", "550 5.7.1 rejected"),
+            ("psycopg2.errors.UniqueViolation: x", "psycopg2.errors.DeadlockDetected: x"),
+            ("S3UploadFailedError", "OAuth2Error"),
+            ("error:timeout(30s)", "error:refused(111)"),
+            ("missing field `to`", "missing field `subject`"),
+            (r#"Get "https://a.org/x": EOF"#, r#"Get "https://b.org/x": EOF"#),
             ("x.org: 401 Unauthorized", "x.org: 403 Unauthorized"),
             (r#"Err value: "the disk is full""#, r#"Err value: "the key is wrong""#),
-            (r#"{"error":"invalid_grant"}"#, r#"{"error":"rate_limited"}"#),
+            (r#"{"error":"invalid_grant","id":"r_123"}"#, r#"{"error":"rate_limited","id":"r_456"}"#),
             ("GET https://x.org/a failed", "GET https://y.org/a failed"),
         ] {
             assert_ne!(error_pattern(one), error_pattern(other));

@@ -64,6 +64,8 @@ pub(crate) struct SelectionBody {
     /// Change nothing, and answer which jobs match.
     dry_run: bool,
     /// The `selection` of a dry run: change only those jobs, if they still match.
+    #[serde(deserialize_with = "JobSet::not_null", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "JobSet")]
     only: Option<JobSet>,
     /// At most this many: those that ended first, or are due first.
     limit: Option<usize>,

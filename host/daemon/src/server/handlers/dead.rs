@@ -39,6 +39,8 @@ pub(crate) struct GroupRetry {
     /// Change nothing, and count the jobs of the group.
     dry_run: bool,
     /// The `selection` of a dry run: retry only those jobs.
+    #[serde(deserialize_with = "JobSet::not_null", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "JobSet")]
     only: Option<JobSet>,
 }
 

@@ -91,8 +91,11 @@ pub(crate) async fn list(
     })?;
     parameters.end()?;
     let filter = in_order(&which, sort)?;
-    let page =
-        page(&View::new(&app, &client), Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), ..filter }).await?;
+    let page = page(
+        &View::new(&app, &client),
+        Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter },
+    )
+    .await?;
     Ok(Json(page))
 }
 

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use jobq_queue::JobRef;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// An opaque string that names a set of jobs.
 // Runs of consecutive rows as `GAP` or `GAP+MORE`, separated by dots. `GAP` counts from the end of the previous run.
@@ -28,6 +28,12 @@ impl JobSet {
             let runs = rows.chunk_by(|row, next| row.abs_diff(*next) <= 1);
             Self(runs.map(|run| run[0]..=run[run.len() - 1]).collect())
         })
+    }
+
+    /// Deserializes an optional field, but refuses `null`: passing on a dry run's missing set must not select every job.
+    pub(crate) fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Self>, D::Error> {
+        let set = Option::deserialize(deserializer)?;
+        set.map(Some).ok_or_else(|| de::Error::custom("`only` is null: repeat the dry run with a `limit` of 100000"))
     }
 
     pub(crate) fn contains(&self, job: JobRef) -> bool {

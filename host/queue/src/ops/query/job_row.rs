@@ -10,10 +10,16 @@ macro_rules! select_job {
         select_job!("payload, result, error")
     };
     (summary) => {
-        // On PostgreSQL, one character may be stored as two.
-        select_job!("substr({sqlite: payload} {postgres: payload::text}, 1, 300) AS payload, NULL AS result, substr(error, 1, 600) AS error")
+        select_job!(summary, "''")
     };
-    ($large:literal) => {
+    (preview) => {
+        select_job!(summary, "substr({sqlite: payload} {postgres: payload::text}, 1, 300)")
+    };
+    (summary, $payload:literal) => {
+        // On PostgreSQL, one character may be stored as two.
+        select_job!(concat!($payload, " AS payload, NULL AS result, substr(error, 1, 600) AS error"))
+    };
+    ($large:expr) => {
         concat!(
             "SELECT seq, id, type, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
              completed_at, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, \

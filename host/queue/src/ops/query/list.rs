@@ -30,6 +30,8 @@ const JOBS: Sql = sql!(select_job!(whole), "WHERE seq = ANY ($1)");
 
 const SUMMARIES: Sql = sql!(select_job!(summary), "WHERE seq = ANY ($1)");
 
+const PREVIEWS: Sql = sql!(select_job!(preview), "WHERE seq = ANY ($1)");
+
 static WITH_STATUS: ByStatus = by_status!("SELECT seq", "LIMIT $3");
 
 const COUNT_OF_TYPE: Sql = sql!(
@@ -44,7 +46,8 @@ pub(crate) async fn jobs(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -
 }
 
 pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -> Result<Page<JobSummary>> {
-    let Page { jobs, next, compared } = page(tx, notes, filter, SUMMARIES).await?;
+    let Page { jobs, next, compared } =
+        page(tx, notes, filter, if filter.previews { PREVIEWS } else { SUMMARIES }).await?;
     Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
 }
 

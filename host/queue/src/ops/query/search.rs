@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Status, Timestamp, Waiting};
+use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Timestamp, Waiting};
 
 /// The most candidates that are looked up one by one. With more, jobs are read in the requested order.
 const MAX_CANDIDATES: usize = 10_000;
@@ -27,12 +27,16 @@ const MATCHING: Sql = sql!(
       AND ($12::text IS NULL OR $12 = CASE WHEN blocked THEN 'blocked' WHEN scheduled_at > $now THEN 'scheduled' ELSE 'due' END)"#
 );
 
-/// `$2` is the text, and `$3` its escaped form if that differs.
-const CONTAINING: Sql = sql!(
+const IN_PAYLOAD: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" WHERE seq = ANY ($1)
+      AND {sqlite: instr(lower(payload), $2)} {postgres: strpos(lower(payload::text COLLATE "C"), $2)} > 0"#
+);
+
+const IN_ANY_FIELD: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND (
          {sqlite: instr(lower(payload), $2)} {postgres: strpos(lower(payload::text COLLATE "C"), $2)} > 0
-      OR $3::text IS NOT NULL AND {sqlite: instr(lower(payload), $3)} {postgres: strpos(lower(payload::text COLLATE "C"), $3)} > 0
       OR {sqlite: instr(lower(id), $2)} {postgres: strpos(lower(id COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(unique_key), $2)} {postgres: strpos(lower(unique_key COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(group_key), $2)} {postgres: strpos(lower(group_key COLLATE "C"), $2)} > 0
@@ -77,18 +81,24 @@ pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mu
     let (jobs, waiting) = (column(positions, |position| position.job), filter.waiting.map(Waiting::as_str));
     let params: Params<'_> =
         &[&jobs, &key, &error, &tags, &digest, &by, &first, &last, &group, &id, &filter.enqueued_by, &waiting];
-    retain(tx, MATCHING, params, positions).await?;
-    let Some(search) = &filter.search else { return Ok(()) };
-    let (jobs, escaped) = (column(positions, |position| position.job), search.escaped());
-    let escaped = Some(escaped.as_str()).filter(|escaped| *escaped != search.as_str());
-    retain(tx, CONTAINING, &[&jobs, &AnyText(search.as_str()), &escaped], positions).await
-}
-
-/// Keeps those of `positions` whose jobs the query returns.
-async fn retain(tx: &dyn Tx, sql: Sql, params: Params<'_>, positions: &mut Vec<Position>) -> Result<()> {
-    let matching: HashSet<JobRef> = tx.all(sql, params, |row| row.get("seq")).await?.into_iter().collect();
+    let mut matching = rows(tx, MATCHING, params).await?;
+    if let Some(search) = &filter.search {
+        matching = containing(tx, search, &Vec::from_iter(matching)).await?;
+    }
     positions.retain(|position| matching.contains(&position.job));
     Ok(())
+}
+
+async fn containing(tx: &dyn Tx, search: &Search, jobs: &[JobRef]) -> Result<HashSet<JobRef>> {
+    let mut found = rows(tx, IN_ANY_FIELD, &[&jobs, &AnyText(search.as_str())]).await?;
+    for text in search.escaped() {
+        found.extend(rows(tx, IN_PAYLOAD, &[&jobs, &AnyText(&text)]).await?);
+    }
+    Ok(found)
+}
+
+async fn rows(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<HashSet<JobRef>> {
+    Ok(tx.all(sql, params, |row| row.get("seq")).await?.into_iter().collect())
 }
 
 /// A job that may match a filter, with what orders it among others.

@@ -187,6 +187,8 @@ async fn a_search_covers_ids_payloads_tags_keys_groups_and_errors() {
     let with = |payload: &str| NewJob { payload: Payload::parse(payload.into(), 1 << 20).unwrap(), ..job("work") };
     let plain = queue.add(with(r#"{"to": "José@Example.com", "rate": "5%_off"}"#)).await;
     let escaped = queue.add(with(r#"{"to": "Jos\u00E9 \"Pepe\" \ud83e\udd80"}"#)).await;
+    let php = queue.add(with(r#""x.org\/a""#)).await;
+    let dotnet = queue.add(with(r#""\u003Cana\u002Btag""#)).await;
     let late = queue.add(with(&format!(r#"["{}", "needle"]"#, "x".repeat(100_000)))).await;
     let tagged = queue.add(tagged(&[("customer", "C-42"), ("region", "eu")])).await;
     let keyed = queue.add(keyed("Invoice/7")).await;
@@ -197,6 +199,8 @@ async fn a_search_covers_ids_payloads_tags_keys_groups_and_errors() {
         ("example.COM", &[&plain]),
         ("\"pepe\" 🦀", &[&escaped]),
         ("%_", &[&plain]),
+        ("x.org/a", &[&php]),
+        ("<ana+tag", &[&dotnet]),
         ("needle", &[&late]),
         ("customer=c-42", &[&tagged]),
         ("invoice/7", &[&keyed]),
