@@ -1,7 +1,7 @@
 /** Requests that change the queue. Each returns a sentence that says what it did. */
 
-import { ApiError, jobPath, post, send, sendJson } from './api/client';
-import type { DryRun, EnqueuedJob, JobStatus } from './api/schema';
+import { ApiError, get, jobPath, post, send, sendJson } from './api/client';
+import type { DryRun, EnqueuedJob, Job, JobStatus } from './api/schema';
 import { ENDED_STATUSES, type Filters, WAITING_STATUSES } from './filters';
 import { count, plural, shortId } from './format';
 
@@ -24,24 +24,33 @@ export const MAX_SELECTION = 100_000;
 
 const CONCURRENT_REQUESTS = 4;
 
-export async function changeJob(verb: Verb, id: string): Promise<string> {
-  if (verb === 'delete') await send('DELETE', jobPath(id));
-  else await post(`${jobPath(id)}/${verb}`);
+/** A job as the user saw it. */
+export type Seen = Pick<Job, 'id' | 'status'>;
+
+export async function changeJob(verb: Verb, job: Seen): Promise<string> {
+  await (verb === 'delete' ? deleteJob(job) : post(`${jobPath(job.id)}/${verb}`));
   return `1 job ${DONE[verb]}`;
 }
 
+/** The daemon deletes waiting jobs too, so deleting a dead job that someone has just retried would lose work. */
+async function deleteJob({ id, status: seen }: Seen): Promise<void> {
+  const { status } = await get<Job>(jobPath(id));
+  if (status !== seen) throw ApiError.invalid(`job ${shortId(id)} was ${seen} and is now ${status}, so it wasn't deleted`);
+  await send('DELETE', jobPath(id));
+}
+
 /** Changes each job separately, so that one failure doesn't stop the others. */
-export async function changeJobs(verb: Verb, ids: string[]): Promise<string> {
-  const waiting = [...ids];
+export async function changeJobs(verb: Verb, jobs: Seen[]): Promise<string> {
+  const waiting = [...jobs];
   const errors: ApiError[] = [];
   const work = async () => {
-    for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
-      await changeJob(verb, id).catch((error: ApiError) => errors.push(error));
+    for (let job = waiting.pop(); job; job = waiting.pop()) {
+      await changeJob(verb, job).catch((error: ApiError) => errors.push(error));
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_REQUESTS }, work));
-  if (errors.length === ids.length) throw errors[0];
-  const done = `${plural(ids.length - errors.length, 'job')} ${DONE[verb]}`;
+  if (errors.length === jobs.length) throw errors[0];
+  const done = `${plural(jobs.length - errors.length, 'job')} ${DONE[verb]}`;
   return errors[0] ? `${done}; ${errors.length} failed: ${errors[0].message}` : done;
 }
 

@@ -3,7 +3,7 @@
 import type { DeadGroup, Pause, Plugin, ScheduleRow, Status, TypeRow } from './api/schema';
 import { age, duration, percent, plural, shortDigest } from './format';
 import { jobsHref, typeHref } from './links';
-import { deadInARow, healthOf } from './schedule_health';
+import { healthOf } from './schedule_health';
 import { errorSeverity, versionsOf } from './versions';
 
 interface Symptom {
@@ -35,6 +35,8 @@ export interface Observed {
   plugins: Plugin[];
   schedules: ScheduleRow[];
   dead: DeadGroup[];
+  /** Why some of the above couldn't be loaded. */
+  error?: string | undefined;
   /** The server's time when `status` was loaded. */
   now: number;
 }
@@ -74,9 +76,10 @@ function backlog({ pending, failed }: { pending: number; failed: number }): stri
   return pending + failed === 0 ? '' : `, ${plural(pending + failed, 'job')} waiting`;
 }
 
-function ofQueue({ status, now }: Observed): Symptom[] {
+function ofQueue({ status, error, now }: Observed): Symptom[] {
   const stopped: Symptom = { severity: 'bad', text: `No daemon is running${backlog(status)}`, command: 'jobq run' };
-  return [...(status.daemons.length === 0 ? [stopped] : []), ...paused(null, status, status, now)];
+  const unknown: Symptom = { severity: 'warn', text: 'Some alerts may be missing', detail: error };
+  return [...(status.daemons.length === 0 ? [stopped] : []), ...paused(null, status, status, now), ...(error ? [unknown] : [])];
 }
 
 function ofDaemon({ seen_at, drained_at }: Status['daemons'][number], now: number): Symptom[] {
@@ -176,7 +179,7 @@ function ofSchedule(schedule: ScheduleRow): Symptom[] {
     case 'invalid':
       return [{ severity: 'bad', text: `Schedule ${name} is invalid`, detail: error, href }];
     case 'failing':
-      return [{ severity: 'warn', text: `Schedule ${name} is failing: ${plural(deadInARow(schedule), 'run')} in a row died`, href }];
+      return [{ severity: 'warn', text: `Schedule ${name} is failing`, href }];
     case 'paused':
       return [{ severity: 'info', text: `Schedule ${name} is paused`, href }];
     default:

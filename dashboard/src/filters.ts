@@ -25,6 +25,8 @@ export interface Filters extends Record<TextName, string> {
   tag: string[];
 }
 
+export type Sort = 'created' | 'ended';
+
 const TEXT_NAMES = Object.keys(LABELS) as TextName[];
 
 export const STATUSES: JobStatus[] = ['pending', 'running', 'failed', 'completed', 'dead', 'cancelled'];
@@ -98,6 +100,11 @@ export function toBody(filters: Filters): Record<string, unknown> {
   for (const name of TEXT_NAMES) if (filters[name]) body[name] = filters[name];
   if (filters.tag.length > 0) body.tag = Object.fromEntries(filters.tag.map(splitTag));
   return body;
+}
+
+/** The time by which a list is sorted, and to which `since` and `until` refer. */
+export function timeOf({ status }: Filters): Sort {
+  return status.length > 0 && status.every((one) => ENDED_STATUSES.includes(one)) ? 'ended' : 'created';
 }
 
 /** Whether anything but the status narrows the list. */

@@ -113,6 +113,11 @@ export function shortId(id: string): string {
   return isUuid(id) && '47'.includes(id.charAt(14)) ? `…${id.slice(-8)}` : id;
 }
 
+/** `web-1` for `web-1~5f1d3a9c@token`. The suffix of an external worker changes with every claim. */
+export function workerName(worker: string): string {
+  return worker.replace(/~[^~]*$/, '');
+}
+
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

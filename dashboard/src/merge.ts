@@ -1,8 +1,7 @@
 /** How a list of jobs takes in what has changed, without moving under the reader. */
 
 import type { JobSummary, Jobs } from './api/schema';
-
-export type Sort = 'created' | 'ended';
+import type { Sort } from './filters';
 
 export type Page = Pick<Jobs, 'jobs' | 'next' | 'searched_to'>;
 
@@ -11,6 +10,8 @@ export interface Merged {
   rows: JobSummary[];
   /** Jobs that belong above or between them. */
   arrived: number;
+  /** Whether the fresh page has only new jobs, so that even more may have arrived. */
+  isPushedOff: boolean;
   /** The ids of the rows that no longer match. */
   left: Set<string>;
 }
@@ -28,6 +29,7 @@ export function merge(shown: JobSummary[], fresh: Page, sort: Sort): Merged {
   return {
     rows: shown.map((job) => byId.get(job.id) ?? job),
     arrived: above.filter((job) => !known.has(job.id)).length,
+    isPushedOff: lastKnown < 0 && fresh.jobs.length > 0 && fresh.next !== null,
     left: new Set(shown.filter((job) => !byId.has(job.id) && !isBeyond(job)).map((job) => job.id)),
   };
 }

@@ -30,8 +30,8 @@ export function versionsOf(row: TypeRow, plugins: Plugin[], now: number): Versio
   };
 }
 
-/** Occasional failures that a retry fixes are normal. */
-export function errorSeverity({ error_rate }: TypeRow, { isErrorRateOutdated }: Versions): 'bad' | 'warn' | null {
+/** Occasional failures are normal, and even frequent ones aren't an outage once retries have fixed them all. */
+export function errorSeverity({ error_rate, failed, dead }: TypeRow, { isErrorRateOutdated }: Versions): 'bad' | 'warn' | null {
   if (error_rate === null || error_rate < 0.1 || isErrorRateOutdated) return null;
-  return error_rate >= 0.5 ? 'bad' : 'warn';
+  return error_rate >= 0.5 && failed + dead > 0 ? 'bad' : 'warn';
 }

@@ -2,9 +2,9 @@
 
 import type { ComponentChildren } from 'preact';
 
-import { type Counted, DONE, MAX_SELECTION, type Verb, changeJobs, countJobs, statesOf } from '../actions';
+import { type Counted, DONE, MAX_SELECTION, type Seen, type Verb, changeJobs, countJobs, statesOf } from '../actions';
 import type { DeadGroup } from '../api/schema';
-import { type Filters, chips, toBody } from '../filters';
+import { type Filters, chips, timeOf, toBody } from '../filters';
 import { capitalize, count, plural } from '../format';
 import { Action } from '../ui/action';
 import { ask } from '../ui/dialog';
@@ -31,7 +31,8 @@ function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildr
 
 export async function confirmMatching(verb: Verb, filters: Filters): Promise<void> {
   const status = statesOf(verb, filters);
-  const counted = await countJobs(verb, `v1/jobs/${verb}`, { filter: toBody({ ...filters, status }), limit: MAX_SELECTION });
+  const filter = { ...toBody({ ...filters, status }), by: timeOf(filters) };
+  const counted = await countJobs(verb, `v1/jobs/${verb}`, { filter, limit: MAX_SELECTION });
   const narrowed = chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`).join(', ');
   const which = (
     <>
@@ -41,13 +42,13 @@ export async function confirmMatching(verb: Verb, filters: Filters): Promise<voi
   confirm(verb, counted, which);
 }
 
-export function confirmSelected(verb: Verb, ids: string[], onDone: () => void): void {
+export function confirmSelected(verb: Verb, jobs: Seen[], onDone: () => void): void {
   const apply = async () => {
-    const done = await changeJobs(verb, ids);
+    const done = await changeJobs(verb, jobs);
     onDone();
     return done;
   };
-  confirm(verb, { matched: ids.length, apply }, `The selected jobs that can be ${DONE[verb]}.`);
+  confirm(verb, { matched: jobs.length, apply }, `The selected jobs that can be ${DONE[verb]}.`);
 }
 
 export function RetryGroup({ group }: { group: DeadGroup }) {

@@ -66,9 +66,7 @@ function Row({ group }: { group: DeadGroup }) {
         <b>{count(group.count)}</b>
       </td>
       <th scope="row">
-        <a href={hrefOf(group)}>
-          {group.type}
-        </a>
+        <a href={hrefOf(group)}>{group.type}</a>
         <div class="narrow">
           <p class="message">{text}</p>
           <small>
@@ -98,7 +96,9 @@ function Row({ group }: { group: DeadGroup }) {
 }
 
 /** The only job of a group, or the dead jobs whose error contains the longest fixed part of its pattern. */
-function hrefOf({ count, example, type, pattern }: DeadGroup): string {
-  const [error = ''] = pattern.split('…').map((part) => part.trim()).sort((a, b) => b.length - a.length);
+function hrefOf({ count, example, type, pattern, error: latest }: DeadGroup): string {
+  // A pattern normalizes spaces, and joins a line that ends in a colon with the next one.
+  const parts = pattern.split(/…|(?<=:) /).map((part) => part.trim()).filter((part) => latest.includes(part));
+  const [error = ''] = parts.sort((a, b) => b.length - a.length);
   return count === 1 ? jobHref(example) : jobsHref({ status: ['dead'], type, error });
 }

@@ -4,9 +4,10 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 
 import { ApiError } from '../api/client';
-import { capitalize } from '../format';
 import { bump } from '../live';
 import { type Role, can } from '../session';
+import { ignoreDoubleClick } from './dialog';
+import { sentences } from './problem';
 import { toast } from './toast';
 
 interface Props {
@@ -20,15 +21,15 @@ interface Props {
 
 export function Action({ needs, run, primary, children }: Props) {
   const busy = useSignal(false);
-  const click = async () => {
-    if (busy.value) return;
+  const click = async (event: MouseEvent) => {
+    if (ignoreDoubleClick(event) || busy.value) return;
     busy.value = true;
     try {
       const done = await run();
       if (done) toast(done);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      toast(capitalize(error.hint ? `${error.message}: ${error.hint}` : error.message), 'bad');
+      toast(sentences(error), 'bad');
     } finally {
       busy.value = false;
       bump();

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 
-import { localTime } from '../format';
+import { duration, localTime } from '../format';
 import { theme } from '../theme';
 
 export interface Series {
@@ -45,6 +45,14 @@ const HEIGHT = 150;
 
 /** Distances between ticks. Jobs and milliseconds have no fractions. */
 const WHOLE_STEPS = Array.from({ length: 13 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
+
+/** The same for durations, which read best in whole seconds, minutes, hours or days. */
+const TIME_STEPS = [
+  ...WHOLE_STEPS.filter((step) => step <= 10_000),
+  ...[0.5, 1, 2, 5, 10, 30].map((minutes) => minutes * 60_000),
+  ...[1, 2, 6, 12].map((hours) => hours * 3_600_000),
+  ...WHOLE_STEPS.map((days) => days * 86_400_000),
+];
 
 export function Chart({ title, axis, series, format, empty }: Props) {
   const { times } = axis;
@@ -151,6 +159,7 @@ function options(element: HTMLElement, series: Series[], format: Props['format']
   const font = `${style.fontSize} ${style.fontFamily}`;
   const grid = { stroke: style.borderTopColor, width: 1 };
   const axis = { stroke: style.color, font, grid, ticks: { show: false } };
+  const incrs = format === duration ? TIME_STEPS : WHOLE_STEPS;
   return {
     width: element.clientWidth,
     height: HEIGHT,
@@ -161,7 +170,7 @@ function options(element: HTMLElement, series: Series[], format: Props['format']
     scales: { x: { range: ({ data: [times] }) => padded(times) }, y: { range: (_plot, _low, high) => [0, Math.max(high, 1) * 1.1] } },
     axes: [
       { ...axis, grid: { show: false }, size: 26, space: 70, values: (_plot, ticks) => ticks.map(timeLabel) },
-      { ...axis, size: 52, space: 34, incrs: WHOLE_STEPS, values: (_plot, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))) },
+      { ...axis, size: 52, space: 34, incrs, values: (_plot, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))) },
     ],
     series: [
       {},

@@ -7,7 +7,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { bump } from '../live';
 import { place } from '../router';
-import { Problem } from './problem';
+import { Problem, sentences } from './problem';
 import { toast } from './toast';
 
 export interface Question {
@@ -22,8 +22,18 @@ export interface Question {
 
 const question = signal<Question | null>(null);
 
+/** Does nothing while another question is open: one that a slow request has delayed must not take its place. */
 export function ask(asked: Question): void {
-  question.value = asked;
+  question.value ??= asked;
+}
+
+/**
+ * Cancels the second click of a double click, and returns whether it did. That click would repeat an action, or hit a button that the
+ * first one has put under the pointer.
+ */
+export function ignoreDoubleClick(event: MouseEvent): boolean {
+  if (event.detail > 1) event.preventDefault();
+  return event.defaultPrevented;
 }
 
 /** A question belongs to the screen on which it was asked. */
@@ -50,7 +60,8 @@ function Ask({ asked }: { asked: Question }) {
       close();
     } catch (cause) {
       if (!(cause instanceof ApiError)) throw cause;
-      error.value = cause;
+      if (question.value === asked) error.value = cause;
+      else toast(sentences(cause), 'bad');
     } finally {
       busy.value = false;
       bump();
@@ -65,7 +76,7 @@ function Ask({ asked }: { asked: Question }) {
           <button type="button" onClick={close}>
             Back
           </button>
-          <button type="submit" class={asked.danger ? 'danger' : 'primary'} disabled={busy.value}>
+          <button type="submit" class={asked.danger ? 'danger' : 'primary'} disabled={busy.value} onClick={ignoreDoubleClick}>
             {asked.action}
           </button>
         </footer>

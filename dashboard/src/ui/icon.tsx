@@ -16,7 +16,6 @@ const PATHS = {
   copy: 'M5.5 5.5h7v8h-7zM10.5 5.5v-3h-7v8h2',
   close: 'M4 4l8 8M12 4l-8 8',
   search: 'M7 2.5a4.5 4.5 0 1 0 0 9a4.5 4.5 0 0 0 0-9M10.3 10.3l3.2 3.2',
-  right: 'M6 3.5L10.5 8L6 12.5',
 } as const;
 
 export type IconName = keyof typeof PATHS;

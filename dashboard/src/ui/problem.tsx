@@ -2,10 +2,19 @@
 
 import { capitalize } from '../format';
 
-export function Problem({ error }: { error: { message: string; hint: string | null } }) {
+interface Explained {
+  message: string;
+  hint: string | null;
+}
+
+export function sentences({ message, hint }: Explained): string {
+  return `${capitalize(message)}.${hint ? ` ${capitalize(hint)}.` : ''}`;
+}
+
+export function Problem({ error }: { error: Explained }) {
   return (
     <p class="problem" role="alert">
-      <Prose text={`${capitalize(error.message)}.${error.hint ? ` ${capitalize(error.hint)}.` : ''}`} />
+      <Prose text={sentences(error)} />
     </p>
   );
 }

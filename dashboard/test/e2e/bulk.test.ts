@@ -75,3 +75,92 @@ test('a selected job that leaves the list leaves the selection', async ({ page, 
   await expect(page.getByText('2 jobs cancelled')).toBeVisible();
   expect(await daemon.count('status=running')).toBe(1);
 });
+
+test('a period means the same to a bulk action as to the list', async ({ page, start }) => {
+  const daemon = await start();
+  daemon.sql(`INSERT INTO jobs (type, created_at) VALUES ('mail', 1000), ('mail', 2000)`);
+  await daemon.enqueue({}, { type: 'mail' });
+  await daemon.post('/v1/jobs/cancel', { all: true });
+  for (const [query, jobs] of Object.entries({ 'since=1h': '1 job', 'since=1h&status=cancelled': '3 jobs' })) {
+    await page.goto(`${daemon.url}/#/jobs?${query}`);
+    await expect(page.locator('.bulk').getByText(jobs)).toBeVisible();
+    await page.getByRole('button', { name: 'Delete all…' }).click();
+    await expect(page.getByRole('dialog').getByRole('heading')).toHaveText(`Delete ${jobs}?`);
+  }
+});
+
+test('a job that is retried while its deletion is being confirmed is kept', async ({ page, start }) => {
+  const daemon = await start();
+  const id = await daemon.enqueue({}, { type: 'mail' });
+  await daemon.post(`/v1/jobs/${id}/cancel`, {});
+  await page.goto(`${daemon.url}/#/jobs`);
+  await page.getByRole('checkbox', { name: 'Select all rows' }).check();
+  await page.getByRole('button', { name: 'Delete 1…' }).click();
+  await daemon.post(`/v1/jobs/${id}/retry`, {});
+  await confirm(page, 'Delete 1 job');
+  await expect(page.getByRole('dialog')).toContainText('is now pending');
+
+  await daemon.post(`/v1/jobs/${id}/cancel`, {});
+  await page.goto(`${daemon.url}/#/jobs/${id}`);
+  await page.getByRole('button', { name: 'Delete…' }).click();
+  await daemon.post(`/v1/jobs/${id}/retry`, {});
+  await confirm(page, 'Delete the job');
+  await expect(page.getByRole('dialog')).toContainText('is now pending');
+  expect(await daemon.count('status=pending')).toBe(1);
+});
+
+test('the second click of a double click confirms nothing', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueueMany(3, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs?status=pending`);
+  await page.getByRole('button', { name: 'Delete all…' }).click();
+  // On a phone, this button opens right under the finger.
+  const button = page.getByRole('button', { name: 'Delete 3 jobs' });
+  await button.hover();
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await daemon.claim();
+  await button.click();
+  await expect(page.getByText('2 jobs deleted; 1 skipped')).toBeVisible();
+});
+
+test('an error is reported even if its dialog was closed meanwhile', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueue({}, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs?status=pending`);
+  await page.getByRole('button', { name: 'Cancel all…' }).click();
+  await expect(page.getByRole('dialog')).toBeVisible();
+  await page.route('**/v1/jobs/cancel', async (route) => {
+    await confirm(page, 'Back');
+    await route.abort();
+  });
+  await confirm(page, 'Cancel 1 job');
+  await expect(page.locator('.toast')).toContainText("The daemon isn't responding");
+});
+
+test("a slow count doesn't replace the dialog that was opened meanwhile", async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueue({}, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs?status=pending`);
+  await page.route('**/v1/jobs/delete', async (route) => {
+    await page.getByRole('button', { name: 'Cancel all…' }).click();
+    await expect(page.getByRole('dialog')).toBeVisible();
+    await route.continue();
+  });
+  const slow = page.locator('.bulk button', { hasText: 'Delete all…' });
+  await slow.click();
+  await expect(page.getByRole('dialog')).toBeVisible();
+  await expect(slow).toHaveAttribute('aria-busy', 'false');
+  await expect(page.getByRole('dialog').getByRole('heading')).toHaveText('Cancel 1 job?');
+});
+
+test('a group whose error spans lines leads to its jobs', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueueMany(2, { type: 'mail' });
+  for (const order of [17, 18]) {
+    await daemon.post('/v1/work/fail', { lease: (await daemon.claim()).lease, error: `invalid order:\n  no  items in ${order}`, retry: false });
+  }
+  await page.goto(`${daemon.url}/#/dead`);
+  await page.getByRole('link', { name: 'mail', exact: true }).click();
+  await expect(page.locator('.jobs tbody tr')).toHaveCount(2);
+});

@@ -110,7 +110,7 @@ test('attempts and steps form a waterfall, with values, the worker and related j
   await page.goto(`${daemon.url}/#/jobs/${id}`);
   const waterfall = page.locator('.waterfall');
   await expect(waterfall.getByRole('heading')).toHaveText(['Created', 'Attempt 1 failed', 'render', 'Attempt 2 completed', 'send']);
-  await expect(waterfall.getByText(/on web-1~/)).toHaveCount(2);
+  await expect(waterfall.getByText(/^on web-1 · /)).toHaveCount(2);
   const lefts = await waterfall.locator('.track i').evaluateAll((bars) => bars.map((bar) => bar.getBoundingClientRect().left));
   expect(lefts).toEqual(lefts.toSorted((a, b) => a - b));
   expect(lefts[2]).toBeGreaterThan(lefts[1]!);

@@ -119,3 +119,16 @@ test('Back restores the loaded pages and the position', async ({ page, daemon })
   await expect(rows).toHaveCount(100);
   await expect.poll(position).toBe(before);
 });
+
+test('rows stay current when more than a page of jobs has arrived above them', async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueue({}, { type: 'mail' });
+  await page.goto(`${daemon.url}/#/jobs`);
+  const states = page.locator('tbody .state:visible');
+  await expect(states).toHaveText(['due']);
+  await daemon.enqueueMany(120, { type: 'mail', in: '1h' });
+  await daemon.post('/v1/work/complete', { lease: (await daemon.claim()).lease });
+  await expect(states).toHaveText(['completed']);
+  await expect(page.getByRole('button', { name: '50+ new – update' })).toBeVisible();
+  await expect(page.locator('.bulk').getByText('121 jobs')).toBeVisible();
+});

@@ -95,3 +95,11 @@ for (const [direction, skew_ms] of Object.entries({ ahead: 7_200_000, behind: -7
     expect((await daemon.claim()).id).toBe(id);
   });
 }
+
+test("the overview gives no all-clear if it can't load part of the queue's state", async ({ page, start }) => {
+  const daemon = await start();
+  await daemon.enqueue({}, { type: 'mail', in: '1h' });
+  await page.route('**/v1/dead', (route) => route.fulfill({ status: 500 }));
+  await page.goto(daemon.url);
+  await expect(page.getByRole('list', { name: 'Alerts' }).getByRole('listitem')).toHaveText([/Some alerts may be missing.*500/]);
+});

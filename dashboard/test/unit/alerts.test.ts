@@ -10,7 +10,7 @@ const MINUTE = 60_000;
 const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, drained_at: null };
 const status = { pending: 0, failed: 0, paused: [], daemons: [daemon] } as unknown as Status;
 const type = (rest: Partial<TypeRow> = {}) =>
-  ({ type: 'webhook', pending: 3, failed: 0, running: 0, max_running: null, error_rate: 0, version: 'good', digest: 'aa', ...rest }) as TypeRow;
+  ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, version: 'good', digest: 'aa', ...rest }) as TypeRow;
 const plugin = (rest: Partial<Plugin>) => ({ type: 'webhook', state: 'serving', digest: 'aa', versions: [], ...rest }) as Plugin;
 const group = (ms: number) => ({ type: 'webhook', error: 'refused', count: 14, last_at: ago(ms) }) as DeadGroup;
 const schedule = (statuses: string[], rest: Partial<ScheduleRow> = {}) =>
@@ -78,6 +78,10 @@ test('the most severe alert comes first', () => {
   expect(found({ types }).map(({ subject }) => subject)).toEqual(['b', 'a']);
 });
 
+test('failures that retries have fixed are no outage', () => {
+  expect(lines({ types: [type({ error_rate: 0.5, dead: 0 })] })).toEqual(['warn: 50% of attempts failed in the last hour']);
+});
+
 test('a pause says when it began and ends', () => {
   const pause = { type: 'webhook', paused_at: ago(180 * MINUTE), resume_at: ago(-30 * MINUTE), reason: 'OPS-1' };
   expect(found({ status: { ...status, paused: [pause] }, types: [type({ pause, oldest_due: ago(9 * MINUTE) })] })).toMatchObject([
@@ -95,7 +99,7 @@ test('a long wait names its cause', () => {
 
 test('a schedule is failing until one of its jobs completes', () => {
   expect(lines({ schedules: [schedule(['running', 'dead', 'dead', 'completed', 'dead'])] })).toEqual([
-    'warn: Schedule sync is failing: 2 runs in a row died',
+    'warn: Schedule sync is failing',
   ]);
   expect(lines({ schedules: [schedule(['completed', 'dead'])] })).toEqual([]);
   expect(lines({ schedules: [schedule([], { error: 'no such zone' })] })).toEqual(['bad: Schedule sync is invalid']);

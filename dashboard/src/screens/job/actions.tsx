@@ -16,7 +16,7 @@ export function JobActions({ job }: { job: JobDetails }) {
   const isPending = job.status === 'pending';
   return (
     <div class="actions">
-      {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job.id)}>Retry</Action>}
+      {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job)}>Retry</Action>}
       {isPending && job.waiting === 'scheduled' && <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>}
       {job.waiting && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
       {isPending && <Action needs="operate" run={() => askEdit(job)}>Edit payload…</Action>}

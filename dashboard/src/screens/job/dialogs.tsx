@@ -77,29 +77,29 @@ export function askRetryFrom(id: string, step: string): void {
   });
 }
 
-export function askCancel({ id, children }: JobDetails): void {
+export function askCancel(job: JobDetails): void {
   ask({
     title: 'Cancel this job?',
     body: (
       <p>
         If it is running, its handler is asked to stop, and stopped after 5 seconds.
-        {children.length > 0 && ' Jobs that need it to complete are cancelled too.'}
+        {job.children.length > 0 && ' Jobs that need it to complete are cancelled too.'}
       </p>
     ),
     action: 'Cancel the job',
     danger: true,
-    run: () => changeJob('cancel', id),
+    run: () => changeJob('cancel', job),
   });
 }
 
-export function askDelete({ id }: JobDetails): void {
+export function askDelete(job: JobDetails): void {
   ask({
     title: 'Delete this job?',
     body: <p>Its payload, result, attempts and log are deleted permanently.</p>,
     action: 'Delete the job',
     danger: true,
     run: async () => {
-      const done = await changeJob('delete', id);
+      const done = await changeJob('delete', job);
       go(jobsHref());
       return done;
     },

@@ -2,7 +2,7 @@
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, Why } from '../../api/schema';
-import { capitalize, duration, localTime } from '../../format';
+import { capitalize, duration, localTime, workerName } from '../../format';
 import { RUNNING_MS, STALE_MS } from '../../repeat';
 import { useResource } from '../../resource';
 import { CopyButton } from '../../ui/copy';
@@ -83,7 +83,7 @@ function Summary({ job }: { job: JobDetails }) {
     return (
       <p class="summary">
         Attempt {job.attempts + 1} started {job.started_at && <When at={job.started_at} />}
-        {job.worker && ` on ${job.worker}`}.
+        {job.worker && ` on ${workerName(job.worker)}`}.
       </p>
     );
   }

@@ -6,7 +6,7 @@ import { ALLOWED } from '../../actions';
 import { jobPath } from '../../api/client';
 import type { AttemptOutcome, JobDetails, Step, StepValue, StepValues } from '../../api/schema';
 import { now, tickingNow } from '../../clock';
-import { bytes, capitalize, duration, plural, shortCount, shortDigest } from '../../format';
+import { bytes, capitalize, duration, plural, shortCount, shortDigest, workerName } from '../../format';
 import { isJson, pretty } from '../../json';
 import { useResource } from '../../resource';
 import { Action } from '../../ui/action';
@@ -111,7 +111,7 @@ function Line({ look, title, at, span, isStep, children }: LineProps) {
 function AttemptLine({ row: { number, ended, worker, waited_ms, at, span } }: { row: AttemptRow }) {
   const look = ended ? (OUTCOMES[ended.outcome] ?? UNKNOWN) : RUNNING;
   const facts = [
-    worker && `on ${worker}`,
+    worker && `on ${workerName(worker)}`,
     `waited ${duration(waited_ms)}`,
     ended?.digest && `version ${shortDigest(ended.digest)}`,
     ended?.peak_memory_bytes && bytes(ended.peak_memory_bytes),
@@ -139,10 +139,11 @@ function AttemptError({ text }: { text: string }) {
 
 function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; span: Span | undefined; stored: StepValue | undefined }) {
   const { name, state, interrupted, size_bytes } = step;
+  const times = interrupted === 1 ? 'once' : plural(interrupted, 'time');
   const value = stored?.value ?? null;
   return (
     <Line look={STEP_STATES[state] ?? UNKNOWN} title={name} at={step.begun_at} span={span} isStep>
-      {interrupted > 0 && <p class="warn">Interrupted {plural(interrupted, 'time')}, so its effect may have happened already</p>}
+      {interrupted > 0 && <p class="warn">Interrupted {times}, so its effect may have happened already</p>}
       <details>
         <summary class="cut muted">{value === null ? state : <code>{value.slice(0, PREVIEW_LENGTH)}</code>}</summary>
         {value !== null && (

@@ -46,10 +46,10 @@ export function BulkBar({ filters, listed, selected }: Props) {
       </button>
       <span class="fill" />
       {VERBS.map((verb) => {
-        const ids = chosen.filter((job) => ALLOWED[verb].includes(job.status)).map((job) => job.id);
-        return ids.length > 0 && (
-          <Action key={verb} needs="operate" run={() => confirmSelected(verb, ids, clear)}>
-            {capitalize(verb)} {count(ids.length)}…
+        const jobs = chosen.filter((job) => ALLOWED[verb].includes(job.status));
+        return jobs.length > 0 && (
+          <Action key={verb} needs="operate" run={() => confirmSelected(verb, jobs, clear)}>
+            {capitalize(verb)} {count(jobs.length)}…
           </Action>
         );
       })}
@@ -58,9 +58,10 @@ export function BulkBar({ filters, listed, selected }: Props) {
 }
 
 /** Counting the matches of a search would repeat the search, so those are counted from the rows. */
-function Total({ filters, listed: { rows, left, arrived, next } }: Omit<Props, 'selected'>) {
-  const fromRows = next === null || filters.search !== '';
+function Total({ filters, listed: { rows, left, arrived, isPushedOff, next } }: Omit<Props, 'selected'>) {
+  const more = next !== null || isPushedOff;
+  const fromRows = !more || filters.search !== '';
   const counted = useResource<Count>(fromRows ? null : `v1/jobs/count?${toQuery(filters)}`, 5_000).data.value;
-  const total = fromRows ? { count: rows.length - left.size + arrived, more: next !== null } : counted;
+  const total = fromRows ? { count: rows.length - left.size + arrived, more } : counted;
   return <span>{total && `${plural(total.count, 'job')}${total.more ? ' or more' : ''}`}</span>;
 }

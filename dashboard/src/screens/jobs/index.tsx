@@ -69,8 +69,9 @@ function Results({ entry, filters }: { entry: number; filters: Filters }) {
 }
 
 /** Always present, so that nothing moves when it gets its text. */
-function UpdatesBanner({ listed: { arrived, left }, onShow }: { listed: Listed; onShow: () => void }) {
-  const text = [arrived > 0 && `${count(arrived)} new`, left.size > 0 && `${count(left.size)} no longer match`].filter(Boolean).join(', ');
+function UpdatesBanner({ listed: { arrived, isPushedOff, left }, onShow }: { listed: Listed; onShow: () => void }) {
+  const added = arrived > 0 && `${count(arrived)}${isPushedOff ? '+' : ''} new`;
+  const text = [added, left.size > 0 && `${count(left.size)} no longer match`].filter(Boolean).join(', ');
   return (
     <div class="news" role="status">
       {text && (

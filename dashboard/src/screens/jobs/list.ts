@@ -4,8 +4,8 @@ import { signal } from '@preact/signals';
 
 import type { ApiError } from '../../api/client';
 import type { Jobs } from '../../api/schema';
-import { ENDED_STATUSES, type Filters, toQuery } from '../../filters';
-import { type Merged, type Sort, keyOf, merge } from '../../merge';
+import { type Filters, type Sort, timeOf, toQuery } from '../../filters';
+import { type Merged, keyOf, merge } from '../../merge';
 import { RUNNING_MS, STALE_MS, repeat } from '../../repeat';
 import { tryGet } from '../../resource';
 
@@ -29,31 +29,45 @@ export class JobList {
   readonly data = signal<Listed | undefined>(undefined);
   readonly error = signal<ApiError | undefined>(undefined);
   readonly isLoadingMore = signal(false);
+  readonly #filters: Filters;
   readonly #sort: Sort;
-  readonly #path: string;
 
   constructor(filters: Filters) {
-    const onlyEnded = filters.status.length > 0 && filters.status.every((status) => ENDED_STATUSES.includes(status));
-    this.#sort = onlyEnded ? 'ended' : 'created';
-    this.#path = `v1/jobs?${new URLSearchParams([...toQuery(filters), ['sort', this.#sort]])}`;
+    this.#filters = filters;
+    this.#sort = timeOf(filters);
   }
 
   /** Keeps the rows current. Returns a function that stops doing so. */
   follow(): () => void {
     return repeat(async (signal) => {
-      const size = Math.min(MAX_PAGE_SIZE, Math.max(PAGE_SIZE, this.data.value?.rows.length ?? 0));
-      const fresh = await tryGet<Jobs>(`${this.#path}&limit=${size}`, this.error, signal);
-      const shown = this.data.value;
-      // An empty list takes new jobs at once, but otherwise keeps the progress of its search.
-      if (fresh && (!shown || (shown.rows.length === 0 && fresh.jobs.length > 0))) this.#append(fresh);
-      else if (fresh && shown) this.data.value = { ...shown, ...merge(shown.rows, fresh, this.#sort) };
+      await this.#refresh(signal);
       return this.data.value?.rows.some((job) => job.status === 'running') ? RUNNING_MS : STALE_MS;
     }, 1_000);
   }
 
+  async #refresh(signal: AbortSignal): Promise<void> {
+    const limit = String(Math.min(MAX_PAGE_SIZE, Math.max(PAGE_SIZE, this.data.value?.rows.length ?? 0)));
+    const fresh = await this.#load({ limit }, signal);
+    const shown = this.data.value;
+    if (!fresh) return;
+    // An empty list takes new jobs at once, but otherwise keeps the progress of its search.
+    if (!shown || (shown.rows.length === 0 && fresh.jobs.length > 0)) return this.#append(fresh);
+    const merged = merge(shown.rows, fresh, this.#sort);
+    const [first] = shown.rows;
+    let { rows, left } = merged;
+    if (first && merged.arrived > 0 && fresh.next !== null) {
+      // New jobs have pushed rows off the first page, so those need a page of their own.
+      const until = new Date(Date.parse(keyOf(first, this.#sort)) + 1).toISOString();
+      const own = await this.#load({ limit, until }, signal);
+      if (!own || this.data.value !== shown) return;
+      ({ rows, left } = merge(rows, own, this.#sort));
+    }
+    this.data.value = { ...shown, ...merged, rows, left };
+  }
+
   /** Starts over with the first page. */
   async restart(): Promise<void> {
-    const page = await tryGet<Jobs>(`${this.#path}&limit=${PAGE_SIZE}`, this.error);
+    const page = await this.#load({});
     if (page) this.#append(page);
   }
 
@@ -62,9 +76,15 @@ export class JobList {
     const cursor = this.data.value?.next;
     if (!cursor || this.isLoadingMore.value) return;
     this.isLoadingMore.value = true;
-    const page = await tryGet<Jobs>(`${this.#path}&limit=${PAGE_SIZE}&cursor=${encodeURIComponent(cursor)}`, this.error);
+    const page = await this.#load({ cursor });
     this.isLoadingMore.value = false;
     if (page && this.data.value?.next === cursor) this.#append(page, this.data.value);
+  }
+
+  #load(parameters: Record<string, string>, signal?: AbortSignal): Promise<Jobs | undefined> {
+    const query = toQuery(this.#filters);
+    for (const [name, value] of Object.entries({ sort: this.#sort, limit: String(PAGE_SIZE), ...parameters })) query.set(name, value);
+    return tryGet<Jobs>(`v1/jobs?${query}`, this.error, signal);
   }
 
   #append({ jobs, next, searched, searched_to }: Jobs, before?: Listed): void {
@@ -73,6 +93,7 @@ export class JobList {
     this.data.value = {
       rows: [...(before?.rows ?? []), ...jobs.filter((job) => !known.has(job.id))],
       arrived: before?.arrived ?? 0,
+      isPushedOff: before?.isPushedOff ?? false,
       left: before?.left ?? new Set(),
       next,
       searched: (before?.searched ?? 0) + searched,

@@ -36,7 +36,7 @@ export function Overview() {
         {(data) => (
           <>
             <Attention status={data} types={types} plugins={plugins} />
-            <Numbers status={data} />
+            <Numbers status={data} hasExternal={types.data.value?.types.some(({ external }) => external) ?? true} />
           </>
         )}
       </Loaded>
@@ -62,13 +62,15 @@ function Attention({ status, types, plugins }: { status: Status; types: Resource
   // Measured against the present, a status from before the tab was hidden would make every daemon look silent.
   const loadedAt = useMemo(now, [status]);
   // What can't be loaded must not hide the rest.
-  if ([types, plugins, schedules, dead].some(({ data, error }) => !data.value && !error.value)) return <p class="alerts loading">Loading…</p>;
+  const parts = [types, plugins, schedules, dead];
+  if (parts.some(({ data, error }) => !data.value && !error.value)) return <p class="alerts loading">Loading…</p>;
   const found = alerts({
     status,
     types: types.data.value?.types ?? [],
     plugins: plugins.data.value?.plugins ?? [],
     schedules: schedules.data.value?.schedules ?? [],
     dead: dead.data.value?.groups ?? [],
+    error: parts.map(({ error }) => error.value?.message).find(Boolean),
     now: loadedAt,
   });
   return isNew(status) && found.length === 0 ? <Welcome /> : <AlertList alerts={found} />;
@@ -88,12 +90,13 @@ function Welcome() {
   );
 }
 
-function Numbers({ status }: { status: Status }) {
+/** Jobs of external workers take no slots, so with those the number of slots is no limit. */
+function Numbers({ status, hasExternal }: { status: Status; hasExternal: boolean }) {
   const slots = status.daemons.reduce((sum, daemon) => sum + daemon.slots, 0);
   const { rates } = status;
   return (
     <Figures>
-      <Figure name="Running" href={jobsHref({ status: ['running'] })} unit={`of ${plural(slots, 'slot')}`}>
+      <Figure name="Running" href={jobsHref({ status: ['running'] })} unit={!hasExternal && `of ${plural(slots, 'slot')}`}>
         {count(status.running)}
       </Figure>
       <Figure name="Pending" href={jobsHref({ status: ['pending'] })}>

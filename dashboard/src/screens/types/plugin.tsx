@@ -1,7 +1,7 @@
 /** The plugin of a type: what serves in each daemon, what it may do, and which versions there were. */
 
-import { post } from '../../api/client';
-import type { Plugin, PluginVersionState, Released } from '../../api/schema';
+import { ApiError, get, post } from '../../api/client';
+import type { Plugin, PluginVersionState, Released, Types } from '../../api/schema';
 import { bytes, count, duration, shortCount, shortDigest } from '../../format';
 import { Action } from '../../ui/action';
 import { ask } from '../../ui/dialog';
@@ -63,6 +63,9 @@ function askRelease(type: string, version: string): void {
     body: <p>It serves {type} again, on a new trial. Do this if the crashes had another cause. If they continue, it is quarantined again.</p>,
     action: 'Release',
     run: async () => {
+      // The daemon releases whichever version is the newest.
+      const newest = (await get<Types>('v1/types')).types.find((row) => row.type === type)?.digest;
+      if (!newest?.startsWith(version)) throw ApiError.invalid('another version has been deployed in the meantime');
       const { digest } = await post<Released>(`v1/plugins/${encodeURIComponent(type)}/release`);
       return `Released version ${shortDigest(digest)}`;
     },
