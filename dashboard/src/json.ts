@@ -15,8 +15,11 @@ export function withPayload(fields: object, payload: string): string {
   return `${head}${head === '{' ? '' : ','}"payload":${payload}}`;
 }
 
+/** Invisible characters that reorder text, so that one address can be made to look like another. */
+const BIDI_CONTROL = /[\u202a-\u202e\u2066-\u2069]/g;
+
 /**
- * Indents JSON without changing its tokens: numbers keep all their digits, strings their escapes, objects their order.
+ * Indents JSON without changing its value: numbers keep all their digits, strings their escapes, objects their order.
  * Stops after the token with which the result is longer than `limit`.
  */
 export function pretty(text: string, limit = Infinity): string {
@@ -43,5 +46,5 @@ export function pretty(text: string, limit = Infinity): string {
     if (part === '{' || part === '[') depth += 1;
     before = part;
   }
-  return out.join('');
+  return out.join('').replace(BIDI_CONTROL, (control) => `\\u${control.charCodeAt(0).toString(16)}`);
 }

@@ -45,3 +45,17 @@ test('a malformed address shows a message', async ({ page }) => {
   await page.goto('/#/jobs/%E0%A4%A');
   await expect(page.getByText('There is nothing at this address')).toBeVisible();
 });
+
+test("long names don't widen the page on a phone", async ({ page, start }) => {
+  const [type, long] = ['t'.repeat(60), 'x'.repeat(120)];
+  const daemon = await start({ settings: `[jobs.${type}]\nhandler = "external"` });
+  const id = await daemon.enqueue({}, { type, tags: { campaign: long } });
+  await daemon.post(`/v1/jobs/${id}/cancel`, {});
+  await page.setViewportSize({ width: 390, height: 800 });
+  const lastToLoad = { '/': '.feed a', '/jobs': `option:text("${type}")`, [`/jobs/${id}`]: '.facts', [`/types?type=${type}`]: '.figures' };
+  for (const [path, selector] of Object.entries(lastToLoad)) {
+    await page.goto(`${daemon.url}/#${path}`);
+    await expect(page.locator(selector).first()).toBeAttached();
+    await expect.poll(() => page.evaluate(() => document.documentElement.scrollWidth), path).toBe(390);
+  }
+});

@@ -28,3 +28,7 @@ test('a long text is indented as far as it is shown', () => {
   const text = JSON.stringify(Array(100_000).fill(1));
   expect(pretty(text, 1_000)).toBe(pretty(text).slice(0, 1_001));
 });
+
+test('characters that reorder text are shown as escapes', () => {
+  expect(pretty('"\u202egro.x@ana"')).toBe(String.raw`"\u202egro.x@ana"`);
+});
