@@ -11,6 +11,7 @@ const LABELS = {
   key: 'Unique key',
   digest: 'Plugin version',
   error: 'Error',
+  dead_group: 'Error group',
   id: 'Id',
   enqueued_by: 'Enqueued by',
   since: 'Since',

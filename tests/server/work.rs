@@ -565,7 +565,10 @@ fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
         }
     };
     bury(3);
-    let group = format!("/v1/dead/{}/retry", served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap());
+    let fingerprint = served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap().to_owned();
+    let count = |fingerprint: &str| served.get(&format!("/v1/jobs/count?dead_group={fingerprint}"))["count"].clone();
+    assert_eq!([count(&fingerprint), count("other")], [3, 0]);
+    let group = format!("/v1/dead/{fingerprint}/retry");
     let of_group = served.post(&group, r#"{"dry_run": true}"#).json();
     let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
     assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));

@@ -359,11 +359,8 @@ export interface components {
              * @default false
              */
             dry_run: boolean;
-            /**
-             * @description The `selection` of a dry run: retry only those jobs.
-             * @default null
-             */
-            only: components["schemas"]["JobSet"] | null;
+            /** @description The `selection` of a dry run: retry only those jobs. */
+            only?: components["schemas"]["JobSet"];
         };
         /** @description The points of the charts. */
         History: {
@@ -537,6 +534,11 @@ export interface components {
              * @default null
              */
             by: string | null;
+            /**
+             * @description In the group of dead jobs that has this fingerprint.
+             * @default null
+             */
+            dead_group: string | null;
             /**
              * @description That ran on this version of a handler: the SHA-256 of its file, or the beginning of it.
              * @default null
@@ -1077,11 +1079,8 @@ export interface components {
              * @default null
              */
             limit: number | null;
-            /**
-             * @description The `selection` of a dry run: change only those jobs, if they still match.
-             * @default null
-             */
-            only: components["schemas"]["JobSet"] | null;
+            /** @description The `selection` of a dry run: change only those jobs, if they still match. */
+            only?: components["schemas"]["JobSet"];
         };
         /** @description The caller, as the daemon sees it. */
         Session: {

@@ -95,10 +95,7 @@ function Row({ group }: { group: DeadGroup }) {
   );
 }
 
-/** The only job of a group, or the dead jobs whose error contains the longest fixed part of its pattern. */
-function hrefOf({ count, example, type, pattern, error: latest }: DeadGroup): string {
-  // A pattern normalizes spaces, and joins a line that ends in a colon with the next one.
-  const parts = pattern.split(/…|(?<=:) /).map((part) => part.trim()).filter((part) => latest.includes(part));
-  const [error = ''] = parts.sort((a, b) => b.length - a.length);
-  return count === 1 ? jobHref(example) : jobsHref({ status: ['dead'], type, error });
+/** The jobs of a group, or its only one. */
+function hrefOf({ count, example, fingerprint }: DeadGroup): string {
+  return count === 1 ? jobHref(example) : jobsHref({ status: ['dead'], dead_group: fingerprint });
 }

@@ -154,13 +154,13 @@ test("a slow count doesn't replace the dialog that was opened meanwhile", async 
   await expect(page.getByRole('dialog').getByRole('heading')).toHaveText('Cancel 1 job?');
 });
 
-test('a group whose error spans lines leads to its jobs', async ({ page, start }) => {
+test('a group leads to exactly its jobs', async ({ page, start }) => {
   const daemon = await start();
-  await daemon.enqueueMany(2, { type: 'mail' });
-  for (const order of [17, 18]) {
+  await daemon.enqueueMany(3, { type: 'mail' });
+  for (const order of ['the cart', 17, 18]) {
     await daemon.post('/v1/work/fail', { lease: (await daemon.claim()).lease, error: `invalid order:\n  no  items in ${order}`, retry: false });
   }
   await page.goto(`${daemon.url}/#/dead`);
-  await page.getByRole('link', { name: 'mail', exact: true }).click();
+  await page.locator('tbody tr', { hasText: 'items in …' }).getByRole('link', { name: 'mail', exact: true }).click();
   await expect(page.locator('.jobs tbody tr')).toHaveCount(2);
 });

@@ -56,6 +56,7 @@ impl Table {
             && is(&filter.key, job.key.as_deref())
             && is(&filter.group, job.group.as_deref())
             && filter.tags.iter().all(|(name, value)| job.tags.get(name) == Some(value))
+            && filter.among.as_ref().is_none_or(|jobs| jobs.contains(&job.reference))
             && filter.waiting.is_none_or(|waiting| JobSummary::from(job).waiting(now) == Some(waiting))
             && filter.search.as_ref().is_none_or(|search| has_text(job, search))
             && (filter.enqueued_by.is_none() || filter.enqueued_by == job.enqueued_by)

@@ -17,6 +17,8 @@ pub struct Filter {
     pub states: Vec<Status>,
     /// Only pending and failed jobs that are waiting for this.
     pub waiting: Option<Waiting>,
+    /// Only these jobs, each of which must be listed once.
+    pub among: Option<Vec<JobRef>>,
     /// Only of this type.
     pub job_type: Option<String>,
     /// Only if their id begins with this text.
@@ -57,6 +59,7 @@ impl Default for Filter {
         Self {
             states: Vec::new(),
             waiting: None,
+            among: None,
             job_type: None,
             id: None,
             key: None,
@@ -86,6 +89,7 @@ impl Filter {
             || !self.tags.is_empty()
             || self.error.is_some()
             || self.waiting.is_some()
+            || self.among.is_some()
             || self.search.is_some()
             || self.enqueued_by.is_some()
             || self.digest.is_some()

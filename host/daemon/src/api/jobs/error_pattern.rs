@@ -10,8 +10,8 @@ const PLACEHOLDER: &str = "…";
 const MAX_QUOTED_WORDS: usize = 2;
 
 /// Words after which a quotation is a name in the program, not a value.
-const NAME_WORDS: [&str; 9] =
-    ["field", "attribute", "property", "reading", "column", "table", "named", "variable", "KeyError"];
+const NAME_WORDS: [&str; 10] =
+    ["at", "field", "attribute", "property", "reading", "column", "table", "named", "variable", "KeyError"];
 
 /// Words that introduce an HTTP or SMTP status code.
 const STATUS_WORDS: [&str; 8] = ["http", "smtp", "status", "code", "answered", "answers", "responded", "returned"];
@@ -70,7 +70,8 @@ fn mask_quoted(text: &str) -> String {
 fn is_value(quoted: &str, before: &str) -> bool {
     let is_in_object = before.matches('{').count() > before.matches('}').count();
     let is_name = last_words(before).next().is_some_and(|word| is_one_of(word, &NAME_WORDS));
-    quoted.split_whitespace().count() <= MAX_QUOTED_WORDS && !is_in_object && !is_name && !quoted.contains("://")
+    let is_short = quoted.split_whitespace().count() <= MAX_QUOTED_WORDS && quoted.contains(char::is_alphanumeric);
+    is_short && !is_in_object && !is_name && !quoted.contains("://")
 }
 
 /// Tells `HTTP 404`, `404 Not Found` and `550 5.1.1` from `no order 404`.
@@ -95,7 +96,8 @@ fn mask(token: &str, before: &str) -> String {
     let is_assigned = before.ends_with('=');
     let is_path = token.len() > "i/o".len() && token.contains(['/', '\\'])
         || token.rsplit_once('.').is_some_and(|(_, extension)| is_one_of(extension, &FILE_EXTENSIONS));
-    if is_assigned || is_path || token.contains('@') || is_id(token) { PLACEHOLDER } else { token }.to_owned()
+    if is_assigned || is_path || token.len() > 1 && token.contains('@') || is_id(token) { PLACEHOLDER } else { token }
+        .to_owned()
 }
 
 /// Whether `token` is a number or an id, unlike `S3UploadError` or `psycopg2.errors`.
@@ -127,6 +129,7 @@ mod tests {
             ("No such customer: cus_NffrFeUfNVaHib", "No such customer: cus_9s6XKzkNRiz8i3", "No such customer: …"),
             ("status=502 user=ana", "status=502 user=bo", "status=502 user=…"),
             ("failed with 312 rows in a.csv.", "failed with 450 rows in b.csv.", "failed with … rows in …."),
+            ("at `to`: \"a.b\" has no `@`", "at `to`: \"c\" has no `@`", "at `to`: \"…\" has no `@`"),
             ("order 301 Ana", "order user12 Ana", "order … Ana"),
             ("用户123不存在", "用户4不存在", "用户…不存在"),
             ("größe: 7", "größe: -8", "größe: …"),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{DropSteps, Filter, JobRef, JobTime, Payload, Selected};
+use jobq_queue::{DropSteps, JobTime, Payload, Selected};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -96,15 +96,6 @@ impl From<&Selected> for Changed {
     fn from(selected: &Selected) -> Self {
         Self::Would(Counted { dry_run: DryRun::from(selected), selection: JobSet::of(&selected.jobs) })
     }
-}
-
-/// Keeps the jobs that an earlier dry run has counted.
-pub(super) fn confirmed(mut jobs: Vec<JobRef>, only: Option<&JobSet>, dry_run: bool) -> Result<Vec<JobRef>, Problem> {
-    if dry_run && only.is_some() {
-        return Err(Problem::bad_request("`only` confirms a dry run, so it excludes `dry_run`"));
-    }
-    jobs.retain(|job| only.is_none_or(|only| only.contains(*job)));
-    Ok(jobs)
 }
 
 /// Change a job that has not started, or waits for its next attempt
@@ -215,18 +206,17 @@ async fn many(
         return Err(Problem::bad_request("`fresh` is only for retries"));
     }
     let hint = format!("give a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
-    let filter = body.filter.filter(JobTime::Latest)?;
-    let filter = Selection { filter, all: body.all, limit: body.limit }.resolve(operation, &hint)?;
-    // Jobs that have come to match since the dry run must not use up the limit.
-    let (limit, from) = (filter.limit, filter.states.clone());
-    let filter = Filter { limit: if body.only.is_some() { usize::MAX } else { limit }, ..filter };
-    let mut selected = View::new(app, client).select(&filter).await?;
-    selected.jobs = confirmed(selected.jobs, body.only.as_ref(), body.dry_run)?;
-    selected.jobs.truncate(limit);
+    let view = View::new(app, client);
+    let filter = view.filter(&body.filter, JobTime::Latest).await?;
+    let mut filter = Selection { filter, all: body.all, limit: body.limit }.resolve(operation, &hint)?;
+    if let Some(only) = &body.only {
+        filter.among = Some(only.narrow(filter.among));
+    }
+    let selected = view.select(&filter).await?;
     if body.dry_run {
         return Ok(Json(Changed::from(&selected)));
     }
-    let sum = author.scope(change.many(&app.queue(), &selected.jobs, &from, |_| ())).await?;
+    let sum = author.scope(change.many(&app.queue(), &selected.jobs, &filter.states, |_| ())).await?;
     app.dead.forget();
     Ok(Json(Changed::Done(change.object(&sum))))
 }

@@ -8,7 +8,7 @@ use jobq_queue::{DropSteps, Selected, Status};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::changes::{Changed, confirmed};
+use super::changes::Changed;
 use crate::api::jobs::change::Change;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::server::app::App;
@@ -22,14 +22,10 @@ use crate::server::request::view::View;
 /// The dead jobs in groups of the same error
 pub(crate) async fn dead(State(app): State<Arc<App>>, client: Client) -> Result<Json<DeadGroups>, Problem> {
     if client.is_limited() {
-        return Ok(Json(visible_groups(&app, &client).await?));
+        return Ok(Json(View::new(&app, &client).dead_groups().await?));
     }
     let reads = app.reads.clone();
     Ok(Json(app.dead.get(async move { DeadGroups::read(&*reads).await }).await?))
-}
-
-async fn visible_groups(app: &App, client: &Client) -> Result<DeadGroups, Problem> {
-    Ok(View::new(app, client).summaries(&DeadGroups::filter()).await?.into())
 }
 
 /// How a group is retried.
@@ -52,10 +48,13 @@ pub(crate) async fn retry(
     author: Author,
     JsonBody(GroupRetry { dry_run, only }): JsonBody<GroupRetry>,
 ) -> Result<Json<Changed>, Problem> {
-    let Some(jobs) = visible_groups(&app, &client).await?.jobs_of(&fingerprint) else {
+    let Some(jobs) = View::new(&app, &client).dead_groups().await?.jobs_of(&fingerprint) else {
         return Err(Problem::not_found(format!("no dead job has the fingerprint `{fingerprint}`")));
     };
-    let jobs = confirmed(jobs, only.as_ref(), dry_run)?;
+    let jobs = match only {
+        Some(only) => only.narrow(Some(jobs)),
+        None => jobs,
+    };
     if dry_run {
         return Ok(Json(Changed::from(&Selected { jobs, first: Vec::new() })));
     }

@@ -90,22 +90,16 @@ pub(crate) async fn list(
         _ => Err(format!("`{text}` is not a number from 1 to {MAX_PAGE_SIZE}")),
     })?;
     parameters.end()?;
-    let filter = in_order(&which, sort)?;
-    let page = page(
-        &View::new(&app, &client),
-        Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter },
-    )
-    .await?;
-    Ok(Json(page))
+    let view = View::new(&app, &client);
+    let filter = in_order(&view, &which, sort).await?;
+    Ok(Json(page(&view, Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter }).await?))
 }
 
 /// The filter with its order. Without one, finished jobs are listed by their end.
-fn in_order(which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
-    let filter = which.filter(JobTime::Created)?;
-    let are_ended = !filter.states.is_empty() && filter.states.iter().all(|status| status.is_terminal());
-    let order = sort.unwrap_or(if are_ended { Order::Ended } else { Order::Created });
+async fn in_order(view: &View<'_>, which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
+    let order = sort.unwrap_or(if which.is_for_ended() { Order::Ended } else { Order::Created });
     let by = if order == Order::Ended { JobTime::Ended } else { JobTime::Created };
-    Ok(Filter { order, ..which.filter(by)? })
+    Ok(Filter { order, ..view.filter(which, by).await? })
 }
 
 async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
@@ -140,7 +134,8 @@ pub(crate) async fn count(
 ) -> Result<Json<Count>, Problem> {
     let which = JobFilter::take(&mut parameters)?;
     parameters.end()?;
-    let (view, filter) = (View::new(&app, &client), in_order(&which, None)?);
+    let view = View::new(&app, &client);
+    let filter = in_order(&view, &which, None).await?;
     if !filter.compares_each() {
         let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));

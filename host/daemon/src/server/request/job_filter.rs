@@ -32,6 +32,8 @@ pub(crate) struct JobFilter {
     search: Option<String>,
     /// That the handler of the job with this full id has added.
     enqueued_by: Option<String>,
+    /// In the group of dead jobs that has this fingerprint.
+    pub(super) dead_group: Option<String>,
     /// That ran on this version of a handler: the SHA-256 of its file, or the beginning of it.
     digest: Option<String>,
     /// Whose id begins with this text.
@@ -59,6 +61,7 @@ impl JobFilter {
             waiting: parameters.one("waiting")?,
             search: parameters.one("search")?,
             enqueued_by: parameters.one("enqueued_by")?,
+            dead_group: parameters.one("dead_group")?,
             digest: parameters.one("digest")?,
             id: parameters.one("id")?,
             since: parameters.one("since")?,
@@ -67,8 +70,13 @@ impl JobFilter {
         })
     }
 
-    /// The filter of the store. `by` is what `since` and `until` compare if the request doesn't say.
-    pub(crate) fn filter(&self, by: JobTime) -> Result<Filter, Problem> {
+    /// Whether it names states, and all of them are final.
+    pub(crate) fn is_for_ended(&self) -> bool {
+        !self.status.is_empty() && self.status.iter().all(|word| Status::parse(word).is_some_and(Status::is_terminal))
+    }
+
+    /// The filter of the store, apart from `dead_group`. `by` is what `since` and `until` compare if the request doesn't say.
+    pub(super) fn filter(&self, by: JobTime) -> Result<Filter, Problem> {
         let mut tags = Tags::default();
         for (name, value) in &self.tag {
             tags.set(name, value).map_err(invalid)?;

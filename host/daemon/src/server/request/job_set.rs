@@ -4,7 +4,6 @@
 //! gives no access.
 
 use std::fmt::Write as _;
-use std::ops::RangeInclusive;
 
 use jobq_queue::JobRef;
 use schemars::JsonSchema;
@@ -14,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 // Runs of consecutive rows as `GAP` or `GAP+MORE`, separated by dots. `GAP` counts from the end of the previous run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(into = "String", try_from = "String")]
-pub(crate) struct JobSet(Vec<RangeInclusive<i64>>);
+pub(crate) struct JobSet(Vec<i64>);
 
 impl JobSet {
     /// The maximum number of jobs, which keeps the text well below the size limit of a request.
@@ -25,8 +24,7 @@ impl JobSet {
         (jobs.len() <= Self::MAX_JOBS).then(|| {
             let mut rows: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
             rows.sort_unstable();
-            let runs = rows.chunk_by(|row, next| row.abs_diff(*next) <= 1);
-            Self(runs.map(|run| run[0]..=run[run.len() - 1]).collect())
+            Self(rows)
         })
     }
 
@@ -36,22 +34,22 @@ impl JobSet {
         set.map(Some).ok_or_else(|| de::Error::custom("`only` is null: repeat the dry run with a `limit` of 100000"))
     }
 
-    pub(crate) fn contains(&self, job: JobRef) -> bool {
-        let index = self.0.partition_point(|run| *run.end() < job.seq());
-        self.0.get(index).is_some_and(|run| run.contains(&job.seq()))
+    /// Returns the jobs of the set that are also in `jobs`, or all of them if that is `None`.
+    pub(crate) fn narrow(&self, jobs: Option<Vec<JobRef>>) -> Vec<JobRef> {
+        match jobs {
+            Some(jobs) => jobs.into_iter().filter(|job| self.0.binary_search(&job.seq()).is_ok()).collect(),
+            None => self.0.iter().copied().map(JobRef::from_seq).collect(),
+        }
     }
 }
 
 impl From<JobSet> for String {
     fn from(set: JobSet) -> Self {
         let (mut text, mut end) = (Self::new(), 0);
-        for run in set.0 {
-            _ = write!(text, "{}", run.start().wrapping_sub(end));
-            if run.end() > run.start() {
-                _ = write!(text, "+{}", run.end() - run.start());
-            }
-            text.push('.');
-            end = *run.end();
+        for run in set.0.chunk_by(|row, next| row.abs_diff(*next) == 1) {
+            let (gap, more) = (run[0].wrapping_sub(end), run.len() - 1);
+            _ = if more == 0 { write!(text, "{gap}.") } else { write!(text, "{gap}+{more}.") };
+            end = run[more];
         }
         text
     }
@@ -61,15 +59,16 @@ impl TryFrom<String> for JobSet {
     type Error = &'static str;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
-        let mut end = 0_i64;
-        let parse = |run: &str| {
+        let mut rows: Vec<i64> = Vec::new();
+        let add = |run: &str| {
             let (gap, more) = run.split_once('+').unwrap_or((run, "0"));
-            let start = end.wrapping_add(gap.parse().ok()?);
-            end = start.checked_add(more.parse::<u32>().ok()?.into())?;
-            Some(start..=end)
+            let start = rows.last().unwrap_or(&0).wrapping_add(gap.parse().ok()?);
+            let more = more.parse::<u32>().ok().filter(|more| rows.len() + (*more as usize) < Self::MAX_JOBS)?;
+            let (end, is_ascending) = (start.checked_add(more.into())?, rows.last() < Some(&start));
+            is_ascending.then(|| rows.extend(start..=end))
         };
-        let runs: Option<_> = text.split_terminator('.').map(parse).collect();
-        runs.map(Self).ok_or("`only` is not the `selection` of a dry run")
+        text.split_terminator('.').try_for_each(add).ok_or("`only` is not the `selection` of a dry run")?;
+        Ok(Self(rows))
     }
 }
 
@@ -82,10 +81,13 @@ mod tests {
         for rows in [&[][..], &[9, 3, 4, 5, 20], &[-2, 0, 1]] {
             let jobs: Vec<JobRef> = rows.iter().copied().map(JobRef::from_seq).collect();
             let set = JobSet::try_from(String::from(JobSet::of(&jobs).unwrap())).unwrap();
-            for row in -5..25 {
-                assert_eq!(set.contains(JobRef::from_seq(row)), rows.contains(&row), "{row} in {rows:?}");
-            }
+            let mut sorted = jobs.clone();
+            sorted.sort();
+            assert_eq!(set.narrow(None), sorted);
+            assert_eq!(set.narrow(Some([&[JobRef::from_seq(7)], &jobs[..]].concat())), jobs);
         }
-        assert!(JobSet::try_from("1+x.".to_owned()).is_err());
+        for invalid in ["1+x.", "5.0.", "5.-1.", "1+100000."] {
+            assert!(JobSet::try_from(invalid.to_owned()).is_err(), "{invalid}");
+        }
     }
 }

@@ -2,10 +2,12 @@
 
 use std::collections::HashSet;
 
-use jobq_queue::{Filter, Id, Inspector, JobSummary, NewJob, Order, Page, Position, Selected};
+use jobq_queue::{Filter, Id, Inspector, JobSummary, JobTime, NewJob, Order, Page, Position, Selected};
 
 use super::access::Client;
+use super::job_filter::JobFilter;
 use crate::api::jobs::bulk::BulkError;
+use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::jobs::job::Relative;
 use crate::api::jobs::lookup::{job_id, no_such_job};
 use crate::config::Role;
@@ -65,6 +67,20 @@ impl<'a> View<'a> {
             }
         }
         Ok(visible)
+    }
+
+    /// Groups the newest dead jobs that the client can see.
+    pub(crate) async fn dead_groups(&self) -> Result<DeadGroups, Problem> {
+        Ok(self.summaries(&DeadGroups::filter()).await?.into())
+    }
+
+    /// Returns the store's filter for a request's. `by` is what `since` and `until` compare by default.
+    pub(crate) async fn filter(&self, which: &JobFilter, by: JobTime) -> Result<Filter, Problem> {
+        let mut filter = which.filter(by)?;
+        if let Some(fingerprint) = &which.dead_group {
+            filter.among = Some(self.dead_groups().await?.jobs_of(fingerprint).unwrap_or_default());
+        }
+        Ok(filter)
     }
 
     /// Like [`Inspector::summaries`].

@@ -109,7 +109,7 @@ pub(super) struct Candidate {
     pub(super) scheduled_at: Timestamp,
 }
 
-/// Returns the jobs of the filter's type that an index finds for its id, key, origin or tags, unless there are too many.
+/// Returns the jobs of the filter's type that it names, or that an index finds for its id, key, origin or tags, unless there are too many.
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
     let read = |row: &dyn Row| {
@@ -120,6 +120,9 @@ pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Ve
 }
 
 async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>> {
+    if filter.among.is_some() {
+        return Ok(filter.among.clone());
+    }
     let (read, limit) = (|row: &dyn Row| row.get("seq"), MAX_CANDIDATES + 1);
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
     if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {

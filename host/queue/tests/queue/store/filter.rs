@@ -241,3 +241,15 @@ async fn due_scheduled_and_blocked_jobs_are_told_apart() {
     clock.set(clock.now().after(HOUR));
     finds(&queue, by(Waiting::Due), &[&due, &scheduled]).await;
 }
+
+#[test]
+async fn a_filter_can_be_limited_to_given_jobs() {
+    let queue = Queue::fresh();
+    let (one, two) = (queue.add(keyed("one")).await, queue.add(keyed("two")).await);
+    queue.add(keyed("three")).await;
+    let among = vec![queue.job(&two).await.reference, queue.no_job().await, queue.job(&one).await.reference];
+    let filter = Filter { among: Some(among), ..Filter::default() };
+    finds(&queue, filter.clone(), &[&one, &two]).await;
+    finds(&queue, Filter { key: Some("three".into()), states: vec![Status::Pending], ..filter }, &[]).await;
+    finds(&queue, Filter { among: Some(Vec::new()), ..Filter::default() }, &[]).await;
+}
