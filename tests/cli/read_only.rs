@@ -114,3 +114,14 @@ fn a_database_that_root_has_created_by_accident_is_explained() {
         assert!(output.contains("belongs to root") && output.contains("run `chown nobody "), "{args:?}: {output}");
     }
 }
+
+#[test]
+fn check_reports_a_granted_directory_that_cannot_be_written() {
+    let project = TestProject::new("[jobs.a]\ndirs = [{ host = 'out', guest = '/out', write = true }]\n");
+    fs::create_dir(project.path("out")).unwrap();
+    for (name, mode) in [("", 0o755), ("out", 0o755), ("jobq.toml", 0o644)] {
+        set_mode(&project, name, mode);
+    }
+    let output = as_other_user(&project, &["check"]);
+    assert!(output.stdout.contains("type `a` can't write to `"), "{output:?}");
+}

@@ -1,7 +1,7 @@
 //! The flags that say which jobs: the same for `list`, `retry`, `cancel` and `delete`.
 
 use clap::ValueEnum;
-use jobq_queue::{DigestPrefix, Filter, JobTime, Moment, Status};
+use jobq_queue::{DigestPrefix, Filter, JobTime, Moment, Search, Status};
 
 use super::parse;
 use crate::exit::Failure;
@@ -26,6 +26,9 @@ pub(crate) struct FilterArgs {
     /// Jobs whose latest error contains this text, ignoring case
     #[arg(long, value_name = "TEXT")]
     error: Option<String>,
+    /// Jobs whose payload, tags, key, group, error or id contain this text, ignoring ASCII case
+    #[arg(long, value_name = "TEXT", value_parser = Search::parse)]
+    search: Option<Search>,
     /// Jobs that ran on this version of a handler: the SHA-256 of its file, or a prefix of it
     #[arg(long, value_name = "SHA256", value_parser = DigestPrefix::parse)]
     digest: Option<DigestPrefix>,
@@ -60,6 +63,7 @@ impl FilterArgs {
             group: self.group.clone(),
             tags: parse::tags(&self.tag)?,
             error: self.error.clone(),
+            search: self.search.clone(),
             digest: self.digest.clone(),
             by: match self.by {
                 Some(By::Created) => JobTime::Created,

@@ -24,7 +24,7 @@ const MAX_PROBLEMS: usize = 20;
 pub(crate) const HELP: &str = "\
 Examples:
   jobq enqueue process_csv @request.json --priority 1 --in 10s
-  jobq enqueue send_email '{\"to\": \"ana@example.com\"}' --key welcome-42 --wait=30s
+  jobq enqueue send_email @welcome.json --key welcome-42 --wait=30s
   jobq enqueue reindex '{\"doc\": 7}' --key doc-7 --replace --in 5s --max-wait 1m    only the last of many
   jobq enqueue --bulk many.ndjson          one {\"type\", \"payload\", ...} per line, all or nothing
 

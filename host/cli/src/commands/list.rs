@@ -28,6 +28,7 @@ Examples:
   jobq list --status pending,failed --sort scheduled
   jobq list --type send_email --limit 5
   jobq list --tag customer=42 --since 2h
+  jobq list --search ana@example.com
   jobq list --error 'connection refused' --status failed,dead
   jobq list --status dead -q | xargs jobq retry
   jobq list -o ndjson | jq -r .id          one JSON object per line, exact times";

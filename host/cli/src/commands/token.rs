@@ -36,7 +36,7 @@ pub(crate) struct NewArgs {
     #[arg(value_name = "NAME", value_parser = name)]
     name: String,
     /// What it allows; repeat it for more
-    #[arg(long = "role", value_name = "ROLE", required = true, value_parser = clap::builder::PossibleValuesParser::new(Role::WORDS.iter().map(|(word, _)| *word)))]
+    #[arg(long = "role", value_name = "ROLE", value_delimiter = ',', required = true, value_parser = clap::builder::PossibleValuesParser::new(Role::WORDS.iter().map(|(word, _)| *word)))]
     roles: Vec<String>,
     /// Limit it to this job type; repeat it for more [default: all types]
     #[arg(long = "type", value_name = "TYPE", value_parser = |text: &str| JobType::parse(text).map(|name| name.to_string()))]

@@ -397,6 +397,20 @@ fn check_directories(settings: &Settings, written: &Written, findings: &mut Find
         let path = ["jobs", name, "dirs"];
         findings.problems.push(written.problem(&path, message, "not found", "create it, or remove the grant"));
     }
+    for (name, options) in &settings.worker.job_types.by_type {
+        for dir in options.grants.dirs.iter().filter(|dir| dir.write && dir.host.is_dir()) {
+            if let Err(error) = rustix::fs::access(&dir.host, rustix::fs::Access::WRITE_OK) {
+                let message = format!("type `{name}` can't write to `{}`: {error}", dir.host.display());
+                let help = "make the daemon's user its owner, and run `jobq check` as that user";
+                findings.problems.push(written.problem(
+                    &["jobs", name.as_str(), "dirs"],
+                    message,
+                    "not writable",
+                    help,
+                ));
+            }
+        }
+    }
 }
 
 fn print_problems(problems: &[Problem]) -> anyhow::Result<()> {

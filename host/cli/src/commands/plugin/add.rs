@@ -123,7 +123,7 @@ fn render_text(Added { r#type, file, settings }: &Added, settings_file: &Path) -
     match settings {
         Some(section) => format!(
             "installed {file}, and added this to {settings_file}:\n\n{section}\n\
-             If a daemon is running, send it SIGHUP to apply the settings."
+             If a daemon is running, send it SIGHUP before you enqueue a job: until then, the grants don't apply."
         ),
         None => format!("installed {file}; [jobs.{type}] in {settings_file} is unchanged"),
     }
