@@ -96,6 +96,8 @@ def _member(key: object, value: object) -> Any:
 
 def _instant(value: datetime) -> str:
     if value.utcoffset() is None:
-        raise _Unsupported("it is a datetime without a time zone; set tzinfo, such as timezone.utc")
+        raise _Unsupported(
+            "it is a datetime without a time zone; set tzinfo, such as timezone.utc, or call astimezone() on local time"
+        )
     utc = value.astimezone(timezone.utc).replace(tzinfo=None)
     return utc.isoformat(timespec="microseconds" if utc.microsecond % 1000 else "milliseconds") + "Z"

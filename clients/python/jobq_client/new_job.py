@@ -17,7 +17,7 @@ class JobOptions(TypedDict, total=False):
     in_: Duration
     """Start after this delay."""
     at: datetime
-    """Start at this time. A naive datetime is local time."""
+    """Start at this time. It must have a time zone."""
     priority: int
     """From -32768 to 32767. Higher runs first."""
     max_attempts: int
@@ -63,7 +63,8 @@ class NewJob:
         **options: Unpack[JobOptions],
     ) -> None:
         if unknown := options.keys() - JobOptions.__annotations__.keys():
-            raise TypeError(f"a job has no option {', '.join(sorted(unknown))}")
+            expected = ", ".join(JobOptions.__annotations__)
+            raise TypeError(f"a job has no option {', '.join(sorted(unknown))}: expected one of {expected}")
         self.type = type.name if isinstance(type, JobType) else type
         self.payload = b"{}" if payload is None else encode(payload, "payload")
         """As JSON."""
@@ -86,8 +87,6 @@ class NewJob:
 def _normalize(name: str, value: Any) -> Any:
     if name in _DURATIONS:
         return milliseconds(value)
-    if isinstance(value, datetime):
-        return value.astimezone()
     if name in ("after", "after_settled"):
         return [value] if isinstance(value, str) else list(value)
     return dict(value) if name == "tags" else value

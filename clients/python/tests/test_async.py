@@ -77,6 +77,13 @@ class AsyncTest(DaemonTest):
         self.assertEqual(self.ended(self.client.enqueue("work").id).result, "done")
         self.assertEqual((self.ended(late).status, reasons), ("dead", ["timed_out"]))
 
+    def test_run_refuses_to_block_an_event_loop(self) -> None:
+        async def main() -> None:
+            Worker(self.client).run()
+
+        with self.assertRaisesRegex(RuntimeError, "run_async"):
+            asyncio.run(main())
+
     def test_run_async_uses_the_callers_loop_and_hands_jobs_back_when_cancelled(self) -> None:
         async def main() -> str:
             client, begun = AsyncClient(self.daemon.url, timeout=WAIT_TIMEOUT), asyncio.Event()

@@ -2,12 +2,14 @@ import subprocess
 import sys
 import threading
 from datetime import datetime, timedelta, timezone
+from typing import Any
 from unittest.mock import patch
 
 from jobq_client import (
     BadRequest,
     Client,
     ConnectionFailed,
+    EncodingError,
     JobFailed,
     JobOptions,
     NewJob,
@@ -80,8 +82,8 @@ class ClientTest(DaemonTest):
 
     def test_waiting_ends_with_the_job(self) -> None:
         id = self.client.enqueue("work", in_="1h").id
-        with self.assertRaises(WaitTimeout):
-            self.client.wait(id, timeout="10ms")
+        with self.assertRaisesRegex(WaitTimeout, r"pending after 0\.01 s$"):
+            self.client.wait(id, timeout=0.01)
         self.client.cancel(id)
         with self.assertRaises(JobFailed) as failed:
             self.client.wait(id)
@@ -99,12 +101,22 @@ class ClientTest(DaemonTest):
             self.client.cancel(id)
         with self.assertRaisesRegex(NotFound, "no_such_type"):
             self.client.enqueue("no_such_type")
-        with self.assertRaisesRegex(TypeError, "no option prio"):
+        with self.assertRaisesRegex(TypeError, "no option prio: expected one of in_, at, priority"):
             self.client.enqueue("work", prio=1)  # type: ignore[call-arg]
         with self.assertRaisesRegex(ValueError, "soon"):
             self.client.enqueue("work", in_="soon")
         with reserve_port() as closed, self.assertRaisesRegex(ConnectionFailed, "Is the daemon running"):
             Client(f"http://127.0.0.1:{closed.getsockname()[1]}", timeout=0).get("1")
+
+    def test_a_naive_start_time_is_refused(self) -> None:
+        with self.assertRaisesRegex(EncodingError, r"job\.at .* without a time zone.*astimezone"):
+            self.client.enqueue("work", at=datetime(2100, 1, 2))
+
+    def test_an_id_must_be_a_string(self) -> None:
+        added: Any = self.client.enqueue("work", in_="1h")
+        for method in (self.client.get, self.client.wait, self.client.cancel, self.client.retry):
+            with self.subTest(method.__name__), self.assertRaisesRegex(TypeError, r"Enqueued.*`job\.id`"):
+                method(added)
 
     def test_settings_come_from_the_environment(self) -> None:
         with patch.dict("os.environ", {"JOBQ_URL": self.daemon.url, "JOBQ_TOKEN": "secret"}):

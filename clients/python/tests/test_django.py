@@ -3,7 +3,7 @@ import logging
 import os
 import subprocess
 import sys
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 from django.conf import settings
@@ -81,6 +81,12 @@ class DjangoTasksTest(DaemonTest):
         self.assertEqual(self.client.get(kept.id).scheduled_at, later)
         with self.assertRaises(exceptions.TaskResultDoesNotExist):
             dropped.refresh()
+
+    def test_a_naive_run_after_is_in_the_projects_time_zone(self) -> None:
+        self.enterContext(override_settings(USE_TZ=False, TIME_ZONE="Asia/Tokyo"))
+        self.configure()
+        result = greet.using(run_after=datetime(2100, 1, 2, 12)).enqueue("Ana")
+        self.assertEqual(self.client.get(result.id).scheduled_at.isoformat(), "2100-01-02T03:00:00+00:00")
 
     def test_only_tasks_can_be_run(self) -> None:
         self.work(self.configure())

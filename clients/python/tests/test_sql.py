@@ -162,7 +162,7 @@ class SqliteTest(DaemonTest):
             {"unique_for": 1},
             {"max_wait": 0},
             {"start_within": "1ms"},
-            {"at": datetime.now(), "in_": 0},
+            {"at": datetime.now(timezone.utc), "in_": 0},
             {"tags": {"a": 1}},
             {"tags": {"jobq.hook": "x"}},
             {"traceparent": "x"},

@@ -88,6 +88,12 @@ class WorkerTest(DaemonTest):
         self.assertEqual(len(added), 1)
         self.assertEqual(self.ended(added[0]["id"]).result, "sent")
 
+    def test_a_step_that_is_given_a_value_is_not_retried(self) -> None:
+        self.start(lambda job: job.step("charge", {"paid": 1}))
+        job = self.ended(self.client.enqueue("work").id)
+        self.assertEqual((job.status, job.attempts), ("dead", 1))
+        self.assertIn("pass a function", job.error or "")
+
     def test_only_a_finished_step_adds_its_jobs_and_its_name_cannot_be_used_again(self) -> None:
         def handler(job: RunningJob) -> Any:
             def add(name: str) -> None:

@@ -67,8 +67,9 @@ class JobqBackend(BaseTaskBackend):
         options = JobOptions(tags={"task": task.module_path})
         if task.priority:
             options["priority"] = int(task.priority)
-        if task.run_after:
-            options["at"] = task.run_after
+        if at := task.run_after:
+            # With USE_TZ = False, Django's datetimes are naive, and in TIME_ZONE.
+            options["at"] = at if timezone.is_aware(at) else timezone.make_aware(at, timezone.get_default_timezone())
         job = self.client.enqueue(
             _TYPE_PREFIX + task.queue_name,
             _Payload(task.module_path, result.args, result.kwargs),

@@ -21,6 +21,8 @@ class _Changed:
 
 
 def _job_path(id: str) -> str:
+    if not isinstance(id, str):
+        raise TypeError(f"the job id has the type {type(id).__name__}: expected a string, such as `job.id`")
     return f"/v1/jobs/{quote(id, safe='')}"
 
 
@@ -33,7 +35,8 @@ async def get(transport: Transport, id: str) -> Job:
 
 
 async def wait(transport: Transport, id: str, timeout: Duration | None) -> Job:
-    deadline = time.monotonic() + (float("inf") if timeout is None else seconds(timeout))
+    limit = float("inf") if timeout is None else seconds(timeout)
+    deadline = time.monotonic() + limit
     while True:
         left = max(0.0, min(MAX_WAIT, deadline - time.monotonic()))
         path = f"{_job_path(id)}?wait={round(left * 1000)}ms"
@@ -45,7 +48,7 @@ async def wait(transport: Transport, id: str, timeout: Duration | None) -> Job:
         if job.has_ended:
             raise JobFailed(job)
         if time.monotonic() >= deadline:
-            raise WaitTimeout(f"job {id} is {job.status} after {timeout}")
+            raise WaitTimeout(f"job {id} is {job.status} after {limit:g} s")
         # A daemon that is stopping responds immediately.
         await asyncio.sleep(0.05)
 

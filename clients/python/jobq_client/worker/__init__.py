@@ -93,8 +93,11 @@ class Worker:
     def run(self) -> None:
         """Works until `stop` is called or, in the main thread, until SIGTERM or SIGINT. A worker can run only once.
 
-        Raises `ApiError` if the daemon refuses the token or, at startup, all of the job types.
+        Raises `ApiError` if the daemon refuses the token or, at startup, all of the job types, and `RuntimeError` if
+        this thread is running an event loop.
         """
+        if asyncio._get_running_loop():
+            raise RuntimeError("`run` would block the running event loop: use `await worker.run_async()`")
         with self._stop_on_signals():
             done = self._start(None)
             # Signal handlers run in this thread, but a signal that another thread receives doesn't wake it.

@@ -138,7 +138,10 @@ class BaseRunningJob(Generic[P]):
             )
         return running[0]
 
-    def _declare_step(self, name: str) -> None:
+    def _declare_step(self, name: str, work: object) -> None:
+        if not callable(work):
+            # The caller has probably done the work already, and a retry would repeat it.
+            raise Fatal(f"step `{name}` got a {type(work).__name__} value; pass a function, such as `lambda: work(…)`")
         with self._lock:
             if name in self._step_names:
                 raise Fatal(f"duplicate step: `{name}` was begun twice in this attempt; give each step its own name")
@@ -244,9 +247,9 @@ class RunningJob(BaseRunningJob[P]):
         Returns the value encoded as JSON and parsed again, so it is the same in every attempt: a `Decimal` or a
         `datetime` comes back as a string. Jobs that `work` enqueues are added together with the value.
 
-        Raises `Fatal` if this attempt has already used `name`, or if the value can't be stored.
+        Raises `Fatal` if `work` isn't callable, if this attempt has already used `name`, or if the value can't be stored.
         """
-        self._declare_step(name)
+        self._declare_step(name, work)
         with self._step_started(name):
             begun = self._begin_step(name).result()
             if begun.value is not None:
@@ -262,7 +265,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
     def step(self, name: str, work: Callable[[], Awaitable[object] | object]) -> Coroutine[Any, Any, Any]:
         """Like `RunningJob.step`, but must be awaited. If `work` returns an awaitable, that is awaited."""
         # Declaring it before the coroutine starts lets us notice a step that is never awaited.
-        self._declare_step(name)
+        self._declare_step(name, work)
         return self._step(name, work)
 
     def _raise_unnoticed_error(self) -> None:
