@@ -378,11 +378,13 @@ impl<'c> WriterLoop<'c> {
         Ok(())
     }
 
-    /// Fails the commands whose lock timeout has passed, including those that have arrived during the wait.
+    /// Fails the commands whose lock timeout has passed, including those that have arrived during the wait, and drops
+    /// those whose caller is gone.
     fn time_out(&self, batch: &mut Batch) {
         if !self.is_closing.get() && batch.len() < MAX_BATCH {
             self.gather(batch, self.inbox.try_recv().ok());
         }
+        batch.retain(|step| !step.is_abandoned());
         let now = Instant::now();
         let batch = batch.extract_if(.., |step| step.has_timed_out(now)).collect();
         Replies { batch, committed: Err(StoreError::Busy) }.send(self.shared.runtime.get());
