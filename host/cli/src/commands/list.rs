@@ -296,9 +296,10 @@ mod tests {
     }
 
     #[test]
-    fn the_beginning_of_an_id_ends_between_characters() {
-        let id = Id::stored("äöüß");
-        assert_eq!(id_prefix(&id, 2), Some(Id::stored("äö")));
-        assert_eq!(id_prefix(&id, 4), None);
+    fn only_a_uuid_is_shortened() {
+        let id = Id::stored("0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10");
+        assert_eq!(id_prefix(&id, 13), Some(Id::stored("0193a5c2-7f3b")));
+        assert_eq!(id_prefix(&id, 36), None);
+        assert_eq!(id_prefix(&Id::stored("bestellung-größe-10001"), 13), None);
     }
 }
