@@ -253,7 +253,11 @@ impl Inspector for MemoryStore {
     }
 
     async fn summaries(&self, filter: Filter) -> Result<Page<JobSummary>, StoreError> {
-        let Page { jobs, next, compared } = self.list(filter).await?;
+        let previews = filter.previews;
+        let Page { mut jobs, next, compared } = self.list(filter).await?;
+        if !previews {
+            jobs.iter_mut().for_each(|job| job.payload.clear());
+        }
         Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
     }
 

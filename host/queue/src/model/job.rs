@@ -88,7 +88,7 @@ pub struct JobSummary {
     pub id: Id,
     /// Type.
     pub job_type: String,
-    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload. May be empty unless a list asks for
+    /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload. In a list, it is empty without
     /// [`previews`](crate::Filter::previews).
     pub payload_prefix: String,
     /// State.

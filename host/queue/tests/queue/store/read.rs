@@ -138,7 +138,7 @@ async fn the_pages_of_a_list_make_up_the_list_in_every_order() {
             let expected: Vec<Job> =
                 expected.iter().filter(|job| states.is_empty() || states.contains(&job.status)).cloned().collect();
             for limit in [1, 2, 100] {
-                let mut filter = Filter { states: states.clone(), order, limit, ..Filter::default() };
+                let mut filter = Filter { states: states.clone(), order, limit, previews: true, ..Filter::default() };
                 let (mut listed, mut summaries) = (Vec::new(), Vec::new());
                 loop {
                     summaries.extend(queue.store.summaries(filter.clone()).await.unwrap().jobs);
@@ -168,6 +168,7 @@ async fn a_summary_has_only_the_beginning_of_an_error() {
     queue.store.fail(receipt(&claimed), failure).await.unwrap();
     let summary = queue.store.summaries(Filter::default()).await.unwrap().jobs.remove(0);
     assert_eq!(summary.error, Some("ä".repeat(JobSummary::MAX_ERROR)));
+    assert_eq!(summary.payload_prefix, "");
 }
 
 /// A claim ahead of a free slot is not a start.
