@@ -2,13 +2,15 @@
 
 use std::os::unix::net::UnixDatagram;
 
-use jobq_harness::TIMEOUT;
+use jobq_harness::{TIMEOUT, eventually};
 
 use crate::project::TestProject;
 
 #[test]
 fn the_daemon_reports_readiness_and_feeds_the_watchdog_while_the_database_is_locked() {
-    let project = TestProject::new("");
+    // The schedule makes the daemon write, and so wait for the lock.
+    let project =
+        TestProject::new("[jobs.tick]\nhandler = 'external'\n[schedules.tick]\ntype = 'tick'\nevery = '1s'\n");
     let path = project.path("notify");
     let systemd = UnixDatagram::bind(&path).unwrap();
     systemd.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -25,6 +27,10 @@ fn the_daemon_reports_readiness_and_feeds_the_watchdog_while_the_database_is_loc
 
     let application = project.sql();
     application.execute_batch("BEGIN IMMEDIATE").unwrap();
+    eventually("the daemon to wait for the lock", || {
+        assert_eq!(receive(), "WATCHDOG=1");
+        daemon.log().contains("waiting for another process").then_some(())
+    });
     for _ in 0..20 {
         assert_eq!(receive(), "WATCHDOG=1");
     }
