@@ -80,7 +80,7 @@ impl Args {
             None => Ok(Order::Ended),
             Some(Sort::Ended) if all(Status::is_terminal) => Ok(Order::Ended),
             Some(Sort::Ended) => wrong("ended", "completed, dead and cancelled"),
-            Some(Sort::Scheduled) if all(is_waiting) => Ok(Order::Scheduled),
+            Some(Sort::Scheduled) if all(Status::is_waiting) => Ok(Order::Scheduled),
             Some(Sort::Scheduled) => wrong("scheduled", "pending and failed"),
         }
     }
@@ -95,10 +95,6 @@ impl Args {
 /// What `--by` says in the help of this command.
 pub(crate) fn by(arg: clap::Arg) -> clap::Arg {
     arg.help("What `--since` and `--until` compare [default: what the list is sorted by, or the creation]")
-}
-
-const fn is_waiting(status: Status) -> bool {
-    matches!(status, Status::Pending | Status::Failed)
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {

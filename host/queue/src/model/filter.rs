@@ -17,7 +17,7 @@ pub struct Filter {
     pub states: Vec<Status>,
     /// Only pending and failed jobs that are waiting for this.
     pub waiting: Option<Waiting>,
-    /// Only these jobs, each of which must be listed once.
+    /// Only these jobs. The list must have no duplicates.
     pub among: Option<Vec<JobRef>>,
     /// Only of this type.
     pub job_type: Option<String>,
@@ -102,15 +102,14 @@ impl Filter {
         let is_in_order = match self.order {
             Order::Created => true,
             Order::Ended => status.is_terminal(),
-            Order::Scheduled => Waiting::applies_to(status),
+            Order::Scheduled => status.is_waiting(),
         };
         is_in_order && self.allows(status)
     }
 
     /// Whether a job in this state can match, regardless of the order.
     pub fn allows(&self, status: Status) -> bool {
-        (self.states.is_empty() || self.states.contains(&status))
-            && (self.waiting.is_none() || Waiting::applies_to(status))
+        (self.states.is_empty() || self.states.contains(&status)) && (self.waiting.is_none() || status.is_waiting())
     }
 
     /// The stored states of jobs that match: a pending job may already be leased.

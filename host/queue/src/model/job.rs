@@ -70,7 +70,7 @@ pub struct Job {
 impl Job {
     /// Whether its next attempt has to wait for its parents.
     pub fn waits_for_parents(&self) -> bool {
-        self.blocked && matches!(self.status, Status::Pending | Status::Failed)
+        self.blocked && self.status.is_waiting()
     }
 
     /// Shows a job as pending that a worker has claimed but not started.
@@ -140,12 +140,12 @@ pub struct JobSummary {
 impl JobSummary {
     /// See [`Job::waits_for_parents`].
     pub fn waits_for_parents(&self) -> bool {
-        self.blocked && matches!(self.status, Status::Pending | Status::Failed)
+        self.blocked && self.status.is_waiting()
     }
 
     /// Returns what the job is waiting for at `now`, or `None` if it is running or finished.
     pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
-        Waiting::applies_to(self.status).then_some(match self.blocked {
+        self.status.is_waiting().then_some(match self.blocked {
             true => Waiting::Blocked,
             false if self.scheduled_at > now => Waiting::Scheduled,
             false => Waiting::Due,
@@ -215,13 +215,9 @@ impl Waiting {
             Self::Blocked => "blocked",
         }
     }
-
-    pub(crate) const fn applies_to(status: Status) -> bool {
-        matches!(status, Status::Pending | Status::Failed)
-    }
 }
 
-/// Just enough of a job to link to it.
+/// A job's id, type and status, for links from other objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobLink {
     /// The public id.

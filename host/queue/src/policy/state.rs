@@ -48,6 +48,11 @@ impl Status {
         matches!(self, Self::Completed | Self::Dead | Self::Cancelled)
     }
 
+    /// Whether a job in this state is waiting for an attempt: it is pending or failed.
+    pub const fn is_waiting(self) -> bool {
+        matches!(self, Self::Pending | Self::Failed)
+    }
+
     /// The state after `event`; `None` if the transition is forbidden.
     pub const fn after(self, event: Event) -> Option<Self> {
         match (self, event) {

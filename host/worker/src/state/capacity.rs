@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use jobq_queue::{Status, Storage, Store, StoreError, TypeOverview};
+use jobq_queue::{Storage, Store, StoreError, TypeOverview};
 use tokio::sync::Mutex;
 
 /// A measurement is reused for this multiple of the time it took, which limits the load on the database.
@@ -20,7 +20,7 @@ impl Capacity {
         let count = |types: &Vec<TypeOverview>| {
             let counts =
                 types.iter().filter(|overview| overview.job_type == job_type).flat_map(|overview| &overview.counts);
-            counts.filter(|(status, _)| matches!(status, Status::Pending | Status::Failed)).map(|(_, jobs)| jobs).sum()
+            counts.filter(|(status, _)| status.is_waiting()).map(|(_, jobs)| jobs).sum()
         };
         self.backlog.read(store.backlog(), count).await
     }

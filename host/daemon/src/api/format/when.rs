@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Job, JobSummary, Status, Timestamp};
+use jobq_queue::{Job, JobSummary, Status, Timestamp, Waiting};
 
 /// How far `at` is from `now`.
 pub fn relative(at: Timestamp, now: Timestamp) -> String {
@@ -29,15 +29,13 @@ pub fn of_job(job: &Job, now: Timestamp) -> String {
 
 /// The same of a summary.
 pub fn of_summary(job: &JobSummary, now: Timestamp) -> String {
-    match job.status {
-        Status::Pending | Status::Failed if job.waits_for_parents() => "-".to_owned(),
-        Status::Pending | Status::Failed if job.scheduled_at > now => relative(job.scheduled_at, now),
-        Status::Pending | Status::Failed if now.since(job.scheduled_at) < Duration::from_secs(1) => "due".to_owned(),
-        Status::Pending | Status::Failed => format!("due {}", relative(job.scheduled_at, now)),
-        Status::Running => format!("for {}", coarse(now.since(job.started_at.unwrap_or(now)))),
-        Status::Completed | Status::Dead | Status::Cancelled => {
-            job.completed_at.map_or_else(|| "-".to_owned(), |at| relative(at, now))
-        }
+    match job.waiting(now) {
+        Some(Waiting::Blocked) => "-".to_owned(),
+        Some(Waiting::Scheduled) => relative(job.scheduled_at, now),
+        Some(Waiting::Due) if now.since(job.scheduled_at) < Duration::from_secs(1) => "due".to_owned(),
+        Some(Waiting::Due) => format!("due {}", relative(job.scheduled_at, now)),
+        None if job.status == Status::Running => format!("for {}", coarse(now.since(job.started_at.unwrap_or(now)))),
+        None => job.completed_at.map_or_else(|| "-".to_owned(), |at| relative(at, now)),
     }
 }
 

@@ -365,14 +365,14 @@ pub(crate) async fn complete(
     JsonBody(CompleteBody { lease, result, enqueue }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    let result = result_text(result);
+    let result = json_text(result);
     let follow_ups = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
     to_response(app.external.report(&lease, Report::Completed(result, follow_ups)).await?)
 }
 
-/// Returns a result byte for byte. A missing one is `null`.
-pub(super) fn result_text(result: Option<Box<RawValue>>) -> String {
-    result.map_or_else(|| "null".to_owned(), |result| result.get().to_owned())
+/// Returns a result or a step's value byte for byte. A missing one is `null`.
+pub(super) fn json_text(value: Option<Box<RawValue>>) -> String {
+    value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned())
 }
 
 /// Checks the jobs that are added with the end of a step or an attempt. Otherwise the table would refuse the end too.

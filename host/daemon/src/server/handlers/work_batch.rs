@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::{result_text, to_response};
+use super::work::{json_text, to_response};
 use super::work_lease::WorkLease;
 use crate::api::jobs::new_job::deserialize_some;
 use crate::server::app::App;
@@ -59,7 +59,7 @@ pub(crate) async fn complete(
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
     let mut errors: Vec<_> = leases.iter().map(|lease| lease.is_err().then(WorkLease::not_allowed)).collect();
     let report =
-        |(lease, result): (Result<_, _>, _)| Some((lease.ok()?, Report::Completed(result_text(result), Vec::new())));
+        |(lease, result): (Result<_, _>, _)| Some((lease.ok()?, Report::Completed(json_text(result), Vec::new())));
     let reported = app.external.report_many(leases.into_iter().zip(results).filter_map(report).collect()).await?;
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
         app.health.request_failed(error);

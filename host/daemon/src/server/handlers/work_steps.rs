@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::{follow_ups, lease_lost, max_follow_ups};
+use super::work::{follow_ups, json_text, lease_lost, max_follow_ups};
 use super::work_lease::WorkLease;
 use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::config::Settings;
@@ -82,7 +82,7 @@ pub(crate) async fn finish(
     JsonBody(FinishBody { lease, name, value, enqueue }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    let value = value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned());
+    let value = json_text(value);
     let follow_ups = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
     to_response(app.external.finish_step(&lease, &name, value, follow_ups).await?).map(|()| NoContent)
 }

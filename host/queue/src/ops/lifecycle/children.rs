@@ -143,7 +143,7 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
         reconcile(tx, &column(children, |(child, _)| *child), &error).await.map(|()| Vec::<()>::new())
     };
     set_aside::each(tx, "update it after its parent changed", &children, |(child, _)| *child, update).await?;
-    let waits = |parent: &Parent| parent.is_blocked && matches!(parent.status, Status::Pending | Status::Failed);
+    let waits = |parent: &Parent| parent.is_blocked && parent.status.is_waiting();
     if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
         set_aside::one(tx, "cancel it", job, cancel(tx, &[job], CancelledBy::Queue, CYCLE)).await?;
     }
@@ -179,7 +179,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
             Consequence::Revive => to_revive.push(job),
             Consequence::Nothing => {}
         }
-        let waits = consequence == Consequence::Nothing && matches!(child.status, Status::Pending | Status::Failed);
+        let waits = consequence == Consequence::Nothing && child.status.is_waiting();
         let is_released = !is_blocked && (is_revived || waits && was_blocked);
         let new_timing = if is_released { timing.released(tx.now()) } else { timing };
         if (is_blocked, new_timing) != (was_blocked, timing) {
