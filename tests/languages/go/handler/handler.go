@@ -1,6 +1,6 @@
 // Package handler does what no handler should, and what the template's does not:
-// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
-// "type", "url"}.
+// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
+// "random", "type", "url"}.
 package handler
 
 import (
@@ -38,6 +38,8 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 	case "print":
 		fmt.Print("no newline")
 		return Result{}, nil
+	case "random":
+		return Result{"random": append(draw(), drawnAtStart...)}, nil
 	case "fetch":
 		return fetch(ctx, payload.URL)
 	case "steps":

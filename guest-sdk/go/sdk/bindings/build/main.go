@@ -58,7 +58,13 @@ func build(output string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	return finish(core, output)
+	// `go build` keeps an output that looks up to date, so core must stay as it is.
+	snapshot := filepath.Join(workDir, "snapshot.wasm")
+	if err := writeSnapshot(core, snapshot, flags); err != nil {
+		fmt.Fprintln(os.Stderr, "warning: the handler has no snapshot, so it will start more slowly:", err)
+		return finish(core, output)
+	}
+	return finish(snapshot, output)
 }
 
 // runGo runs a subcommand of go for WebAssembly and returns its stdout.
