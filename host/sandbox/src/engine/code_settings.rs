@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel, WasmBacktraceDetails};
 
-/// The version of [`componentize`](crate::componentize) and [`instrument`](crate::instrument). Compiled code is cached by the
-/// digest of the original file, so increment this when their output changes.
-const COMPONENTIZE: u32 = 7;
+/// The version of [`componentize`](crate::componentize), [`instrument`](crate::instrument) and the merging of libraries.
+/// Compiled code is cached by the digest of the original file, so increment this when their output changes.
+const COMPONENTIZE: u32 = 8;
 
 /// What code is compiled for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,6 +11,7 @@ use wasmparser::{Catch, FunctionBody, Operator, Parser, Payload, Validator};
 use wasmtime::{Engine, Result};
 
 use super::instances::Instances;
+use super::merge::merge;
 use super::overhead::{PassiveElements, has_huge_name};
 
 /// The number of instructions that may run after a call returns before the epoch is checked.
@@ -63,11 +64,13 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
     Ok(output.current)
 }
 
-/// Instruments a component and compiles it for `engine`.
+/// Instruments a component, merges its shared libraries and compiles it for `engine`.
 pub(crate) fn precompile(engine: &Engine, component: &[u8]) -> Result<Vec<u8>> {
     let component = instrument(component)?;
+    let features = engine.get_wasm_features();
     // wasmtime reports an invalid function only after it has compiled all the others, which can take minutes.
-    Validator::new_with_features(engine.get_wasm_features()).validate_all(&component)?;
+    Validator::new_with_features(features).validate_all(&component)?;
+    let component = merge(&component, features).unwrap_or(component);
     engine.precompile_component(&component)
 }
 

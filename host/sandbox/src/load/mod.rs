@@ -6,6 +6,7 @@ pub(crate) mod error;
 mod instances;
 pub(crate) mod instrument;
 pub(crate) mod link;
+mod merge;
 pub(crate) mod metadata;
 pub(crate) mod missing_imports;
 mod overhead;

@@ -1,0 +1,83 @@
+//! Links the shared libraries of a component into one core module, so that it can be instantiated quickly.
+//!
+//! The Python and JavaScript toolchains leave each library in its own module, which adds its functions to an imported
+//! table. wasmtime does that on every instantiation, and it takes longer than a small job. A table that a module defines
+//! itself is filled lazily.
+//!
+//! The code keeps its interruption points, and wasmtime validates the result like any other component.
+
+mod component;
+mod module;
+#[cfg(test)]
+mod tests;
+
+use std::ops::{Index, IndexMut};
+
+use wasm_encoder::reencode;
+use wasmparser::{ExternalKind, Parser, Payload, Validator, WasmFeatures};
+
+/// The component uses modules in a way that linkers don't, and is left as it is.
+#[derive(Debug)]
+struct Unsupported;
+
+type Result<T> = std::result::Result<T, reencode::Error<Unsupported>>;
+
+const UNSUPPORTED: reencode::Error<Unsupported> = reencode::Error::UserError(Unsupported);
+
+/// Merges the core modules of a valid component. Returns `None` if it has no shared libraries or can't be merged.
+pub(super) fn merge(wasm: &[u8], features: WasmFeatures) -> Option<Vec<u8>> {
+    let has_section = |name: &str| {
+        let mut payloads = Parser::new(0).parse_all(wasm).map_while(std::result::Result::ok);
+        payloads.any(|payload| matches!(payload, Payload::CustomSection(section) if section.name() == name))
+    };
+    // Source lines are looked up by the original function indices and offsets.
+    if !has_section("dylink.0") || has_section(".debug_line") {
+        return None;
+    }
+    // A merged module can exceed a limit that its parts don't.
+    component::rewrite(wasm, 0)
+        .ok()
+        .filter(|merged| Validator::new_with_features(features).validate_all(merged).is_ok())
+}
+
+/// A core function, table, memory, global or tag.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Item<'a> {
+    /// A function that the component defines, by its index in the output.
+    Canonical(u32),
+    /// An export of a module instance. Instances are numbered in order of creation.
+    Export { instance: usize, name: &'a str },
+}
+
+/// One value for each index space that imports and exports refer to.
+#[derive(Default)]
+struct PerKind<T>([T; 5]);
+
+fn position(kind: ExternalKind) -> usize {
+    match kind {
+        ExternalKind::Func | ExternalKind::FuncExact => 0,
+        ExternalKind::Table => 1,
+        ExternalKind::Memory => 2,
+        ExternalKind::Global => 3,
+        ExternalKind::Tag => 4,
+    }
+}
+
+impl<T> Index<ExternalKind> for PerKind<T> {
+    type Output = T;
+
+    fn index(&self, kind: ExternalKind) -> &T {
+        &self.0[position(kind)]
+    }
+}
+
+impl<T> IndexMut<ExternalKind> for PerKind<T> {
+    fn index_mut(&mut self, kind: ExternalKind) -> &mut T {
+        &mut self.0[position(kind)]
+    }
+}
+
+/// Returns the next index of an index space that has `count` entries, and counts it.
+fn next_index(count: &mut u32) -> u32 {
+    std::mem::replace(count, *count + 1)
+}
