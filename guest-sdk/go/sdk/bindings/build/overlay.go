@@ -28,6 +28,7 @@ var replacements = []replacement{
 	{file: "runtime/proc.go", function: "doInit"},
 	{file: "runtime/env_posix.go", function: "gogetenv"},
 	{file: "syscall/env_unix.go", function: "Getenv"},
+	{file: "syscall/syscall_wasip1.go", function: "SetNonblock"},
 	{file: "time/zoneinfo_wasip1.go", function: "initLocal"},
 	{file: "os/file_open_wasip1.go", function: "open"},
 	{file: "os/exec/exec.go", receiver: "(c *Cmd) ", function: "Start"},
@@ -45,7 +46,7 @@ type overlay struct {
 // writeOverlay prepares the changes to the standard library and returns the file to pass to `go build -overlay`. The
 // installation of Go isn't modified.
 //
-// The HTTP transport is linked only if usesHTTP is set, because net/http is large and slow to initialise.
+// The HTTP transport is linked only if usesHTTP is set, because net/http is large.
 func writeOverlay(usesHTTP bool) (string, error) {
 	sources, err := standardLibrary()
 	if err != nil {

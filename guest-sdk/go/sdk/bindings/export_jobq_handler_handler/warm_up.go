@@ -1,8 +1,12 @@
 package export_jobq_handler_handler
 
 import (
+	"context"
 	"encoding/json"
+	"io"
+	"log/slog"
 	"reflect"
+	"runtime"
 
 	"plugin.local/__ident__/handler"
 )
@@ -16,4 +20,12 @@ func warmUp() {
 	for _, element := range []reflect.Type{reflect.TypeFor[handler.Payload](), reflect.TypeOf(handler.Handle).Out(0)} {
 		_, _ = json.Marshal(reflect.Zero(reflect.SliceOf(element)).Interface())
 	}
+
+	// Logging, and pinning as the bindings do, allocate reusable buffers on first use.
+	var record slog.Record
+	record.Add("key", 0)
+	_ = slog.NewTextHandler(io.Discard, nil).Handle(context.Background(), record)
+	var pinner runtime.Pinner
+	pinner.Pin(new(int))
+	pinner.Unpin()
 }

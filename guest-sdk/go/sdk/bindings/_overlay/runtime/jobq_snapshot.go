@@ -71,6 +71,8 @@ func noteVariable(name string) {
 //
 //go:wasmexport jobq_finish_snapshot
 func finishSnapshot() uintptr {
+	// The runtime's own goroutines run until they block.
+	Gosched()
 	snapshot.packages = nil
 	// Growing the memory now saves each attempt two system calls.
 	bloc = uintptr(sbrk(adapterMemory))
