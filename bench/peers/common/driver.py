@@ -1,72 +1,96 @@
-"""What every Python driver does alike: arguments, payloads, the delivery count, the result line."""
+"""The producer and the worker of every Python driver. ../README.md describes the protocol."""
 
+import asyncio
+import functools
+import http.client
 import importlib.metadata
+import inspect
+import itertools
 import json
 import os
+import platform
 import sys
 import threading
+from types import SimpleNamespace
+from urllib.parse import urlsplit
 
-SYNCHRONOUS = ("OFF", "NORMAL", "FULL")
+settings = SimpleNamespace(**json.loads(sys.argv[1]))
 
-if len(sys.argv) != 5:
-    sys.exit("usage: python driver.py JOBS OUTSTANDING DIR VARIANT")
-jobs, outstanding = int(sys.argv[1]), int(sys.argv[2])
-directory, variant = sys.argv[3], sys.argv[4]
-
-
-def payload(number: int) -> str:
-    """A string that is 100 bytes of JSON and begins with the number of its job."""
-    return str(number).ljust(98, "x")
+_handled: list[int] = []
+_thread = threading.local()
 
 
-def payload_object(number: int) -> dict[str, str]:
-    """The same 100 bytes for an API that wants an object."""
-    return {"n": str(number).ljust(91, "x")}
+def handle(payload: dict) -> None:
+    """The handler for workers with threads."""
+    if url := payload.get("notify"):
+        if not hasattr(_thread, "connection"):
+            _thread.connection = http.client.HTTPConnection(urlsplit(url).netloc)
+        _thread.connection.request("POST", "/", json.dumps({"n": payload["n"]}).encode())
+        _thread.connection.getresponse().read()
+    _handled.append(payload["n"])
 
 
-class Deliveries:
-    """How often each job ran, by the number in its payload."""
-
-    def __init__(self) -> None:
-        self._ran = [0] * jobs
-        self._missing = jobs
-        self._lock = threading.Lock()
-
-    def record(self, text: str) -> None:
-        """To be called by the handler."""
-        number = int(text.rstrip("x"))
-        with self._lock:
-            self._ran[number] += 1
-            self._missing -= self._ran[number] == 1
-
-    @property
-    def all(self) -> bool:
-        return self._missing == 0
-
-    @property
-    def once(self) -> bool:
-        return all(times == 1 for times in self._ran)
+async def handle_async(payload: dict) -> None:
+    """The handler for workers with asyncio."""
+    if url := payload.get("notify"):
+        async with _session().post(url, json={"n": payload["n"]}) as response:
+            await response.read()
+    _handled.append(payload["n"])
 
 
 def version(package: str) -> str:
     return f"{package} {importlib.metadata.version(package)}"
 
 
-def python() -> str:
-    return f"Python {sys.version.split()[0]}"
-
-
-def report(*, peer: str, versions: list[str], durability: str, seconds: float, deliveries: Deliveries, notes: str) -> None:
-    """Prints the one line the runner reads, and ends the process with whatever a library left running."""
-    line = {
-        "peer": peer,
-        "version": ", ".join(versions),
-        "durability": durability,
-        "jobs": jobs,
-        "seconds": seconds,
-        "jobs_per_s": jobs / seconds,
-        "delivered_once": deliveries.once,
-        "notes": notes,
-    }
-    print(json.dumps(line), flush=True)
+async def drive(*, enqueue, start_worker, unfinished, enqueue_many=None, versions=()) -> None:
+    """Runs this process in its role, until standard input is closed. The callbacks may be blocking or async."""
+    if settings.role == "producer":
+        _reply([*versions, f"Python {platform.python_version()}"])
+        await _produce(enqueue, enqueue_many)
+    else:
+        await _work(start_worker, unfinished)
     os._exit(0)
+
+
+async def _produce(enqueue, enqueue_many) -> None:
+    async def caller(payloads):
+        while batch := list(itertools.islice(payloads, settings.batch)):
+            await _result(enqueue(batch[0]) if settings.batch == 1 else enqueue_many(batch))
+
+    enqueued = 0
+    async for total in _commands():
+        payloads = (settings.payload | {settings.number_field: n} for n in range(enqueued, total))
+        await asyncio.gather(*(caller(payloads) for _ in range(settings.callers)))
+        enqueued = total
+        _reply(True)
+
+
+async def _work(start_worker, unfinished) -> None:
+    # asyncio keeps only weak references to tasks.
+    _worker = start_worker(settings.concurrency)
+    _reply(True)
+    async for total in _commands():
+        while len(_handled) < total or await _result(unfinished()):
+            await asyncio.sleep(0.005)
+        _reply(True)
+    _reply(sorted(_handled) == list(range(len(_handled))))
+
+
+async def _commands():
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        yield int(line)
+
+
+def _reply(value) -> None:
+    print(json.dumps(value), flush=True)
+
+
+async def _result(value):
+    return await value if inspect.isawaitable(value) else value
+
+
+@functools.cache
+def _session():
+    import aiohttp  # Only drivers that use `handle_async` install it.
+
+    return aiohttp.ClientSession()

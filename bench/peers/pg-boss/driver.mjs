@@ -1,41 +1,24 @@
-// pg-boss: a producer and a worker in one process; the worker is woken by NOTIFY and fetches in batches.
+// The worker is woken by NOTIFY, fetches a batch, and runs its jobs concurrently.
 
-import { performance } from "node:perf_hooks";
-import pg from "pg";
 import { PgBoss } from "pg-boss";
-import { Deliveries, enqueueAll, outstanding, payloadObject, report, secondsUntilCompleted, version } from "../common/driver.mjs";
+import { drive, settings, version } from "../common/driver.mjs";
 
-const BATCH = 256;
-const CONNECTIONS = 26;
-
-const boss = new PgBoss({
-  host: process.env.PGHOST,
-  user: process.env.PGUSER,
-  database: process.env.PGDATABASE,
-  max: CONNECTIONS,
-  useListenNotify: true,
-});
+const { PGHOST: host, PGUSER: user, PGDATABASE: database } = process.env;
+const boss = new PgBoss({ host, user, database, max: settings.connections, useListenNotify: true });
 boss.on("error", console.error);
 await boss.start();
-await boss.createQueue("noop", { notify: true });
+await boss.createQueue("bench", { notify: true });
 
-const deliveries = new Deliveries();
-await boss.work("noop", { batchSize: BATCH, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5 }, async (batch) => {
-  for (const job of batch) deliveries.record(job.data.n);
-});
+const polling = { burstWhenBatchFull: true, pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5 };
 
-const observer = new pg.Pool({ max: 1 });
-const value = async (query) => Object.values((await observer.query(query)).rows[0])[0];
-const started = performance.now();
-await enqueueAll((number) => boss.send("noop", payloadObject(number)));
-const completed = () => value("SELECT count(*)::int FROM pgboss.job WHERE state = 'completed' AND retry_count = 0");
-const seconds = await secondsUntilCompleted(started, deliveries, completed);
-
-report({
-  peer: "pg-boss",
-  versions: [version("pg-boss"), version("pg"), `PostgreSQL ${(await value("SHOW server_version")).split(" ")[0]}`],
-  durability: `fsync=on, synchronous_commit=${await value("SHOW synchronous_commit")}`,
-  seconds,
-  deliveries,
-  notes: `one process, ${outstanding} send calls at once over ${CONNECTIONS} connections, 1 worker with batchSize ${BATCH}, LISTEN/NOTIFY, burstWhenBatchFull`,
+await drive({
+  versions: [version("pg-boss")],
+  enqueue: (data) => boss.send("bench", data),
+  enqueueMany: (batch) => boss.insert("bench", batch.map((data) => ({ data }))),
+  startWorker: (handle, batchSize) =>
+    boss.work("bench", { batchSize, ...polling }, async (jobs) => {
+      await Promise.all(jobs.map((job) => handle(job.data)));
+    }),
+  unfinished: async () =>
+    (await boss.getDb().executeSql("SELECT FROM pgboss.job WHERE state <> 'completed' LIMIT 1")).rows.length,
 });

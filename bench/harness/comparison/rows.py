@@ -1,0 +1,76 @@
+"""The workloads, and the queues that run each of them."""
+
+from dataclasses import dataclass, replace
+
+# Concurrent enqueue calls of an asynchronous producer, and also the size of a bulk call.
+IN_FLIGHT = 256
+CONCURRENCY = 64
+
+
+@dataclass(frozen=True)
+class Row:
+    name: str
+    store: str
+    # A directory of bench/peers.
+    driver: str
+    # For jobq: "external", or a name that `install.handler` accepts.
+    handler: str | None = None
+    # Concurrent enqueue calls. A blocking API gets one.
+    callers: int = IN_FLIGHT
+    # Jobs at once, or the size of a worker's batch. `None` is the daemon's default.
+    concurrency: int | None = None
+    # Whether jobq's client inserts through the application's own connection, bypassing HTTP.
+    direct: bool = False
+
+
+@dataclass(frozen=True)
+class Workload:
+    rows: list[Row]
+    runs: int = 3
+    # Jobs per enqueue call.
+    batch: int = 1
+    # Whether each job calls the slow API.
+    waits: bool = False
+
+
+NOOP = Row("jobq, no-op guest", "SQLite", "jobq-node", "noop")
+NOOP_POSTGRES = replace(NOOP, store="PostgreSQL")
+WEBHOOK = Row("jobq, Rust webhook plugin", "SQLite", "jobq-node", "webhook")
+GO = Row("jobq, Go template", "SQLite", "jobq-node", "go")
+JAVASCRIPT = Row("jobq, JavaScript template", "SQLite", "jobq-node", "js")
+PYTHON = Row("jobq, Python template", "SQLite", "jobq-python", "python")
+NODE_WORKER = Row("jobq, external Node worker", "SQLite", "jobq-node", "external", concurrency=CONCURRENCY)
+PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "external", concurrency=CONCURRENCY)
+
+BULLMQ = Row("BullMQ", "Redis", "bullmq", concurrency=CONCURRENCY)
+HUEY = Row("huey", "SQLite", "huey", callers=1, concurrency=4)
+PLAINJOB = Row("plainjob", "SQLite", "plainjob", callers=1, concurrency=1)
+GRAPHILE = Row("graphile-worker", "PostgreSQL", "graphile-worker", concurrency=24)
+PG_BOSS = Row("pg-boss", "PostgreSQL", "pg-boss", concurrency=IN_FLIGHT)
+PGMQ = Row("pgmq", "PostgreSQL", "pgmq", concurrency=IN_FLIGHT)
+PROCRASTINATE = Row("procrastinate", "PostgreSQL", "procrastinate", concurrency=24)
+
+
+def each(*rows: Row, **changes) -> list[Row]:
+    return [replace(row, **changes) for row in rows]
+
+
+# Rows run in this order, so the ones that are compared most often are neighbours.
+WORKLOADS = {
+    "single": Workload(
+        each(NOOP, GO, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON_WORKER, PYTHON, HUEY)
+        + [replace(PYTHON, callers=1, direct=True), replace(PYTHON, callers=1)]
+        + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE)
+    ),
+    "bulk": Workload(
+        each(NOOP, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, callers=1)
+        + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE, callers=1),
+        batch=IN_FLIGHT,
+    ),
+    "http": Workload(
+        each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON, HUEY, concurrency=CONCURRENCY)
+        + each(replace(WEBHOOK, store="PostgreSQL"), GRAPHILE, PG_BOSS, PROCRASTINATE, concurrency=CONCURRENCY),
+        runs=1,
+        waits=True,
+    ),
+}

@@ -1,0 +1,91 @@
+"""One row's processes: its store or daemon, its worker and its producer."""
+
+import json
+import os
+import sqlite3
+import subprocess
+import time
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+from harness import install
+from harness.comparison.rows import Row, Workload
+from harness.processes import Failure, background
+from harness.services import daemon, redis, slow_api
+from harness.services.postgres import Postgres
+
+PAYLOAD_BYTES = 100
+# The size of each PostgreSQL connection pool.
+CONNECTIONS = 26
+
+
+class Session:
+    """Starts the processes, which stop when `stack` is closed."""
+
+    def __init__(self, stack: ExitStack, directory: Path, row: Row, workload: Workload, postgres: Postgres | None):
+        self._stack, self._directory, self._row, self._total = stack, directory, row, 0
+        origin = slow_api.origin() if workload.waits else None
+        self._settings = vars(row) | _payload(row, origin) | {"batch": workload.batch, "connections": CONNECTIONS}
+        clients = install.REPO / "clients"
+        self._env = os.environ | {"JOBQ_CLIENTS": clients, "PYTHONPATH": f"{install.CACHE}/peers:{clients}/python"}
+        if postgres:
+            self._env |= postgres.environment
+        if row.store == "Redis":
+            self._env |= stack.enter_context(redis.serve(directory))
+
+        self.daemon = self._table = self._worker = None
+        if row.handler:
+            self._start_daemon(postgres, origin)
+        if row.handler in (None, "external"):
+            self._worker = self._start_driver("worker")
+            _reply(self._worker)
+        self._producer = self._start_driver("producer")
+        self.versions = _reply(self._producer)
+
+    def run(self, jobs: int) -> float:
+        """Returns the seconds from the first enqueue until the queue has recorded the last completion."""
+        self._total += jobs
+        started = time.perf_counter()
+        for driver in filter(None, [self._producer, self._worker]):
+            print(self._total, file=driver.stdin, flush=True)
+            _reply(driver)
+        if self._table:
+            self._table.wait()
+        return time.perf_counter() - started
+
+    def verify(self) -> None:
+        """Checks that each job of all runs was handled exactly once. No run may follow."""
+        if self._table:
+            self._table.verify(self._total)
+        if self._worker:
+            self._worker.stdin.close()
+            if not _reply(self._worker):
+                raise Failure("a job ran twice or not at all")
+
+    def _start_daemon(self, postgres: Postgres | None, origin: str | None) -> None:
+        database = postgres.url if postgres else str(self._directory / "jobq.db")
+        server = daemon.serve(self._directory, self._row.handler, database, self._row.concurrency, origin)
+        self.daemon = self._stack.enter_context(server)
+        self._env["JOBQ_URL"] = self.daemon.url
+        connection = postgres.connect() if postgres else sqlite3.connect(database)
+        self._table = daemon.JobTable(self._stack.enter_context(closing(connection)))
+
+    def _start_driver(self, role: str) -> subprocess.Popen:
+        command = [*install.driver(self._row.driver), json.dumps(self._settings | {"role": role})]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        return self._stack.enter_context(background(*command, cwd=self._directory, env=self._env, **pipes))
+
+
+def _payload(row: Row, origin: str | None) -> dict:
+    """Returns the fields that all payloads share, and the name of the field that holds a job's number."""
+    if row.handler == "webhook":
+        return {"payload": {"url": origin}, "number_field": "body"}
+    fields = {"notify": origin} if origin else {}
+    unpadded = json.dumps(fields | {"n": 1000, "padding": ""}, separators=(",", ":"))
+    return {"payload": fields | {"padding": "x" * (PAYLOAD_BYTES - len(unpadded))}, "number_field": "n"}
+
+
+def _reply(driver: subprocess.Popen):
+    if not (line := driver.stdout.readline()):
+        raise Failure(f"the driver exited with {driver.wait()}")
+    return json.loads(line)

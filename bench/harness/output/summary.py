@@ -1,0 +1,17 @@
+"""How tables and charts present a row of a comparison."""
+
+from statistics import median
+
+
+def rate(row: dict) -> float:
+    return 0 if "error" in row else median(run["jobs_per_s"] for run in row["runs"])
+
+
+def ranked(rows: list[dict]) -> list[dict]:
+    return sorted(rows, key=rate, reverse=True)
+
+
+def producer(row: dict) -> str:
+    language = "Python" if any(version.startswith("Python") for version in row.get("versions", [])) else "Node"
+    calls = "sequential" if row["callers"] == 1 else "concurrent"
+    return f"{language}, {calls}" + (", `connection`" if row["direct"] else "")

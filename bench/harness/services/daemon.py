@@ -1,0 +1,76 @@
+"""A jobq daemon that serves the job type `bench`, and a view of its table."""
+
+import contextlib
+import json
+import os
+import shutil
+import socket
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from harness import install
+from harness.processes import Failure, background, wait_until_ready
+
+
+class Daemon(NamedTuple):
+    pid: int
+    url: str
+
+
+@contextlib.contextmanager
+def serve(directory: Path, handler: str, database="jobq.db", concurrency=None, origin=None) -> Iterator[Daemon]:
+    """Runs a daemon with default settings. `handler` is "external" or a name that `install.handler` accepts."""
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        address = f"127.0.0.1:{unused.getsockname()[1]}"
+    settings = {
+        "queue.database": database,
+        "server.listen": address,
+        "plugins.cache_dir": str(install.CACHE / "compiled"),
+        "worker.concurrency": concurrency,
+        "jobs.bench.concurrency": concurrency,
+        "jobs.bench.http": origin and [origin],
+    }
+    (directory / "plugins").mkdir(parents=True)
+    if handler == "external":
+        settings |= {"jobs.bench.handler": "external", "jobs.bench.concurrency": None, "jobs.bench.http": None}
+    else:
+        shutil.copy(install.handler(handler), directory / "plugins/bench.wasm")
+    lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items() if value]
+    (directory / "jobq.toml").write_text("".join(lines))
+
+    with background(install.JOBQ, "run", cwd=directory) as process:
+        wait_until_ready(process, install.JOBQ, "health", cwd=directory)
+        yield Daemon(process.pid, f"http://{address}")
+
+
+def isolate_environment() -> None:
+    """Removes the variables that would override a benchmark's settings."""
+    for name in [name for name in os.environ if name.startswith(("JOBQ_", "PG"))]:
+        del os.environ[name]
+
+
+class JobTable:
+    """Reads the table `jobs` through a sqlite3 or psycopg connection."""
+
+    def __init__(self, connection):
+        self._connection = connection
+        self._watermark = 0
+
+    def wait(self) -> None:
+        """Waits until all jobs have finished. Each poll starts at the oldest unfinished job, so it costs little."""
+        query = "SELECT seq FROM jobs WHERE seq >= {} AND completed_at IS NULL ORDER BY seq LIMIT 1"
+        while unfinished := self._connection.execute(query.format(self._watermark)).fetchall():
+            ((self._watermark,),) = unfinished
+            time.sleep(0.01)
+
+    def verify(self, total: int) -> None:
+        """Checks that there are `total` jobs, and that each completed in its only attempt."""
+        query = """
+            SELECT count(*), count(*) FILTER (WHERE status = 'completed' AND attempts = 1),
+                   (SELECT count(*) FROM jobs__attempts), min(error)
+            FROM jobs"""
+        ((jobs, once, attempts, error),) = self._connection.execute(query).fetchall()
+        if not total == jobs == once == attempts:
+            raise Failure(f"of {total} jobs, {jobs} exist and {once} completed once, in {attempts} attempts: {error}")
