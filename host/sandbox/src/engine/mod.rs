@@ -45,6 +45,9 @@ const FUNCTION_REFERENCE: usize = 32;
 /// The largest 32-bit memory. A 64-bit one has the same limit.
 const LARGEST_MEMORY: usize = 4 << 30;
 
+/// The bytes of written pages that the slots share between attempts. Each gets at least 1 MiB regardless.
+const RESIDENT_BUDGET: usize = 256 << 20;
+
 /// What a sandbox is built for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SandboxOptions {
@@ -255,7 +258,8 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
 /// Every total is the number of slots times the maximum per component, so that a guest with a slot has all it needs.
 fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     let slots = options.slots;
-    let scan = PoolingAllocationConfig::is_pagemap_scan_available() && !swap_in_use();
+    // Don't downgrade wasmtime: 48.0.8 misses written pages that are swapped out, and the next guest can read them.
+    let scan = PoolingAllocationConfig::is_pagemap_scan_available();
     let instance_size = options.max_table_elements.saturating_mul(FUNCTION_REFERENCE).saturating_add(INSTANCE_SIZE);
     let mut pool = PoolingAllocationConfig::new();
     // They aren't part of the pool: this is only a count, and loading a program takes one beside those of the slots.
@@ -275,17 +279,19 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .max_core_instance_size(instance_size)
         .table_elements(options.max_table_elements)
         .max_memory_size(options.max_memory)
-        .linear_memory_keep_resident(if scan { 1 << 20 } else { 64 << 10 })
+        .linear_memory_keep_resident(keep_resident(slots, scan))
         .table_keep_resident(64 << 10)
         .max_unused_warm_slots(slots)
-        .pagemap_scan(if scan { Enabled::Auto } else { Enabled::No });
+        .pagemap_scan(Enabled::Auto);
     pool
 }
 
-/// Whether the machine swaps. wasmtime 48 doesn't reset dirty pages that were swapped out if it scans for them (fixed in
-/// 50), and a guest could read another one's data.
-fn swap_in_use() -> bool {
-    std::fs::read_to_string("/proc/swaps").is_ok_and(|swaps| swaps.lines().count() > 1)
+/// How many bytes of a memory are reset in place. The rest is released, and costs the next attempt a fault per page.
+///
+/// A `scan` finds the written pages: nearly 1 MiB for the Python template, and over 2 MiB with asyncio. Without it, the
+/// start of the memory is overwritten whether it was used or not.
+fn keep_resident(slots: u32, scan: bool) -> usize {
+    if scan { (RESIDENT_BUDGET / slots as usize).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
 }
 
 fn setup(error: wasmtime::Error) -> EngineError {

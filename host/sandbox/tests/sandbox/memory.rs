@@ -104,6 +104,24 @@ async fn a_guest_finds_no_data_of_the_previous_one() {
     }
 }
 
+/// Only some of the written pages are reset in place, and the kernel reports them a few dozen ranges at a time.
+#[test]
+async fn scattered_writes_to_the_initial_data_are_undone() {
+    const SIZE: usize = 12 * MIB;
+    let fields = format!(r#"(memory $image 200) (data (memory $image) (i32.const 0) "{}")"#, "a".repeat(SIZE));
+    let check_and_dirty = format!(
+        "(loop
+            (if (i32.ne (i32.load8_u $image (global.get $at)) (i32.const 97)) (then unreachable))
+            (i32.store8 $image (global.get $at) (i32.const 0xff))
+            (global.set $at (i32.add (global.get $at) (i32.const 8192)))
+            (br_if 0 (i32.lt_u (global.get $at) (i32.const {SIZE}))))"
+    );
+    let run = Run::handler_doing(&format!("{fields} (global $at (mut i32) (i32.const 0))"), &check_and_dirty);
+    for _ in 0..20 {
+        assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(String::new()));
+    }
+}
+
 #[test]
 async fn tables_have_a_limit_of_their_own() {
     let grow = "(drop (table.grow 0 (ref.null func) (i32.const 1000000)))";
