@@ -46,13 +46,17 @@ def venv(directory: Path) -> Path:
     return home
 
 
+def language(driver: str) -> str:
+    return "Python" if (REPO / "bench/peers" / driver / "driver.py").exists() else "Node"
+
+
 @functools.cache
 def driver(name: str) -> list[Path]:
     """Installs a driver's packages, and returns the command that starts it."""
     peers = CACHE / "peers"
     shutil.copytree(REPO / "bench/peers", peers, dirs_exist_ok=True)
     home = peers / name
-    if (home / "driver.py").exists():
+    if language(name) == "Python":
         return [venv(home) / "bin/python", home / "driver.py"]
 
     node_venv = venv(peers / "node")

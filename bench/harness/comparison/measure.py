@@ -17,7 +17,8 @@ SECONDS = 2
 
 def measure(workload: Workload, plan: Plan) -> list[dict]:
     """Returns the rows with their runs. A row that fails gets an `error` and is skipped from then on."""
-    rows = {row: vars(row) | {"runs": []} for row in workload.rows if re.search(plan.only, row.name)}
+    selected = [row for row in workload.rows if re.search(plan.only, row.name)]
+    rows = {row: vars(row) | {"language": install.language(row.driver), "runs": []} for row in selected}
     with ExitStack() as stack:
         needs_server = any(row.store == "PostgreSQL" for row in rows)
         server = stack.enter_context(postgres.serve(plan)) if needs_server else None
@@ -46,7 +47,7 @@ def _run(row: Row, workload: Workload, plan: Plan, server, known_rate: float) ->
         directory = stack.enter_context(plan.scratch())
         database = stack.enter_context(server.database()) if row.store == "PostgreSQL" else None
         # The first job waits for the daemon to compile its plugin.
-        with time_limit(180 if row.handler else 30):
+        with time_limit(120 if row.handler else 30):
             session = Session(stack, directory, row, workload, database)
             session.run(1)
         with time_limit(45):

@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import sqlite3
 import subprocess
 import time
@@ -73,7 +74,8 @@ class Session:
     def _start_driver(self, role: str) -> subprocess.Popen:
         command = [*install.driver(self._row.driver), json.dumps(self._settings | {"role": role})]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-        return self._stack.enter_context(background(*command, cwd=self._directory, env=self._env, **pipes))
+        driver = background(*command, stop=signal.SIGKILL, cwd=self._directory, env=self._env, **pipes)
+        return self._stack.enter_context(driver)
 
 
 def _payload(row: Row, origin: str | None) -> dict:

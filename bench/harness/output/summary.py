@@ -12,6 +12,5 @@ def ranked(rows: list[dict]) -> list[dict]:
 
 
 def producer(row: dict) -> str:
-    language = "Python" if any(version.startswith("Python") for version in row.get("versions", [])) else "Node"
     calls = "sequential" if row["callers"] == 1 else "concurrent"
-    return f"{language}, {calls}" + (", `connection`" if row["direct"] else "")
+    return f"{row['language']}, {calls}" + (", `connection`" if row["direct"] else "")

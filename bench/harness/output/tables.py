@@ -80,7 +80,7 @@ def resources(figures: dict) -> str:
         ("Idle daemon: wake-ups", "idle", "{wakeups_per_s:.1f}/s"),
         ("Idle daemon: CPU", "idle", "{cpu_percent:.2f} % of a core"),
         ("Idle daemon: statements on PostgreSQL", "postgres-idle", "{statements_per_s:.1f}/s"),
-        ("Idle daemon: memory", "memory", "{idle_rss_mb:.0f} MB"),
+        ("Idle daemon: memory", "idle", "{rss_mb:.0f} MB"),
         ("Full load: peak memory", "memory", "{load_rss_mb:.0f} MB"),
     ]
     columns = {"Measurement": lambda line: line[0], "Result": lambda line: line[2].format(**figures[line[1]])}

@@ -20,7 +20,7 @@ ENQUEUE = """
 COMPLETE = """
     WITH completed AS (
       DELETE FROM jobs USING unnest(%s::bigint[], %s::bigint[]) AS held (seq, lease)
-      WHERE (jobs.seq, jobs.lease) = (held.seq, held.lease) AND status = 'running'
+      WHERE (jobs.seq, jobs.lease) = (held.seq, held.lease)
       RETURNING jobs.*)
     INSERT INTO history
     SELECT seq, id, type, attempts + 1, worker, started_at, statement_timestamp(), payload, 'null' FROM completed"""

@@ -38,5 +38,8 @@ CREATE TABLE history (
 CREATE INDEX ON history (id);
 CREATE INDEX ON history (completed_at);
 
--- Compiling these short statements would take longer than running them.
+-- The table stays almost empty, which misleads the planner. These settings keep it on index lookups.
+SET enable_seqscan = off;
+SET enable_hashjoin = off;
+SET enable_mergejoin = off;
 SET jit = off;
