@@ -22,6 +22,9 @@ const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 /// The writer leaves more than this to the checkpoint thread: 16 MB take a busy disk a tenth of a second.
 const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
+/// The writer checkpoints up to this many new pages on top of that: 256 MiB.
+const MAX_BURST: u32 = 65_536;
+
 /// The size of the log, in pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WalSize {
@@ -72,15 +75,24 @@ impl WalSize {
         self.length.saturating_sub(self.checkpointed)
     }
 
+    /// A lower bound for the pages written since `before`. The log may have been checkpointed or reset in between.
+    fn pages_since(self, before: Self) -> u32 {
+        self.length.saturating_sub(before.length).max(self.left().saturating_sub(before.left()))
+    }
+
     pub(crate) const fn is_large(self) -> bool {
         self.left() > LARGE
     }
 
-    /// What to do after a commit.
-    pub(crate) const fn advice(self) -> CheckpointAdvice {
+    /// What to do after a commit. `before` is the size after the previous one.
+    ///
+    /// Pages that are new since then don't make the log large: checkpointing them takes about as long as writing them
+    /// did. If the writer left them to the thread and went on, the log would never be complete, and never be reset.
+    pub(crate) fn advice(self, before: Option<Self>) -> CheckpointAdvice {
+        let new = before.map_or(0, |before| self.pages_since(before)).min(MAX_BURST);
         let worth_it = if self.length >= OVERDUE { CHECKPOINT_THRESHOLD / 10 } else { CHECKPOINT_THRESHOLD };
         match self.left() {
-            left if left > LARGE => CheckpointAdvice::Delegate,
+            left if left > LARGE + new => CheckpointAdvice::Delegate,
             left if left >= worth_it => CheckpointAdvice::Checkpoint,
             _ => CheckpointAdvice::Wait,
         }
@@ -122,7 +134,7 @@ mod tests {
 
     #[test]
     fn the_writer_checkpoints_what_is_worth_it_and_delegates_what_is_large() {
-        let advice = |length, checkpointed| WalSize::new(length, checkpointed).advice();
+        let advice = |length, checkpointed| WalSize::new(length, checkpointed).advice(None);
         assert_eq!(advice(999, 0), CheckpointAdvice::Wait);
         assert_eq!(advice(1000, 0), CheckpointAdvice::Checkpoint);
         assert_eq!(advice(1999, 1000), CheckpointAdvice::Wait, "a reader kept the log from being reset");
@@ -130,5 +142,15 @@ mod tests {
         assert_eq!(advice(4000, 0), CheckpointAdvice::Checkpoint);
         assert_eq!(advice(4001, 0), CheckpointAdvice::Delegate);
         assert_eq!(advice(1_000_000, 998_000), CheckpointAdvice::Checkpoint, "the thread has done most of it");
+    }
+
+    #[test]
+    fn the_writer_checkpoints_a_burst_but_not_what_has_piled_up() {
+        let advice = |before, length| WalSize::new(length, 0).advice(Some(WalSize::new(before, 0)));
+        assert_eq!(advice(900, 20_000), CheckpointAdvice::Checkpoint);
+        assert_eq!(advice(20_000, 20_100), CheckpointAdvice::Delegate, "a reader has blocked checkpoints");
+        assert_eq!(advice(0, 1_000_000), CheckpointAdvice::Delegate, "a huge transaction");
+        let caught_up = WalSize::new(30_000, 20_000).advice(Some(WalSize::new(20_000, 10_000)));
+        assert_eq!(caught_up, CheckpointAdvice::Checkpoint, "the thread has done all but the last transaction");
     }
 }

@@ -20,7 +20,7 @@ use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
 const HEADER: &str = "SELECT page_count, freelist_count, schema_version
 FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
 
-/// The log grows by a few megabytes at most in this time.
+/// The log grows by a few megabytes or one transaction in this time.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The state between two calls.
@@ -30,11 +30,13 @@ pub(crate) struct Maintenance<'c> {
     file_changes: RefCell<FileChangeDetector>,
     /// When the log was last measured.
     measured: Cell<Option<Instant>>,
+    /// Its size after that, and after any checkpoint.
+    size: Cell<Option<WalSize>>,
 }
 
 impl<'c> Maintenance<'c> {
     pub(crate) fn new(files: &'c DbFiles, checkpointer: &'c Checkpointer) -> Self {
-        Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None) }
+        Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None), size: Cell::new(None) }
     }
 
     /// Does what is due. `session` has no open transaction.
@@ -55,14 +57,16 @@ impl<'c> Maintenance<'c> {
     }
 
     fn checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
-        match session.first(Sql(MEASURE), [], WalSize::read)?.map(WalSize::advice) {
+        let size = session.first(Sql(MEASURE), [], WalSize::read)?;
+        let before = self.size.replace(size);
+        match size.map(|size| size.advice(before)) {
             None | Some(CheckpointAdvice::Wait) => Ok(()),
             Some(CheckpointAdvice::Delegate) => {
                 self.checkpointer.submit(CheckpointTask::Checkpoint);
                 Ok(())
             }
             Some(CheckpointAdvice::Checkpoint) => {
-                session.first(Sql(CHECKPOINT), [], WalSize::read)?;
+                self.size.set(session.first(Sql(CHECKPOINT), [], WalSize::read)?);
                 self.check_file(session, now)
             }
         }
