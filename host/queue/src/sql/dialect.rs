@@ -1,9 +1,10 @@
 //! Translates a shared statement into one database's dialect.
 //!
-//! Statements are written for PostgreSQL and a queue named `"jobs"`, with two additions:
+//! Statements are written for PostgreSQL and a queue named `"jobs"`, with these additions:
 //!
 //! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock.
 //!   A statement that ends up empty is skipped.
+//! - `{rows: …}` holds one row of a `VALUES` clause. SQLite may repeat it, to insert several elements of a list at once.
 //! - `$now` is the transaction's timestamp.
 //!
 //! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a
@@ -34,10 +35,15 @@ pub(crate) struct Translated {
 
 impl Dialect {
     pub(crate) fn translate(self, sql: &str) -> Translated {
+        self.translate_for_rows(sql, 1)
+    }
+
+    /// Repeats the `{rows: …}` fragment `rows` times. Each copy has its own parameters, and `$now` follows them all.
+    pub(crate) fn translate_for_rows(self, sql: &str, rows: usize) -> Translated {
         let sql = self.select_fragments(sql);
         let numbers = sql.split('$').skip(1).filter_map(|rest| split_number(rest).0.parse::<usize>().ok());
         let params = numbers.max().unwrap_or(0);
-        let text = sql.replace("$now", &format!("${}::timestamptz", params + 1));
+        let text = repeat_rows(&sql, rows, params).replace("$now", &format!("${}::timestamptz", rows * params + 1));
         let text = if self == Self::Sqlite { for_sqlite(&text) } else { text };
         Translated { text: text.trim().to_owned(), params, uses_now: sql.contains("$now") }
     }
@@ -58,6 +64,22 @@ impl Dialect {
         }
         selected + sql
     }
+}
+
+/// Opens the fragment that [`Dialect::translate_for_rows`] repeats.
+pub(crate) const ROWS: &str = "{rows:";
+
+fn repeat_rows(sql: &str, rows: usize, params: usize) -> String {
+    let Some((before, rest)) = sql.split_once(ROWS) else { return sql.to_owned() };
+    let (row, after) = split_at_closing_brace(rest);
+    let renumber = |offset: usize| {
+        let shift = |part: &str| {
+            let (number, rest) = split_number(part);
+            number.parse().map_or_else(|_| part.to_owned(), |number: usize| format!("{}{rest}", number + offset))
+        };
+        row.split('$').map(shift).collect::<Vec<_>>().join("$")
+    };
+    format!("{before}{}{after}", (0..rows).map(|row| renumber(row * params)).collect::<Vec<_>>().join(","))
 }
 
 fn split_at_closing_brace(text: &str) -> (&str, &str) {
@@ -95,6 +117,13 @@ mod tests {
         assert_eq!(Dialect::Sqlite.translate(sql), Translated { text: sqlite, params: 2, uses_now: true });
         let postgres = "a = ANY ($1) AND $2::text < $4::timestamptz AND f($3, '{schema}') '{jobs}'".to_owned();
         assert_eq!(Dialect::Postgres.translate(sql), Translated { text: postgres, params: 3, uses_now: true });
+    }
+
+    #[test]
+    fn each_repeated_row_has_its_own_parameters() {
+        let sql = "{sqlite:VALUES{rows: ($1, $2 > $now)} END}";
+        assert_eq!(Dialect::Sqlite.translate(sql).text, "VALUES (?1, ?2 > ?3) END");
+        assert_eq!(Dialect::Sqlite.translate_for_rows(sql, 2).text, "VALUES (?1, ?2 > ?5), (?3, ?4 > ?5) END");
     }
 
     #[test]

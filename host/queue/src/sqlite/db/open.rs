@@ -145,7 +145,8 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
     // The writer and the checkpoint thread do it.
     set(&connection, "wal_autocheckpoint", 0)?;
     set(&connection, "journal_size_limit", 64 << 20)?;
-    set(&connection, "cache_size", -(64 << 10))?;
+    // 8 MiB. Most commits scan the whole cache, so a larger one is slower.
+    set(&connection, "cache_size", -(8 << 10))?;
     set(&connection, "temp_store", 2)?;
     // Deleted jobs may hold personal data: overwrite them.
     set(&connection, "secure_delete", 1)?;

@@ -3,15 +3,19 @@
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{CachedStatement, Connection, ffi};
 
-use crate::sql::dialect::Dialect;
+use crate::sql::dialect::{Dialect, ROWS, Translated};
 use crate::sql::{self, OnRow, Params, Row, Sql, Value};
 use crate::{TableName, Timestamp};
 
+/// How many rows an `INSERT` takes at once. Each run of a statement opens every index of the table, which costs about as
+/// much as inserting a row.
+const ROWS_AT_ONCE: usize = 16;
+
 pub(super) struct Statement<'c> {
-    prepared: CachedStatement<'c>,
-    columns: Vec<String>,
-    params: usize,
-    uses_now: bool,
+    /// The statement for one element of its lists.
+    single: Prepared<'c>,
+    /// The statement for [`ROWS_AT_ONCE`] elements, if it has a row to repeat.
+    repeated: Option<Prepared<'c>>,
 }
 
 impl<'c> Statement<'c> {
@@ -19,40 +23,62 @@ impl<'c> Statement<'c> {
     pub(super) fn prepare(connection: &'c Connection, table: &TableName, sql: Sql) -> rusqlite::Result<Option<Self>> {
         #[cfg(debug_assertions)]
         crate::statements::record_execution(Dialect::Sqlite, sql.0);
-        let translated = Dialect::Sqlite.translate(sql.0);
-        if translated.text.is_empty() {
-            return Ok(None);
-        }
-        let prepared = connection.prepare_cached(&table.put_into(&translated.text))?;
-        let columns = prepared.column_names().map(str::to_owned).collect();
-        Ok(Some(Self { prepared, columns, params: translated.params, uses_now: translated.uses_now }))
+        let Some(single) = Prepared::new(connection, table, sql, 1)? else { return Ok(None) };
+        let repeated = if sql.0.contains(ROWS) { Prepared::new(connection, table, sql, ROWS_AT_ONCE)? } else { None };
+        Ok(Some(Self { single, repeated }))
     }
 
-    /// Runs once for each element of its list parameters, or just once if it has none.
+    /// Runs for each element of its list parameters, or just once if it has none.
     pub(super) fn run(
         &mut self,
         params: Params<'_>,
         now: Timestamp,
         mut on_row: Option<OnRow<'_>>,
     ) -> sql::Result<usize> {
-        let params = &params[..self.params.min(params.len())];
-        if self.uses_now {
-            self.bind(self.params + 1, &Value::Integer(now.as_millis()))?;
-        }
-        let mut count = 0;
-        for run in 0..params.iter().find_map(|param| param.list_len()).unwrap_or(1) {
-            (1..).zip(params).try_for_each(|(index, param)| self.bind(index, &param.element(run)))?;
-            let Some(on_row) = &mut on_row else {
-                count += self.prepared.raw_execute()?;
-                continue;
-            };
-            let mut rows = self.prepared.raw_query();
-            while let Some(row) = rows.next()? {
-                on_row(&NamedRow { row, columns: &self.columns })?;
-                count += 1;
-            }
+        let params = &params[..self.single.params.min(params.len())];
+        let elements = params.iter().find_map(|param| param.list_len()).unwrap_or(1);
+        let (mut next, mut count) = (0, 0);
+        while next < elements {
+            let fits = self.repeated.as_mut().filter(|repeated| next + repeated.rows <= elements);
+            let prepared = fits.unwrap_or(&mut self.single);
+            prepared.bind_elements(params, next, now)?;
+            count += prepared.run(&mut on_row)?;
+            next += prepared.rows;
         }
         Ok(count)
+    }
+}
+
+struct Prepared<'c> {
+    statement: CachedStatement<'c>,
+    columns: Vec<String>,
+    /// How many elements one run takes.
+    rows: usize,
+    /// The number of parameters for each of them.
+    params: usize,
+    uses_now: bool,
+}
+
+impl<'c> Prepared<'c> {
+    fn new(connection: &'c Connection, table: &TableName, sql: Sql, rows: usize) -> rusqlite::Result<Option<Self>> {
+        let Translated { text, params, uses_now } = Dialect::Sqlite.translate_for_rows(sql.0, rows);
+        if text.is_empty() {
+            return Ok(None);
+        }
+        let statement = connection.prepare_cached(&table.put_into(&text))?;
+        let columns = statement.column_names().map(str::to_owned).collect();
+        Ok(Some(Self { statement, columns, rows, params, uses_now }))
+    }
+
+    fn bind_elements(&mut self, params: Params<'_>, first: usize, now: Timestamp) -> rusqlite::Result<()> {
+        for row in 0..self.rows {
+            let mut numbered = (row * self.params + 1..).zip(params);
+            numbered.try_for_each(|(index, param)| self.bind(index, &param.element(first + row)))?;
+        }
+        if self.uses_now {
+            self.bind(self.rows * self.params + 1, &Value::Integer(now.as_millis()))?;
+        }
+        Ok(())
     }
 
     fn bind(&mut self, index: usize, value: &Value<'_>) -> rusqlite::Result<()> {
@@ -63,7 +89,18 @@ impl<'c> Statement<'c> {
             Value::AnyText(text) => ValueRef::Text(text.as_bytes()),
             Value::Blob(bytes) => ValueRef::Blob(bytes),
         };
-        self.prepared.raw_bind_parameter(index, ToSqlOutput::Borrowed(value))
+        self.statement.raw_bind_parameter(index, ToSqlOutput::Borrowed(value))
+    }
+
+    /// Returns how many rows it changed or returned.
+    fn run(&mut self, on_row: &mut Option<OnRow<'_>>) -> sql::Result<usize> {
+        let Some(on_row) = on_row else { return Ok(self.statement.raw_execute()?) };
+        let (mut rows, mut count) = (self.statement.raw_query(), 0);
+        while let Some(row) = rows.next()? {
+            on_row(&NamedRow { row, columns: &self.columns })?;
+            count += 1;
+        }
+        Ok(count)
     }
 }
 
