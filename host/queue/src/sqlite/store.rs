@@ -154,7 +154,9 @@ impl Engine for SqliteStore {
     }
 
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
-        self.write(BatchOrder::Enqueue, async move |tx| enqueue::enqueue(tx, &jobs).await).await
+        self.writer
+            .write_joined(BatchOrder::Enqueue, jobs, |db, calls| block_on(enqueue::enqueue_calls(db, calls)))
+            .await
     }
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError> {
@@ -166,8 +168,8 @@ impl Engine for SqliteStore {
     }
 
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {
-        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::complete(tx, &receipt, &result, &[]).await)
-            .await
+        let (order, call) = (BatchOrder::of(&receipt), (receipt, result));
+        self.writer.write_joined(order, call, |db, calls| block_on(end_attempt::complete_calls(db, calls))).await
     }
 
     async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {

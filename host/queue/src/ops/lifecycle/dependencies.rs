@@ -22,6 +22,10 @@ const REMOVE: Sql = sql!(
     RETURNING any_end"#
 );
 
+/// Returns a row if no job in a range has children. PostgreSQL checks a whole list in one statement anyway.
+const CHILDLESS: Sql =
+    sql!(r#"{sqlite: SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent BETWEEN $1 AND $2)}"#);
+
 const RECORD_CHANGES: Sql = sql!(
     r#"
     {sqlite: INSERT OR IGNORE INTO "jobs__changed_parents" (parent) SELECT parent FROM "jobs__after" WHERE parent = $1 LIMIT 1}
@@ -86,6 +90,9 @@ pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> 
 
 /// Records that the status of these jobs has changed, if they have children. Call it after the change.
 pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
+    if jobs.len() > 1 && tx.exists(CHILDLESS, &[&jobs.iter().min(), &jobs.iter().max()]).await? {
+        return Ok(());
+    }
     tx.execute(RECORD_CHANGES, &[&jobs]).await.map(drop)
 }
 

@@ -7,14 +7,18 @@ use std::time::Duration;
 use super::{attempts, dependencies, enqueue, fence, steps};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::{incidents, versions};
+use crate::ops::padding::{make_room, text_size};
 use crate::policy::crash::Verdict;
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
 
+/// The status grows by two letters, and one timestamp replaces another.
 const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
-        lease_until = NULL
+        lease_until = NULL {sqlite: , "#,
+    make_room!("2 + ", text_size!("$6")),
+    r#"}
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
@@ -57,15 +61,30 @@ pub(crate) async fn complete(
     result: &str,
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite> {
+    let written = mark_completed(tx, receipt, result).await?;
+    if written == AttemptWrite::Done {
+        completed(tx, &[receipt]).await?;
+        enqueue::follow_ups(tx, receipt.lease.job, follow_ups.to_vec()).await?;
+    }
+    Ok(written)
+}
+
+/// Like [`complete`], for the attempts of many callers, without follow-ups.
+pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
+    let (mut written, mut done) = (Vec::with_capacity(calls.len()), Vec::with_capacity(calls.len()));
+    for (receipt, result) in calls {
+        let write = mark_completed(tx, receipt, result).await?;
+        done.extend((write == AttemptWrite::Done).then_some(receipt));
+        written.push(write);
+    }
+    completed(tx, &done).await.map(|()| written)
+}
+
+async fn mark_completed(tx: &dyn Tx, receipt: &Receipt, result: &str) -> Result<AttemptWrite> {
     let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
     let is_held =
         fence::update(tx, COMPLETE, &[job, token, worker, &started_at, &receipt.attempt, &AnyText(result)]).await?;
-    let written = record(tx, is_held, receipt, Outcome::Completed, None).await?;
-    if written == AttemptWrite::Done {
-        completed(tx, &[receipt]).await?;
-        enqueue::follow_ups(tx, *job, follow_ups.to_vec()).await?;
-    }
-    Ok(written)
+    record(tx, is_held, receipt, Outcome::Completed, None).await
 }
 
 /// Cleans up after jobs whose rows and attempts have just been marked as completed.

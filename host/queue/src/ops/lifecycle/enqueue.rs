@@ -34,10 +34,9 @@ pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<New
 }
 
 /// Adds the jobs of many callers, with as few statements as possible.
-#[cfg(feature = "postgres")]
-pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[Vec<NewJob>]) -> Result<Vec<Vec<Enqueued>>> {
+pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -> Result<Vec<Vec<Enqueued>>> {
     // All daemons take keys in the same order, to avoid deadlocks. The sort is stable.
-    let mut sorted: Vec<_> = calls.iter().enumerate().collect();
+    let mut sorted: Vec<_> = calls.iter().map(AsRef::as_ref).enumerate().collect();
     sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
     let (mut plain, mut results) = (Vec::new(), vec![Vec::new(); calls.len()]);
     for (call, jobs) in sorted {

@@ -21,6 +21,7 @@ use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
 use crate::ops::dispatch::rates;
 use crate::ops::lifecycle::children;
+use crate::ops::padding::{make_room, text_size};
 use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::limits::{Gate, Usage};
 use crate::policy::round_robin::{Head, RoundRobin};
@@ -81,12 +82,15 @@ const READ: Sql = sql!(
     r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
 );
 
-/// Without RETURNING, which buffers in a temporary table and costs more than a read before.
+/// Without RETURNING, which buffers in a temporary table and costs more than a read before. The first claim of a job adds
+/// three timestamps and the worker to its row.
 const LEASE: Sql = sql!(
     r#"
 UPDATE "jobs"
 SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5,
-    progress_percent = NULL, progress_message = NULL
+    progress_percent = NULL, progress_message = NULL, "#,
+    make_room!("3 * 6 + ", text_size!("?4")),
+    r#"
 WHERE seq = ?1 AND status IN ('pending', 'failed')"#
 );
 

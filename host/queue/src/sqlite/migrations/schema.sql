@@ -15,8 +15,6 @@ CREATE TABLE "jobs" (
       random() & 0xfff, 0x8000 | (random() & 0x3fff), random() & 0xffffffffffff)),
   type TEXT NOT NULL CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
     CHECK (length(type) BETWEEN 1 AND 64 AND type NOT GLOB '*[^A-Za-z0-9_.-]*'),
-  payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
-    CHECK (json_valid(payload) AND instr(payload, char(0)) = 0),
   status TEXT NOT NULL DEFAULT 'pending'
     CONSTRAINT "status must be pending, running or failed without completed_at, or completed, dead or cancelled with it"
     CHECK (CASE WHEN completed_at IS NULL
@@ -75,7 +73,13 @@ CREATE TABLE "jobs" (
   -- Set while the job is cancelled: operator, parent, expiry, replacement or queue.
   cancelled_by TEXT,
   -- The id of the job whose handler added this one. That job may have been deleted since.
-  enqueued_by TEXT
+  enqueued_by TEXT,
+  -- 128 spaces that shrink as the first attempt fills other columns. The row keeps its size, so SQLite updates it in place.
+  padding TEXT DEFAULT
+    '                                                                                                                                ',
+  -- Last, so that the pages of a large payload hold nothing that changes. printf stops at a NUL, and is faster than instr.
+  payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
+    CHECK (json_valid(payload) AND printf('%s', payload) = payload)
 ) STRICT;
 
 -- A waiting job is in exactly one of the next four indexes. Each ends with status so that counts and lists needn't read rows.

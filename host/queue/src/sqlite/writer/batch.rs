@@ -1,5 +1,7 @@
 //! What the writer runs in one transaction: commands of several callers, with their order, their errors and their replies.
 
+use std::any::Any;
+use std::iter;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -22,15 +24,25 @@ const MAX_DIRECT_REPLIES: usize = 4;
 /// An operation that runs in a transaction.
 pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
 
+/// An operation that takes the requests of many callers at once, and returns a result for each.
+pub(crate) type WriteJoined<R, T> = fn(&Session<'_>, &[&R]) -> Result<Vec<T>>;
+
 /// Returns the result of an operation if it has nothing to write, `None` otherwise.
 pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
+
+/// What a command runs.
+pub(crate) enum Operation<R, T> {
+    Single(Write<R, T>),
+    /// Runs together with the adjacent commands of the same types, so only one operation may be joined for each `R`.
+    Joined(WriteJoined<R, T>),
+}
 
 /// An operation with its arguments.
 pub(crate) struct Command<R, T> {
     order: BatchOrder,
     request: R,
     precheck: Option<Precheck<R, T>>,
-    write: Write<R, T>,
+    operation: Operation<R, T>,
     author: Arc<str>,
     lock_deadline: Option<Instant>,
     result: Option<Result<T>>,
@@ -43,14 +55,14 @@ impl<R, T> Command<R, T> {
         order: BatchOrder,
         request: R,
         precheck: Option<Precheck<R, T>>,
-        write: Write<R, T>,
+        operation: Operation<R, T>,
         reply: oneshot::Sender<Result<T, StoreError>>,
     ) -> Self {
         Self {
             order,
             request,
             precheck,
-            write,
+            operation,
             author: author(),
             lock_deadline: lock_timeout::deadline(),
             result: None,
@@ -60,7 +72,7 @@ impl<R, T> Command<R, T> {
 }
 
 /// A command, with its types erased.
-pub(crate) trait Step: Send {
+pub(crate) trait Step: Any + Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
@@ -69,14 +81,15 @@ pub(crate) trait Step: Send {
     fn has_precheck(&self) -> bool;
     /// Returns whether no write is needed.
     fn precheck(&mut self, session: &Session<'_>) -> bool;
-    fn write(&mut self, session: &Session<'_>) -> Result<()>;
+    /// Runs the command, and as many of the `following` ones as it can join. Returns their number.
+    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn Step>]) -> Result<usize>;
     /// Makes the error the result.
     fn refuse(&mut self, error: rusqlite::Error);
     fn is_refused(&self) -> bool;
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 }
 
-impl<R: Send, T: Send> Step for Command<R, T> {
+impl<R: Send + 'static, T: Send + 'static> Step for Command<R, T> {
     fn order(&self) -> BatchOrder {
         self.order
     }
@@ -98,10 +111,21 @@ impl<R: Send, T: Send> Step for Command<R, T> {
         self.result.is_some()
     }
 
-    fn write(&mut self, session: &Session<'_>) -> Result<()> {
+    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn Step>]) -> Result<usize> {
         session.set_author(self.author.clone());
-        self.result = Some(Ok((self.write)(session, &self.request)?));
-        Ok(())
+        match self.operation {
+            Operation::Single(write) => {
+                self.result = Some(Ok(write(session, &self.request)?));
+                Ok(0)
+            }
+            Operation::Joined(write) => {
+                let same = following.iter_mut().map_while(|step| (&mut **step as &mut dyn Any).downcast_mut::<Self>());
+                let mut commands: Vec<&mut Self> = iter::once(self).chain(same).collect();
+                let results = write(session, &commands.iter().map(|command| &command.request).collect::<Vec<_>>())?;
+                commands.iter_mut().zip(results).for_each(|(command, result)| command.result = Some(Ok(result)));
+                Ok(commands.len() - 1)
+            }
+        }
     }
 
     fn refuse(&mut self, error: rusqlite::Error) {
@@ -189,7 +213,12 @@ pub(crate) type Runner = fn(&Session<'_>, &mut Batch) -> Result<Run>;
 
 /// Runs the commands until one fails.
 pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
-    batch.iter_mut().try_for_each(|step| step.write(session)).map(|()| Run::Finished)
+    let mut rest = batch.as_mut_slice();
+    while let Some((step, following)) = rest.split_first_mut() {
+        let joined = step.write(session, following)?;
+        rest = &mut following[joined..];
+    }
+    Ok(Run::Finished)
 }
 
 /// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
@@ -198,7 +227,7 @@ pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> R
     for step in batch.iter_mut().filter(|step| !step.is_refused()) {
         let rollbacks = session.rollbacks.borrow().len();
         session.execute(sql!("SAVEPOINT one"), [])?;
-        match step.write(session).and_then(|()| activity::write(session)) {
+        match step.write(session, &mut []).and_then(|_| activity::write(session)) {
             Ok(()) => {}
             Err(error) if error::concerns_one_command(&error) && session.connection().is_autocommit() => {
                 let can_skip_jobs = session.rollbacks.borrow().len() > rollbacks;

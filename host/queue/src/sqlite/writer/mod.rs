@@ -22,7 +22,8 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use self::batch::{
-    Batch, BatchError, Command, Precheck, Replies, Run, Runner, Step, Write, all_or_none, each_on_a_savepoint,
+    Batch, BatchError, Command, Operation, Precheck, Replies, Run, Runner, Step, Write, WriteJoined, all_or_none,
+    each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
@@ -35,7 +36,7 @@ use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
-use crate::{Claim, Claims, ParkedClaim, StoreError, WriteTimes};
+use crate::{ParkedClaim, StoreError, WriteTimes};
 
 /// The most commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -129,7 +130,21 @@ impl WriterThread {
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, None, write).await
+        self.send(order, request, None, Operation::Single(write)).await
+    }
+
+    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once.
+    pub(super) async fn write_joined<R, T>(
+        &self,
+        order: BatchOrder,
+        request: R,
+        write: WriteJoined<R, T>,
+    ) -> Result<T, StoreError>
+    where
+        R: Send + 'static,
+        T: Send + 'static,
+    {
+        self.send(order, request, None, Operation::Joined(write)).await
     }
 
     /// Runs `write` in the next transaction, unless nothing else is to be written and `precheck` returns the result.
@@ -144,7 +159,7 @@ impl WriterThread {
         R: Send + 'static,
         T: Send + 'static,
     {
-        self.send(order, request, Some(precheck), write).await
+        self.send(order, request, Some(precheck), Operation::Single(write)).await
     }
 
     async fn send<R, T>(
@@ -152,7 +167,7 @@ impl WriterThread {
         order: BatchOrder,
         request: R,
         precheck: Option<Precheck<R, T>>,
-        write: Write<R, T>,
+        operation: Operation<R, T>,
     ) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -160,7 +175,7 @@ impl WriterThread {
     {
         self.shared.runtime.get_or_init(Handle::current);
         let (reply, received) = oneshot::channel();
-        let command = Command::new(order, request, precheck, write, reply);
+        let command = Command::new(order, request, precheck, operation, reply);
         self.inbox.send(Message::Do(Box::new(command))).map_err(|_| StoreError::Closed)?;
         received.await.unwrap_or(Err(StoreError::Closed))
     }
@@ -263,8 +278,7 @@ impl<'c> WriterLoop<'c> {
     /// The parked claim, as a command.
     fn parked_claim(&self) -> Option<Box<dyn Step>> {
         let (request, reply) = self.shared.parked().take()?.take()?;
-        let write: Write<Claim, Claims> = claim::claim;
-        Some(Box::new(Command::new(BatchOrder::Last, request, None, write, reply)))
+        Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 
     /// If every command can be read-only: replies to those that have nothing to write, and returns the rest.

@@ -31,6 +31,25 @@ async fn a_job_waits_for_the_parent_that_an_external_process_names() {
 }
 
 #[test]
+async fn a_parent_that_completes_together_with_other_jobs_releases_its_child() {
+    for parent in ["a", "b", "c"] {
+        let file = File::new();
+        let (store, external) = (file.store(), file.external());
+        add(&external, &["a", "b", "c", "child"]);
+        external.execute(WAIT, [parent, "child"]).unwrap();
+        let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+        let complete = |number: usize| store.complete(receipt(&claimed[number]), "1".into(), vec![]);
+        // The writer waits for the lock until all three calls are made, and so they share a transaction.
+        external.execute_batch("BEGIN IMMEDIATE").unwrap();
+        let unlock = async { external.execute_batch("COMMIT").unwrap() };
+        let (a, b, c, ()) = tokio::join!(complete(0), complete(1), complete(2), unlock);
+        assert!([a, b, c].iter().all(Result::is_ok));
+        let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
+        assert_eq!(claimed.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["child"]);
+    }
+}
+
+#[test]
 async fn jobs_that_wait_for_one_another_are_cancelled() {
     let file = File::new();
     let store = file.store();

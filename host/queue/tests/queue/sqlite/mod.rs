@@ -8,6 +8,7 @@ mod deferred;
 mod dependencies;
 mod limits;
 mod open;
+mod pages;
 mod schedules;
 mod schema;
 mod search;

@@ -19,12 +19,24 @@ fn definitions(file: &Path) -> Vec<String> {
 }
 
 #[test]
-fn an_upgraded_queue_has_the_schema_of_a_new_one() {
+fn an_upgraded_queue_has_the_schema_of_a_new_one_except_for_its_payload_column() {
     let directory = tempfile::tempdir().unwrap();
     let [old, new] = ["old.db", "new.db"].map(|name| directory.path().join(name));
     Connection::open(&old).unwrap().execute_batch(old_schema::SQLITE).unwrap();
     drop((open(&old).unwrap(), open(&new).unwrap()));
-    let (upgraded, created) = (definitions(&old), definitions(&new));
+    let payload =
+        r#",payloadTEXTNOTNULLDEFAULT'{}'CONSTRAINT"payloadmustbeJSONtextwithoutNUL"CHECK(json_valid(payload)AND"#;
+    let [upgraded, created] =
+        [(&old, "instr(payload,char(0))=0)"), (&new, "printf('%s',payload)=payload)")].map(|(file, check)| {
+            let without_payload = |sql: String| {
+                if sql.starts_with(r#"CREATETABLE"jobs"("#) {
+                    sql.replace(&format!("{payload}{check}"), "")
+                } else {
+                    sql
+                }
+            };
+            definitions(file).into_iter().map(without_payload).collect::<Vec<_>>()
+        });
     assert_eq!(upgraded.len(), created.len());
     upgraded.iter().zip(&created).for_each(|(upgraded, created)| assert_eq!(upgraded, created));
 }
