@@ -58,29 +58,36 @@ pub(crate) struct SearchStart {
     /// When the last search from the start was, and how long it took.
     searched: Instant,
     took: Duration,
+    /// How many jobs all searches have found.
+    jobs: usize,
 }
 
 impl SearchStart {
     /// A search that takes less always begins at the start.
-    const SLOW: Duration = Duration::from_millis(25);
+    const SLOW: Duration = Duration::from_millis(8);
+
+    /// So does every search until this many jobs were found: before that, a slow one only means that the machine is busy.
+    const MANY_JOBS: usize = 10_000;
 
     /// Searches from the start take this fraction of the time at most.
     const SHARE: u32 = 20;
 
-    /// After a search from the start that began at `searched`.
-    pub(crate) fn new(found: ClaimPosition, searched: Instant, took: Duration) -> Self {
-        Self { found, searched, took }
+    /// Before the first search.
+    pub(crate) fn new(now: Instant) -> Self {
+        Self { found: ClaimPosition::START, searched: now, took: Duration::ZERO, jobs: 0 }
     }
 
     /// Where the next search begins; `None` if it must begin at the start.
     pub(crate) fn position(self, now: Instant) -> Option<ClaimPosition> {
         let is_recent = now.saturating_duration_since(self.searched) < self.took * Self::SHARE;
-        (self.took >= Self::SLOW && is_recent).then_some(self.found)
+        (self.took >= Self::SLOW && self.jobs >= Self::MANY_JOBS && is_recent).then_some(self.found)
     }
 
-    /// After a search from [`position`](Self::position).
-    pub(crate) fn advance(&mut self, found: ClaimPosition) {
-        self.found = found;
+    /// Records a search that has found `jobs` jobs from `first` on. For a search from the start, `from_start` has when it
+    /// began and how long it took.
+    pub(crate) fn record(&mut self, first: ClaimPosition, jobs: usize, from_start: Option<(Instant, Duration)>) {
+        (self.found, self.jobs) = (first, self.jobs.saturating_add(jobs));
+        (self.searched, self.took) = from_start.unwrap_or((self.searched, self.took));
     }
 }
 
@@ -93,12 +100,16 @@ mod tests {
     }
 
     #[test]
-    fn only_slow_searches_leave_something_out_and_only_for_a_while() {
+    fn only_slow_searches_of_a_busy_queue_leave_something_out_and_only_for_a_while() {
         let (begun, ms) = (Instant::now(), Duration::from_millis);
-        assert_eq!(SearchStart::new(at(7), begun, ms(24)).position(begun + ms(24)), None);
-        let mut slow = SearchStart::new(at(7), begun, ms(100));
-        assert_eq!(slow.position(begun + ms(100)), Some(at(7)));
-        slow.advance(at(9));
-        assert_eq!((slow.position(begun + ms(1999)), slow.position(begun + ms(2000))), (Some(at(9)), None));
+        let mut start = SearchStart::new(begun);
+        start.record(at(1), 1, Some((begun, ms(100))));
+        assert_eq!(start.position(begun + ms(100)), None, "few jobs");
+        start.record(at(5), SearchStart::MANY_JOBS, Some((begun, ms(7))));
+        assert_eq!(start.position(begun + ms(7)), None, "a fast search");
+        start.record(at(7), 1, Some((begun, ms(100))));
+        assert_eq!(start.position(begun + ms(100)), Some(at(7)));
+        start.record(at(9), 1, None);
+        assert_eq!((start.position(begun + ms(1999)), start.position(begun + ms(2000))), (Some(at(9)), None));
     }
 }

@@ -161,12 +161,13 @@ impl Connection {
         Ok(response.map_err(|_| Error::Timeout(self.response_timeout))??)
     }
 
-    /// Begins a transaction with the first statement of `begin`, and runs the others in it.
+    /// Begins a transaction with the first statement of `begin`, and runs the others in it. Returns the first value
+    /// that they select, as text.
     ///
     /// With a pooler, everything but [`batch`](Self::batch) and [`text`](Self::text) needs a transaction.
-    pub(crate) async fn begin(&self, begin: &str) -> Result<()> {
+    pub(crate) async fn begin(&self, begin: &str) -> Result<Option<String>> {
         let (first, others) = begin.split_once(';').unwrap_or((begin, ""));
-        self.batch(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await
+        self.first_value(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await
     }
 
     /// Ends the transaction, if there is one, so that the next one can begin. If that fails, closes the connection.
@@ -189,8 +190,11 @@ impl Connection {
     /// Runs a query outside a transaction, and returns the first value of its first row as text.
     pub(crate) async fn text(&self, sql: &str) -> Result<Option<String>> {
         // The statements of one message share an implicit transaction, so the prelude applies to the query.
-        let sql = format!("{}; {sql}", self.prelude.as_deref().unwrap_or_default());
-        let messages = self.response(self.client.simple_query(&self.names.put_into(&sql))).await?;
+        self.first_value(&format!("{}; {sql}", self.prelude.as_deref().unwrap_or_default())).await
+    }
+
+    async fn first_value(&self, sql: &str) -> Result<Option<String>> {
+        let messages = self.response(self.client.simple_query(&self.names.put_into(sql))).await?;
         Ok(messages.iter().find_map(|message| match message {
             SimpleQueryMessage::Row(row) => row.get(0).map(ToOwned::to_owned),
             _ => None,

@@ -4,20 +4,20 @@ use std::cell::{Cell, RefCell, RefMut};
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tokio_postgres::Row;
 
-use super::claim_position::{ClaimPosition, SearchStart};
+use super::claim_position::SearchStart;
 use super::connection::{Connection, Params};
 use super::error::Result;
 use crate::model::stats::activity::Tally;
 use crate::policy::round_robin::Cursor;
 use crate::sql::Sql;
-use crate::{JobType, Timestamp};
+use crate::{JobType, ManualClock, Timestamp};
 
 /// By the clock of the server, which all daemons share.
-const NOW: &str = "SELECT date_trunc('milliseconds', clock_timestamp())";
+const NOW: &str = "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)";
 
 /// Runs SQL that is written for a queue named `jobs`.
 pub(crate) struct Session {
@@ -55,8 +55,8 @@ impl Session {
         author: Arc<str>,
     ) -> Result<Self> {
         shared.is_isolating.set(false);
-        connection.begin(begin).await?;
-        let now = Cell::new(read_clock(&connection).await?);
+        let server_time = connection.begin(&format!("{begin}; {NOW}")).await?;
+        let now = Cell::new(time_of(&connection, server_time));
         Ok(Self { connection, now, author, shared })
     }
 
@@ -72,7 +72,7 @@ impl Session {
 
     /// Reads the clock again, after a wait.
     pub(crate) async fn tick(&self) -> Result<()> {
-        self.now.set(read_clock(&self.connection).await?);
+        self.now.set(time_of(&self.connection, self.connection.text(NOW).await?));
         Ok(())
     }
 
@@ -107,22 +107,10 @@ impl Session {
         self.shared.round_robin_positions.borrow_mut().insert(job_type, cursor);
     }
 
-    /// Where searches for the first job of `job_type` begin.
-    pub(crate) fn search_start(&self, job_type: &JobType) -> Option<SearchStart> {
-        self.shared.search_starts.borrow().get(job_type).copied()
-    }
-
-    /// Remembers the first due job of a type, and when the search began and how long it took, if it was one from the start.
-    pub(crate) fn found_first(&self, job_type: JobType, first: ClaimPosition, from_start: Option<(Instant, Duration)>) {
-        let mut starts = self.shared.search_starts.borrow_mut();
-        match from_start {
-            Some((searched, took)) => {
-                starts.insert(job_type, SearchStart::new(first, searched, took));
-            }
-            None => {
-                starts.entry(job_type).and_modify(|start| start.advance(first));
-            }
-        }
+    /// Where searches for the first job of `job_type` begin. Must not be held across an `await`.
+    pub(crate) fn search_start(&self, job_type: &JobType) -> RefMut<'_, SearchStart> {
+        let starts = self.shared.search_starts.borrow_mut();
+        RefMut::map(starts, |starts| starts.entry(job_type.clone()).or_insert_with(|| SearchStart::new(Instant::now())))
     }
 
     pub(crate) fn connection(&self) -> &Connection {
@@ -155,10 +143,8 @@ impl Session {
     }
 }
 
-async fn read_clock(connection: &Connection) -> Result<Timestamp> {
-    if let Some(clock) = connection.manual_clock() {
-        return Ok(clock.now());
-    }
-    let rows = connection.query(NOW, &[]).await?;
-    Ok(rows.first().map(|found| found.try_get(0)).transpose()?.unwrap_or_else(Timestamp::now))
+/// Returns the time that [`NOW`] has read, unless a test controls the clock.
+fn time_of(connection: &Connection, server_time: Option<String>) -> Timestamp {
+    let server_time = || Some(Timestamp::from_millis(server_time?.parse().ok()?));
+    connection.manual_clock().map(ManualClock::now).or_else(server_time).unwrap_or_else(Timestamp::now)
 }

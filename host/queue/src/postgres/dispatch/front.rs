@@ -57,7 +57,7 @@ SELECT lanes.type, lanes.priority, job.scheduled_at, job.seq FROM lanes CROSS JO
 /// Reads up to so many due jobs of each type and priority.
 pub(crate) async fn read(db: &Session, wanted: Vec<(&JobType, i64)>) -> Result<HashMap<JobType, TypeScan>> {
     let now = Instant::now();
-    let start = |name: &JobType| db.search_start(name).and_then(|start| start.position(now));
+    let start = |name: &JobType| db.search_start(name).position(now);
     let starts: Vec<_> = wanted.iter().map(|(name, _)| start(name)).collect();
     let mut scans = read_from(db, &wanted, &starts).await?;
     let is_empty = |name: &JobType| scans.get(name).is_none_or(|scan| scan.ready.is_empty());
@@ -92,7 +92,7 @@ async fn read_from(
     for ((name, _), start) in wanted.iter().zip(starts) {
         let Some(scan) = by_name.remove(name.as_str()) else { continue };
         if let Some(first) = scan.ready.iter().min() {
-            db.found_first((*name).clone(), *first, start.is_none().then_some(search));
+            db.search_start(name).record(*first, scan.ready.len(), start.is_none().then_some(search));
         }
         scans.insert((*name).clone(), scan);
     }

@@ -7,7 +7,7 @@ use crate::OpenMode;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 9] = [
+const MIGRATIONS: [&str; 10] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
@@ -17,6 +17,7 @@ const MIGRATIONS: [&str; 9] = [
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0007_explicit_state.sql")),
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0008_requests.sql")),
     include_str!("0009_origins.sql"),
+    include_str!("0010_type_check.sql"),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
