@@ -4,8 +4,7 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use notify::event::{AccessKind, AccessMode};
-use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
+use notify::{Config, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 
 /// A watch on one directory that notices when the directory itself is replaced.
 pub(super) struct Watch {
@@ -18,12 +17,9 @@ impl Watch {
     /// Watches `dir`; `hint` is called on a thread of the watcher. Without a watcher (no inotify instance left), only the
     /// regular scans remain.
     pub(super) fn new(dir: PathBuf, hint: impl Fn() + Send + 'static) -> Self {
-        let watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
-            if event.as_ref().map_or(true, is_change) {
-                hint();
-            }
-        });
-        let watcher = watcher
+        // Reading the directory is an event too, and would make each scan cause the next.
+        let changes = Config::default().with_event_kinds(EventKindMask::CORE | EventKindMask::ACCESS_CLOSE);
+        let watcher = RecommendedWatcher::new(move |_| hint(), changes)
             .inspect_err(|error| {
                 tracing::warn!("cannot watch the plugin directory, so changes are noticed with a delay: {error}")
             })
@@ -46,12 +42,4 @@ impl Watch {
 
 fn identity(dir: &Path) -> Option<(u64, u64)> {
     dir.metadata().ok().map(|meta| (meta.dev(), meta.ino()))
-}
-
-/// Whether an event is a change. Reading a file is an event too, and would make each scan cause the next.
-fn is_change(event: &Event) -> bool {
-    match event.kind {
-        EventKind::Access(access) => access == AccessKind::Close(AccessMode::Write),
-        _ => true,
-    }
 }
