@@ -34,7 +34,8 @@ const LISTED_STEPS: usize = 10;
 /// a renewed lease holds.
 pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, lease: Duration) {
     let handle = Arc::new(AttemptHandle::default());
-    let attempt = run_and_record(pool.clone(), job, handler, handle.clone(), lease);
+    // Boxed at once, because the future is large and would be copied with each move.
+    let attempt = Box::pin(run_and_record(pool.clone(), job, handler, handle.clone(), lease));
     pool.cpu_runtime.run(&handle, attempt).await;
 }
 

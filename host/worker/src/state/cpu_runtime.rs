@@ -9,6 +9,7 @@ use std::io;
 use std::sync::OnceLock;
 use std::task::Poll;
 
+use futures_util::future::BoxFuture;
 use jobq_sandbox::AttemptHandle;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
@@ -25,8 +26,7 @@ pub(crate) struct CpuRuntime {
 
 impl CpuRuntime {
     /// Runs `attempt` to its end, and moves it to this runtime once `handle` says that its guest has computed for long.
-    pub(crate) async fn run(&self, handle: &AttemptHandle, attempt: impl Future<Output = ()> + Send + 'static) {
-        let mut attempt = Box::pin(attempt);
+    pub(crate) async fn run(&self, handle: &AttemptHandle, mut attempt: BoxFuture<'static, ()>) {
         let has_ended = poll_fn(|context| match attempt.as_mut().poll(context) {
             Poll::Ready(()) => Poll::Ready(true),
             Poll::Pending if handle.is_cpu_bound() => Poll::Ready(false),
@@ -87,7 +87,7 @@ mod tests {
             tokio::task::yield_now().await;
             sender.send(std::thread::current().id()).unwrap();
         };
-        runtime.run(&handle, attempt).await;
+        runtime.run(&handle, Box::pin(attempt)).await;
         (receiver.recv().unwrap(), receiver.recv().unwrap())
     }
 
