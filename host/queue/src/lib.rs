@@ -39,7 +39,7 @@ pub use self::model::retention::{Pruned, Retention};
 pub use self::model::schedule::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
 pub use self::model::search::{Search, SearchError};
 pub use self::model::stats::activity::{Activities, Activity, ActivityPeriod};
-pub use self::model::stats::counts::{Counts, Overview, TypeOverview, summary};
+pub use self::model::stats::counts::{Counts, Outlook, Overview, TypeOverview, summary};
 pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
 pub use self::model::step::{DropSteps, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};

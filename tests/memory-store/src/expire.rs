@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::policy::expiry::deadline;
-use jobq_queue::{AttemptWrite, CancelledBy, Expired, Job, JobRef, JobType, Lease, Status, Timestamp};
+use jobq_queue::{AttemptWrite, CancelledBy, Expired, Job, JobRef, JobType, Lease, Outlook, Status, Timestamp};
 
 use crate::table::Table;
 
@@ -18,14 +18,21 @@ impl Table {
                     .map(|within| deadline(job.scheduled_at, job.created_at, *within))
             };
             let start_by = job.start_by.or_else(by_type);
-            job.status == Status::Pending
-                && !job.blocked
-                && job.started_at.is_none()
-                && start_by.is_some_and(|start_by| start_by < now)
+            may_expire(job) && start_by.is_some_and(|start_by| start_by < now)
         };
         let overdue: Vec<JobRef> = self.jobs().filter(is_overdue).map(|job| job.reference).take(limit).collect();
         let expire = |job| self.change(job, |row| mark_expired(&mut row.job, now));
         overdue.into_iter().filter_map(expire).collect()
+    }
+
+    /// Whether any job is running or has a deadline of its own.
+    pub fn outlook(&self) -> Outlook {
+        let of_job = |job: &Job| match job.status {
+            Status::Running => Outlook::Running,
+            _ if may_expire(job) && job.start_by.is_some() => Outlook::Deadlines,
+            _ => Outlook::Idle,
+        };
+        self.jobs().map(of_job).max().unwrap_or(Outlook::Idle)
     }
 
     /// running → cancelled, for a guest that has not started.
@@ -42,4 +49,8 @@ fn mark_expired(job: &mut Job, now: Timestamp) -> Expired {
     (job.status, job.completed_at, job.cancelled_by) = (Status::Cancelled, Some(now), Some(CancelledBy::Expiry));
     job.error = Some(Expired::ERROR.to_owned());
     Expired { id: job.id.clone(), job_type: job.job_type.clone() }
+}
+
+fn may_expire(job: &Job) -> bool {
+    job.status == Status::Pending && !job.blocked && job.started_at.is_none()
 }

@@ -10,11 +10,11 @@ use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,
     Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease,
-    LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Overview, Page, ParkedClaim, Pause,
-    PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund, Relatives,
-    RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler,
-    Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store, StoreError,
-    StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
+    LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page, ParkedClaim,
+    Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund,
+    Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec,
+    Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store,
+    StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -333,8 +333,8 @@ impl Monitor for MemoryStore {
         self.with_state(|state, now| state.table.activity(last, now))
     }
 
-    async fn has_running(&self) -> Result<bool, StoreError> {
-        self.with_state(|state, _| state.table.running().next().is_some())
+    async fn outlook(&self) -> Result<Outlook, StoreError> {
+        self.with_state(|state, _| state.table.outlook())
     }
 
     async fn due_within(&self, within: Duration) -> Result<u64, StoreError> {

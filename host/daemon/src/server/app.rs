@@ -73,7 +73,7 @@ impl App {
     pub(super) fn new(setup: Setup) -> Self {
         let Setup { store, reads, settings, worker, failures, health, external, plugins } = setup;
         Self {
-            notifier: ChangeNotifier::start(reads.clone(), &health),
+            notifier: ChangeNotifier::start(store.clone(), &health),
             store,
             reads,
             settings: watch::Sender::new(Arc::new(settings)),

@@ -77,6 +77,11 @@ pub(crate) trait Engine: Send + Sync + 'static {
         operation: impl ListOperation<I, T>,
     ) -> Result<T, StoreError>;
 
+    /// Runs an idempotent write that is no news to anybody. Watchers needn't report it.
+    async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, operation).await
+    }
+
     /// The files that show which workers on this host are alive.
     fn workers(&self) -> &Arc<Workers>;
 

@@ -27,6 +27,11 @@ impl<E: Engine> Fleet for E {
         self.write(BatchOrder::First, async move |tx| daemons::announce(tx, &daemon, session_key).await).await
     }
 
+    async fn announce_again(&self, daemon: Daemon) -> Result<(), StoreError> {
+        let session_key = self.session_key();
+        self.write_unnoticed(async move |tx| daemons::announce(tx, &daemon, session_key).await).await
+    }
+
     async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError> {
         let name = worker.clone();
         let holds_jobs = self.write(BatchOrder::First, async move |tx| {

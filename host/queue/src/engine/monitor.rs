@@ -9,7 +9,7 @@ use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::gates;
 use crate::ops::query::counts;
 use crate::ops::set_aside;
-use crate::{Activities, Counts, Monitor, Overview, Storage, StoreError, TypeOverview, TypeStates};
+use crate::{Activities, Counts, Monitor, Outlook, Overview, Storage, StoreError, TypeOverview, TypeStates};
 
 #[async_trait]
 impl<E: Engine> Monitor for E {
@@ -34,8 +34,8 @@ impl<E: Engine> Monitor for E {
         self.read_activity(last).await
     }
 
-    async fn has_running(&self) -> Result<bool, StoreError> {
-        self.read(counts::has_running).await
+    async fn outlook(&self) -> Result<Outlook, StoreError> {
+        self.read(counts::outlook).await
     }
 
     async fn due_within(&self, within: Duration) -> Result<u64, StoreError> {

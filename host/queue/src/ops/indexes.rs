@@ -6,7 +6,8 @@ use crate::sql::Sql;
 /// `FROM … WHERE …` for the rows of one index, with the table named `job`.
 ///
 /// A waiting job is in one of four. `blocked` has those that wait for a parent. On SQLite, `deferred` has those that are
-/// due later. Of the rest, `claim` has those without a group and `grouped` those with one.
+/// due later. Of the rest, `claim` has those without a group and `grouped` those with one. `start_by`
+/// overlaps with these: it has the jobs that may miss their own start deadline.
 macro_rules! from_index {
     (claim) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__claim"}
@@ -24,6 +25,11 @@ macro_rules! from_index {
     (blocked) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__blocked"}
             WHERE status IN ('pending', 'failed') AND blocked {sqlite: = 1} "#
+    };
+    (start_by) => {
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__start_by"}
+            WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL
+              AND {sqlite: blocked = 0} {postgres: NOT blocked} "#
     };
     (running) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__lease"} WHERE status = 'running' {postgres: AND lease >= 0} "#

@@ -89,6 +89,10 @@ impl Engine for PostgresStore {
         Ok(result)
     }
 
+    async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
+        self.readers.write(async move |db| Ok(operation(db).await?)).await
+    }
+
     fn workers(&self) -> &Arc<Workers> {
         &self.workers
     }

@@ -16,6 +16,12 @@ pub trait Fleet: Send + Sync + 'static {
     /// Publishes a daemon's status and the types that it serves, replacing its previous report.
     async fn announce(&self, daemon: Daemon) -> Result<(), StoreError>;
 
+    /// Like [`announce`](Self::announce), for an unchanged report. If the backend can, it doesn't wake those who wait for
+    /// changes of the queue.
+    async fn announce_again(&self, daemon: Daemon) -> Result<(), StoreError> {
+        self.announce(daemon).await
+    }
+
     /// Undoes [`announce`](Self::announce) and [`register`](Self::register).
     async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError>;
 

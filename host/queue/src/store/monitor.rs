@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use crate::{Activities, Counts, Overview, Storage, StoreError, TypeOverview, TypeStates};
+use crate::{Activities, Counts, Outlook, Overview, Storage, StoreError, TypeOverview, TypeStates};
 
 /// Reads the state of the queue as a whole. Never writes.
 #[async_trait]
@@ -26,8 +26,8 @@ pub trait Monitor: Send + Sync + 'static {
     /// Returns the activity of all processes over the `last` period.
     async fn activity(&self, last: Duration) -> Result<Activities, StoreError>;
 
-    /// Returns whether any worker is running a job. Cheap to call.
-    async fn has_running(&self) -> Result<bool, StoreError>;
+    /// Returns whether any job is running or has a deadline. Cheap to call.
+    async fn outlook(&self) -> Result<Outlook, StoreError>;
 
     /// Counts the jobs that aren't due yet but will be `within` this time. Reads every waiting job.
     async fn due_within(&self, within: Duration) -> Result<u64, StoreError>;

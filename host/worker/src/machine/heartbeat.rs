@@ -10,6 +10,8 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
+use jobq_queue::Outlook;
+
 use super::clock_jump::{ClockJumpDetector, Jump};
 
 /// The pause between two heartbeats while a job runs. Logs, progress and cancel requests are handled within a second, and so
@@ -18,6 +20,12 @@ pub(crate) const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The pause while no job runs. A jump of the wall clock is noticed within this time.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long a queue without running jobs and deadlines is assumed to stay so, unless a write is reported.
+const IDLE_TRUST: Duration = Duration::from_secs(30);
+
+/// Searches for expired leases take at most this fraction of the time.
+const SEARCH_SHARE: u32 = 20;
 
 /// What one heartbeat has to do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,7 +46,9 @@ pub(crate) struct Heartbeat {
     last_beat: Instant,
     renewed: Instant,
     rescue_expired_from: Instant,
-    is_idle: bool,
+    outlook: Outlook,
+    /// Until when there is no need to look at the queue.
+    nothing_to_do_until: Option<Instant>,
 }
 
 impl Heartbeat {
@@ -49,7 +59,8 @@ impl Heartbeat {
             last_beat: now,
             renewed: now,
             rescue_expired_from: now + 2 * INTERVAL,
-            is_idle: false,
+            outlook: Outlook::Running,
+            nothing_to_do_until: None,
         }
     }
 
@@ -58,19 +69,30 @@ impl Heartbeat {
         self.lease = lease;
     }
 
-    /// Sets whether no job runs, neither here nor under another daemon.
-    pub(crate) fn set_idle(&mut self, is_idle: bool) {
-        self.is_idle = is_idle;
+    /// Sets what there is to watch, here or under another daemon.
+    pub(crate) fn set_outlook(&mut self, outlook: Outlook, now: Instant) {
+        self.outlook = outlook;
+        self.nothing_to_do_until = (outlook == Outlook::Idle).then(|| now + IDLE_TRUST);
+    }
+
+    /// The queue has been written to.
+    pub(crate) fn queue_changed(&mut self) {
+        self.nothing_to_do_until = None;
+    }
+
+    /// Whether the queue may have late jobs or expired leases.
+    pub(crate) fn should_search(&self, now: Instant) -> bool {
+        self.nothing_to_do_until.is_none_or(|until| now >= until)
     }
 
     /// Whether a write to the queue should bring the next heartbeat forward, to [`busy_pause`](Self::busy_pause) from then.
     pub(crate) fn is_idle(&self) -> bool {
-        self.is_idle
+        self.outlook != Outlook::Running
     }
 
     /// The pause before the next heartbeat.
     pub(crate) fn pause(&self) -> Duration {
-        if self.is_idle { IDLE_INTERVAL } else { self.busy_pause() }
+        if self.is_idle() { IDLE_INTERVAL } else { self.busy_pause() }
     }
 
     /// The pause while a job runs.
@@ -98,7 +120,13 @@ impl Heartbeat {
     /// The store failed at `now`. Other daemons could not renew either, so they get one lease to do it.
     pub(crate) fn failed(&mut self, now: Instant) {
         self.rescue_expired_from = self.rescue_expired_from.max(now + self.lease);
-        self.is_idle = false;
+        self.set_outlook(Outlook::Running, now);
+    }
+
+    /// A search for expired leases has ended at `now`. Slow ones are spaced out, by up to a third of a lease: beside a long
+    /// transaction, PostgreSQL reads the index entry of every job that has run since it began.
+    pub(crate) fn searched(&mut self, took: Duration, now: Instant) {
+        self.rescue_expired_from = self.rescue_expired_from.max(now + (took * SEARCH_SHARE).min(self.lease / 3));
     }
 
     /// Whether expired leases of other daemons may be rescued. A jump since the last heartbeat is left to the next one.
@@ -193,10 +221,31 @@ mod tests {
     }
 
     #[test]
+    fn slow_searches_for_expired_leases_are_spaced_out() {
+        for (took, pause) in [(SECOND / 10, 2 * SECOND), (10 * SECOND, LEASE / 3)] {
+            let (mut heartbeat, wall, start) = started();
+            heartbeat.searched(took, start);
+            let may_rescue = |after| heartbeat.may_rescue_expired(wall + after, start + after);
+            assert!(!may_rescue(pause - SECOND / 10) && may_rescue(pause), "{took:?}");
+        }
+    }
+
+    #[test]
+    fn an_idle_queue_is_searched_only_after_a_write_or_a_long_time() {
+        let (mut heartbeat, _, start) = started();
+        heartbeat.set_outlook(Outlook::Deadlines, start);
+        assert!(heartbeat.should_search(start));
+        heartbeat.set_outlook(Outlook::Idle, start);
+        assert!(!heartbeat.should_search(start + IDLE_INTERVAL) && heartbeat.should_search(start + IDLE_TRUST));
+        heartbeat.queue_changed();
+        assert!(heartbeat.should_search(start));
+    }
+
+    #[test]
     fn the_heartbeat_slows_down_while_nothing_runs() {
         let (mut heartbeat, wall, start) = started();
         assert_eq!(heartbeat.pause(), INTERVAL);
-        heartbeat.set_idle(true);
+        heartbeat.set_outlook(Outlook::Idle, start);
         assert_eq!(heartbeat.pause(), IDLE_INTERVAL);
         let beat = heartbeat.beat(wall + IDLE_INTERVAL, start + IDLE_INTERVAL);
         assert!(!beat.postpones_rescue, "an idle pause is not a standstill");

@@ -6,16 +6,17 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::{Daemon, JobType, PluginReport, Timestamp};
 use tokio::sync::watch;
+use tokio::time::{sleep, timeout_at};
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
 use crate::state::PoolState;
 
-/// How often to check whether the status has changed.
+/// How often to check whether the status has changed, while the queue is in use.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// After this time an unchanged status is written again. Commands treat a daemon as gone after missing a few of these. Every
-/// write wakes all daemons on the queue, so that an idle one should seldom write.
+/// After this time an unchanged status is written again. Commands treat a daemon as gone after missing a few of these. On
+/// SQLite, every write wakes all daemons on the queue, so an idle one should seldom write.
 const REFRESH: Duration = Duration::from_secs(30);
 
 /// Changes within this time are written together.
@@ -24,8 +25,9 @@ const DEBOUNCE: Duration = Duration::from_millis(250);
 /// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
 pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     let (mut last_warning, mut errors, mut published) = (None, RepeatedError::default(), None);
-    let mut changes = pool.handlers.changes();
+    let (mut changes, mut written) = (pool.handlers.changes(), pool.written.subscribe());
     loop {
+        written.mark_unchanged();
         match pool.store.health().await {
             Ok(warning) => {
                 if let (Some(text), None) = (&warning, &last_warning) {
@@ -38,29 +40,57 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
             Err(_) => published = None,
         }
         let daemon = current_status(&pool, &options.borrow_and_update().clone());
-        if needs_publishing(published.as_ref(), &daemon, Instant::now()) {
-            let announced = pool.store.announce(daemon.clone()).await;
+        if let Some(update) = update_for(published.as_ref(), &daemon, Instant::now()) {
+            let announced = match update {
+                Update::Change => pool.store.announce(daemon.clone()).await,
+                Update::Refresh => pool.store.announce_again(daemon.clone()).await,
+            };
             published = announced.is_ok().then(|| (daemon, Instant::now()));
             match announced {
                 Ok(()) => errors.succeeded(),
                 Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
             }
         }
+        // External workers come and go without a write.
+        let has_external = options.borrow().job_types.external().next().is_some();
+        let refresh_at = published.as_ref().filter(|_| !has_external).map(|(_, at)| *at + REFRESH);
         // A reload may change which types are served and how many slots there are.
         tokio::select! {
             _ = changes.changed() => {}
             () = pool.health.changed.notified() => {}
             Ok(()) = options.changed() => {}
-            () = tokio::time::sleep(INTERVAL) => continue,
+            () = next_check(&mut written, refresh_at) => continue,
         }
-        tokio::time::sleep(DEBOUNCE).await;
+        sleep(DEBOUNCE).await;
     }
 }
 
-/// Whether a status has to be written, after this one was written at this time.
-fn needs_publishing(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> bool {
-    published
-        .is_none_or(|(last, at)| now - *at >= REFRESH || Daemon { seen_at: last.seen_at, ..daemon.clone() } != *last)
+/// Waits for [`INTERVAL`]. With `refresh_at`, that begins with the next write, and the wait ends then at the latest.
+async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) {
+    let Some(refresh_at) = refresh_at else { return sleep(INTERVAL).await };
+    let after_a_write = async {
+        _ = written.changed().await;
+        sleep(INTERVAL).await;
+    };
+    _ = timeout_at(refresh_at.into(), after_a_write).await;
+}
+
+/// Why a status is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Update {
+    Change,
+    /// Only to show that the daemon is alive.
+    Refresh,
+}
+
+/// Whether a status has to be written, after `published` was written at its time.
+fn update_for(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> Option<Update> {
+    match published {
+        Some((last, at)) if *last == (Daemon { seen_at: last.seen_at, ..daemon.clone() }) => {
+            (now - *at >= REFRESH).then_some(Update::Refresh)
+        }
+        _ => Some(Update::Change),
+    }
 }
 
 fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
@@ -118,11 +148,11 @@ mod tests {
             schedules: Vec::new(),
             plugins: Vec::new(),
         };
-        assert!(needs_publishing(None, &daemon(0, now), start));
+        assert_eq!(update_for(None, &daemon(0, now), start), Some(Update::Change));
         let published = (daemon(0, now), start);
         let later = now.after(INTERVAL);
-        assert!(!needs_publishing(Some(&published), &daemon(0, later), start + INTERVAL));
-        assert!(needs_publishing(Some(&published), &daemon(1, later), start + INTERVAL));
-        assert!(needs_publishing(Some(&published), &daemon(0, later), start + REFRESH));
+        assert_eq!(update_for(Some(&published), &daemon(0, later), start + INTERVAL), None);
+        assert_eq!(update_for(Some(&published), &daemon(1, later), start + INTERVAL), Some(Update::Change));
+        assert_eq!(update_for(Some(&published), &daemon(0, later), start + REFRESH), Some(Update::Refresh));
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use jobq_queue::{Lease, LogLine, LogSource, Progress, StaleLease, StoreError, Timestamp};
+use jobq_queue::{Lease, LogLine, LogSource, Outlook, Progress, StaleLease, StoreError, Timestamp};
 use jobq_sandbox::{AttemptHandle, Line, Source};
 use tokio::sync::watch;
 
@@ -29,18 +29,11 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
     attempts::hold(&pool, lease).await;
     let mut progress_errors = RepeatedError::default();
     loop {
-        let lease = options.borrow().lease;
-        let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
-        // After a jump of the clock, nothing counts as late.
-        let has_expired = !may_rescue_expired() || end_late(&pool).await.is_ok();
-        // The store may have been blocked meanwhile, and other daemons couldn't renew their leases.
-        let expired = may_rescue_expired().then_some(lease);
-        if reaper::reap(&pool, expired).await.is_err() || !has_expired {
-            machine.failed(Instant::now());
-        } else {
-            machine.set_idle(is_idle(&pool).await);
+        if machine.should_search(Instant::now()) {
+            let lease = options.borrow().lease;
+            search(&pool, &mut machine, lease).await;
         }
-        wait(&pool, &machine).await;
+        wait(&pool, &mut machine).await;
         let lease = options.borrow().lease;
         machine.set_lease(lease);
         store_progress(&pool, &mut progress_errors).await;
@@ -64,6 +57,23 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
     }
 }
 
+/// Ends the jobs and attempts that are late or lost, and finds out what is left to watch.
+async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration) {
+    let outlook = outlook(pool).await;
+    let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
+    // After a jump of the clock, nothing counts as late.
+    let has_expired = outlook == Outlook::Idle || !may_rescue_expired() || end_late(pool).await.is_ok();
+    // The store may have been blocked meanwhile, and other daemons couldn't renew their leases.
+    let expired = (outlook == Outlook::Running && may_rescue_expired()).then_some(lease);
+    let began = Instant::now();
+    if reaper::reap(pool, expired).await.is_err() || !has_expired {
+        machine.failed(Instant::now());
+    } else {
+        machine.searched(began.elapsed(), Instant::now());
+        machine.set_outlook(outlook, Instant::now());
+    }
+}
+
 /// Cancels the jobs that had to start by now, and ends the attempts of external workers whose time is up.
 async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     reaper::expire(pool).await?;
@@ -71,20 +81,27 @@ async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     timed_out.inspect_err(|error| pool.store_failed("check how long external workers take", error))
 }
 
-/// Whether no job runs, neither here nor under another daemon. If the store fails, something may be running.
-async fn is_idle(pool: &PoolState) -> bool {
-    pool.leases().all().is_empty() && matches!(pool.store.has_running().await, Ok(false))
+/// Returns what there is to watch, here or under another daemon. If the store fails, something may be running.
+async fn outlook(pool: &PoolState) -> Outlook {
+    if !pool.leases().all().is_empty() {
+        return Outlook::Running;
+    }
+    let of_types = if pool.job_types.load().start_within().is_empty() { Outlook::Idle } else { Outlook::Deadlines };
+    pool.store.outlook().await.map_or(Outlook::Running, |of_jobs| of_jobs.max(of_types))
 }
 
 /// Waits until the next heartbeat is due. A write to the queue ends an idle pause.
-async fn wait(pool: &PoolState, machine: &Heartbeat) {
+async fn wait(pool: &PoolState, machine: &mut Heartbeat) {
     let pause = tokio::time::sleep(machine.pause());
     if !machine.is_idle() {
         return pause.await;
     }
     tokio::select! {
         () = pause => {}
-        () = pool.queue_changed.notified() => tokio::time::sleep(machine.busy_pause()).await,
+        () = pool.queue_changed.notified() => {
+            machine.queue_changed();
+            tokio::time::sleep(machine.busy_pause()).await;
+        }
     }
 }
 

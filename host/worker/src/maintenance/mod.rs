@@ -1,5 +1,6 @@
 //! The background loops of a pool, one per file.
 
+mod changes;
 pub(crate) mod cleaner;
 pub(crate) mod daemon_status;
 pub(crate) mod heartbeat;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jobq_queue::{Activities, StoreError, Timestamp};
 use tokio::time::{Instant, sleep};
 
+use super::changes::Changes;
 use crate::state::PoolState;
 
 /// A sample counts every waiting job. With millions of them, samples are rarer, so that they take at most a hundredth of the time.
@@ -12,23 +13,31 @@ const SHARE: u32 = 100;
 
 /// Takes a sample for each period of the charts, until it is cancelled.
 pub(crate) async fn sample(pool: Arc<PoolState>) {
-    let mut pause = Activities::PERIOD;
+    let (mut pause, mut has_waiting, mut changes) = (Activities::PERIOD, true, Changes::of(&pool));
     loop {
-        sleep(pause).await;
+        if has_waiting {
+            sleep(pause).await
+        } else {
+            changes.wait(pause).await
+        }
         let began = Instant::now();
-        if let Err(error) = note(&pool).await {
+        has_waiting = note(&pool).await.unwrap_or_else(|error| {
             tracing::debug!("cannot note how long jobs have been due: {error}");
             pool.stop_if_fatal(&error);
-        }
+            true
+        });
         pause = Activities::PERIOD.max(began.elapsed() * SHARE);
     }
 }
 
-/// Writes only if a job is due: a write would wake every daemon of an idle queue.
-async fn note(pool: &PoolState) -> Result<(), StoreError> {
+/// Returns whether any job is waiting. Writes only if one is due: a write would wake every daemon of an idle queue.
+async fn note(pool: &PoolState) -> Result<bool, StoreError> {
     let (backlog, now) = (pool.store.backlog().await?, Timestamp::now());
     let ages: Vec<_> = backlog.iter().filter_map(|it| Some((it.job_type.clone(), now.since(it.oldest_due?)))).collect();
     let is_idle = ages.is_empty();
     pool.oldest_due.send_replace(Some(ages));
-    if is_idle { Ok(()) } else { pool.store.record_backlog(backlog).await }
+    if is_idle {
+        return Ok(backlog.iter().flat_map(|it| it.counts.keys()).any(|status| status.is_waiting()));
+    }
+    pool.store.record_backlog(backlog).await.map(|()| true)
 }

@@ -4,31 +4,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, sleep_until};
-
+use super::changes::Changes;
 use crate::state::PoolState;
 
 /// How long changes of the queue are ignored after a poll.
 const COOLDOWN: Duration = Duration::from_millis(500);
 
-/// The maximum poll interval.
-const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
-
 /// Follows the requests until it is cancelled.
 pub(crate) async fn watch(pool: Arc<PoolState>) {
-    let mut written = pool.written.subscribe();
+    let mut changes = Changes::of(&pool);
     loop {
-        let polled_at = Instant::now();
-        written.mark_unchanged();
         match pool.store.is_quiet(&pool.worker).await {
             Ok(is_quiet) => set(&pool, is_quiet),
             // The next poll may succeed.
             Err(error) => pool.stop_if_fatal(&error),
         }
-        tokio::select! {
-            Ok(()) = written.changed() => sleep_until(polled_at + COOLDOWN).await,
-            () = sleep(MAX_POLL_INTERVAL) => {}
-        }
+        changes.wait(COOLDOWN).await;
     }
 }
 

@@ -7,12 +7,13 @@ use std::time::Duration;
 use jobq_queue::{JobType, StoreError, TypeLimits};
 use tokio::sync::watch;
 
+use super::changes::Changes;
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
 use crate::attempt::record::RetryPause;
 use crate::state::PoolState;
 
-/// How often to check whether another daemon has set other limits.
+/// The least time between two checks of whether another daemon has set other limits.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// Writes the limits of the settings where the queue has others, however long that takes. The latest start or reload of a daemon
@@ -42,7 +43,7 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
 
 /// Publishes the limits after each reload, and warns when another daemon has set others.
 pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut reported = BTreeMap::new();
+    let (mut reported, mut changes) = (BTreeMap::new(), Changes::of(&pool));
     loop {
         tokio::select! {
             changed = options.changed() => {
@@ -53,7 +54,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc
                 publish(&pool, &options).await;
                 reported.clear();
             }
-            () = tokio::time::sleep(INTERVAL) => {
+            () = changes.wait(INTERVAL) => {
                 let options = options.borrow().clone();
                 // The next one may succeed.
                 let Ok(found) = different(&pool, &options).await else { continue };

@@ -29,6 +29,17 @@ pub struct TypeOverview {
     pub oldest_due: Option<Timestamp>,
 }
 
+/// What can become of a queue's jobs over time, even if nobody writes to it. Ordered by urgency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outlook {
+    /// Jobs can only become due.
+    Idle,
+    /// No job is running, but one has a start deadline of its own or is set aside for a while.
+    Deadlines,
+    /// A job is running, and its lease may expire.
+    Running,
+}
+
 /// The status line: `pending: 5, running: 2, completed: 100, failed: 3, dead: 1`,
 /// and `cancelled` if there are any.
 pub fn summary(counts: &Counts) -> String {

@@ -11,14 +11,8 @@ use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority};
 
-const BY_OWN_DEADLINE: Sql = sql!(
-    r#"
-    SELECT seq FROM "jobs" AS job {sqlite: INDEXED BY "jobs__start_by"}
-    WHERE start_by IS NOT NULL AND status = 'pending' AND started_at IS NULL AND {sqlite: blocked = 0} {postgres: NOT blocked}
-      AND start_by < $now"#,
-    not_set_aside!(),
-    "ORDER BY start_by LIMIT $1"
-);
+const BY_OWN_DEADLINE: Sql =
+    sql!("SELECT seq", from_index!(start_by), "AND start_by < $now", not_set_aside!(), "ORDER BY start_by LIMIT $1");
 
 macro_rules! by_type {
     ($index:ident, $rest:literal) => {

@@ -6,11 +6,17 @@ use std::time::Duration;
 use crate::liveness::started::StartNotes;
 use crate::ops::indexes::{from_index, of_unblocked};
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Counts, Overview, Status, Timestamp, TypeOverview};
+use crate::{Counts, Outlook, Overview, Status, Timestamp, TypeOverview};
 
 const DUE: [Sql; 3] = of_unblocked!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
 
-const HAS_RUNNING: Sql = sql!("SELECT 1", from_index!(running), "LIMIT 1");
+const OUTLOOK: Sql = sql!(
+    "SELECT EXISTS (SELECT 1",
+    from_index!(running),
+    ") AS has_running, EXISTS (SELECT 1",
+    from_index!(start_by),
+    r#") OR EXISTS (SELECT 1 FROM "jobs__set_aside" WHERE is_skipped) AS has_deadlines"#
+);
 
 const WAITING: [Sql; 4] = of_unblocked!(
     "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending, count(*) FILTER (WHERE status = 'failed') AS failed,
@@ -40,8 +46,15 @@ pub(crate) async fn due_within(tx: &dyn Tx, within: Duration) -> Result<u64> {
     Ok(sum)
 }
 
-pub(crate) async fn has_running(tx: &dyn Tx) -> Result<bool> {
-    tx.exists(HAS_RUNNING, &[]).await
+pub(crate) async fn outlook(tx: &dyn Tx) -> Result<Outlook> {
+    let read = |row: &dyn Row| {
+        Ok(match (row.get("has_running")?, row.get("has_deadlines")?) {
+            (true, _) => Outlook::Running,
+            (false, true) => Outlook::Deadlines,
+            (false, false) => Outlook::Idle,
+        })
+    };
+    Ok(tx.first(OUTLOOK, &[], read).await?.unwrap_or(Outlook::Idle))
 }
 
 /// With `notes`, a leased job that is known not to have started counts as pending.

@@ -64,11 +64,17 @@ impl ChangeWatcher {
             let next_poll = *self.polled_at.lock() + poll;
             match timeout_at(next_poll, cursor.changed()).await {
                 Ok(changed) => changed.map_err(|_| StoreError::Closed)?,
-                Err(_) => {
-                    *self.polled_at.lock() = Instant::now();
-                    self.poll_requested.notify_one();
-                }
+                Err(_) => self.request_poll(poll),
             }
+        }
+    }
+
+    /// Requests a poll, unless another caller has done so within `interval`.
+    fn request_poll(&self, interval: Duration) {
+        let mut polled_at = self.polled_at.lock();
+        if polled_at.elapsed() >= interval {
+            *polled_at = Instant::now();
+            self.poll_requested.notify_one();
         }
     }
 }

@@ -109,7 +109,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.resolve(id).await.unwrap();
     store.holder(&job_type("work"), "k", None).await.unwrap();
     store.obstacle(id).await.unwrap();
-    store.has_running().await.unwrap();
+    store.outlook().await.unwrap();
     store.overview().await.unwrap();
     store.due_within(HOUR).await.unwrap();
     store.health().await.unwrap();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{AttemptWrite, Dependency, Due, Expired, Group, Id, JobType, NewJob, Status, Timestamp};
+use jobq_queue::{AttemptWrite, Dependency, Due, Expired, Group, Id, JobType, NewJob, Outlook, Status, Timestamp};
 
 use super::{DAY, HOUR, Queue, is_since, job, job_type, policies, receipt};
 
@@ -138,4 +138,13 @@ async fn the_time_to_start_counts_from_the_end_of_the_last_parent() {
         clock.set(clock.now().after(HOUR));
         assert_eq!(expired(&queue, of_type).await, [child]);
     }
+}
+
+#[test]
+async fn a_deadline_is_in_the_outlook_until_it_has_expired_its_job() {
+    let queue = Queue::fresh();
+    queue.add(NewJob { start_within: Some(Duration::ZERO), ..job("work") }).await;
+    assert_eq!(queue.store.outlook().await.unwrap(), Outlook::Deadlines);
+    while expired(&queue, none()).await.is_empty() {}
+    assert_eq!(queue.store.outlook().await.unwrap(), Outlook::Idle);
 }

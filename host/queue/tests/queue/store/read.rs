@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    AttemptFailure, Counts, Due, Filter, Id, Job, JobSummary, NewJob, Next, Order, Overview, Resolved, Status,
+    AttemptFailure, Counts, Due, Filter, Id, Job, JobSummary, NewJob, Next, Order, Outlook, Overview, Resolved, Status,
     Timestamp, TypeOverview,
 };
 
@@ -24,9 +24,10 @@ async fn a_missing_job_is_not_found() {
 async fn only_a_running_job_counts_as_running() {
     for status in Status::ALL {
         let queue = Queue::fresh();
-        assert!(!queue.store.has_running().await.unwrap());
+        assert_eq!(queue.store.outlook().await.unwrap(), Outlook::Idle);
         queue.in_state(status).await;
-        assert_eq!(queue.store.has_running().await.unwrap(), status == Status::Running, "{status}");
+        let expected = if status == Status::Running { Outlook::Running } else { Outlook::Idle };
+        assert_eq!(queue.store.outlook().await.unwrap(), expected, "{status}");
     }
 }
 

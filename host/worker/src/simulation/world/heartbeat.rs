@@ -1,5 +1,7 @@
 //! The heartbeat of a daemon.
 
+use jobq_queue::Outlook;
+
 use super::*;
 
 /// How long a guest may continue after its job was cancelled.
@@ -54,7 +56,8 @@ impl World<'_> {
         match reply {
             None => process.heartbeat.failed(now),
             Some((rescued, has_running)) => {
-                process.heartbeat.set_idle(process.leases.all().is_empty() && !has_running);
+                let is_idle = process.leases.all().is_empty() && !has_running;
+                process.heartbeat.set_outlook(if is_idle { Outlook::Idle } else { Outlook::Running }, now);
                 if rescued > 0 {
                     process.take(Event::Changed, now);
                 }
@@ -74,9 +77,11 @@ impl World<'_> {
 
     fn after_check(&mut self, daemon: usize) {
         let (wall, now) = (self.system_time(), self.instant());
-        if let Some(process) = &self.daemons[daemon] {
-            let rescues_expired = process.heartbeat.may_rescue_expired(wall, now);
-            self.call(daemon, Call::Rescue(rescues_expired));
+        let Some(process) = &self.daemons[daemon] else { return };
+        if process.heartbeat.should_search(now) {
+            self.call(daemon, Call::Rescue(process.heartbeat.may_rescue_expired(wall, now)));
+        } else {
+            self.next_beat(daemon);
         }
     }
 
@@ -91,6 +96,7 @@ impl World<'_> {
     /// A write to the queue brings the next heartbeat of an idle daemon forward.
     pub(super) fn end_idle_pause(&mut self, daemon: usize) {
         let Some(process) = &mut self.daemons[daemon] else { return };
+        process.heartbeat.queue_changed();
         let pause = process.heartbeat.busy_pause();
         let is_later = process.next_beat.is_some_and(|next| next > self.now + pause);
         if process.heartbeat.is_idle() && is_later {
