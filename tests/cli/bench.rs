@@ -15,10 +15,12 @@ fn bench(project: &TestProject, args: &[&str]) -> Command {
 }
 
 #[test]
-fn throughput_is_reported_with_its_two_floors() {
+fn throughput_is_reported_with_its_floors() {
     let project = TestProject::new("[worker]\nconcurrency = 3");
     let report = report(bench(&project, &["throughput", "--jobs", "300", "--outstanding", "16", "--batch", "7"]));
-    all_positive(&report, &["jobs_per_s", "enqueued_per_s", "fsyncs_per_s"]);
+    all_positive(&report, &["jobs_per_s", "enqueued_per_s", "fsyncs_per_s", "peak_wal_bytes"]);
+    let bare = number(&report, "jobs_per_s") / number(&report, "bare_sqlite_per_s");
+    assert!((bare - number(&report, "ratio_to_bare_sqlite")).abs() < 1e-6, "{report:#}");
     let floor = number(&report, "store_floor_per_s").min(number(&report, "sandbox_floor_per_s"));
     let ratio = number(&report, "jobs_per_s") / floor;
     assert!((ratio - number(&report, "ratio_to_floor")).abs() < 1e-6, "{report:#}");
@@ -45,6 +47,15 @@ fn the_figures_are_medians_of_the_runs() {
         assert!((runs[1] - number(&report, figure)).abs() < 1e-6, "{figure} {report:#}");
     }
     assert_eq!(report["settings"]["payload_bytes"], 4096);
+}
+
+#[test]
+fn floors_can_be_left_out() {
+    let report = report(bench(&TestProject::new(""), &["throughput", "--jobs", "100", "--no-floors"]));
+    all_positive(&report, &["jobs_per_s"]);
+    for figure in ["bare_sqlite_per_s", "store_floor_per_s", "sandbox_floor_per_s", "ratio_to_floor"] {
+        assert!(report[figure].is_null(), "{figure} {report:#}");
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! How many fsyncs per second this disk does. Every other figure has to be read beside it.
+//! Measures the disk: its fsyncs per second, which every other figure has to be read beside, and the size of a file.
 
+use std::convert::Infallible;
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -9,6 +10,9 @@ use anyhow::Context as _;
 
 /// How long to measure.
 const SPAN: Duration = Duration::from_millis(500);
+
+/// How often to look at the size of a file.
+const SIZE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Measures overwrites of one page, each followed by `fdatasync`, per second.
 pub async fn syncs_per_second(dir: &Path) -> anyhow::Result<f64> {
@@ -31,4 +35,17 @@ fn probe(path: &Path) -> io::Result<f64> {
         syncs += 1;
     }
     Ok(f64::from(syncs) / started.elapsed().as_secs_f64())
+}
+
+/// Keeps `peak` at the largest size that a file is seen with, in bytes.
+pub(super) async fn track_size(file: &Path, peak: &mut u64) -> Infallible {
+    loop {
+        *peak = size(file).max(*peak);
+        tokio::time::sleep(SIZE_INTERVAL).await;
+    }
+}
+
+/// Returns the size of a file in bytes, or 0 if it is missing.
+pub(super) fn size(file: &Path) -> u64 {
+    file.metadata().map_or(0, |found| found.len())
 }

@@ -3,6 +3,7 @@
 //! `throughput` and `latency` are the benchmarks, and the other modules are their fixtures. Those are public only for the
 //! developer benchmarks in `bench/`, and are not a stable API.
 
+mod bare_sqlite;
 pub mod child_process;
 pub mod command;
 pub mod delivery;

@@ -1,6 +1,6 @@
 //! `jobq bench throughput`: jobs per second from enqueue to completed, through a fresh queue and the daemon's pool.
 //!
-//! Two floors are measured beside it: the store without a sandbox, and the sandbox without a store.
+//! Three floors are measured beside it: bare SQLite, the store without a sandbox, and the sandbox without a store.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -18,7 +18,7 @@ use super::pool::BenchPool;
 use super::server_queue::ServerQueue;
 use super::statistics::{median, rate};
 use super::workload::{Workload, WorkloadSummary};
-use super::{disk, pool};
+use super::{bare_sqlite, disk, pool};
 
 /// What to measure.
 #[derive(Clone, Debug)]
@@ -30,20 +30,16 @@ pub(crate) struct Plan {
     pub(crate) workload: Workload,
     /// Number of runs. The figures are medians.
     pub(crate) runs: NonZeroUsize,
+    /// Whether to measure the floors too.
+    pub(crate) has_floors: bool,
 }
 
-/// The figures.
+/// The medians of all runs, and how they were measured.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
-    pub(crate) jobs_per_s: f64,
-    pub(crate) store_floor_per_s: f64,
-    pub(crate) sandbox_floor_per_s: f64,
-    /// Fraction of the slower floor.
-    pub(crate) ratio_to_floor: f64,
-    pub(crate) delivered_once: Delivery,
-    pub(crate) enqueued_per_s: f64,
-    pub(crate) fsyncs_per_s: f64,
-    pub(crate) runs: Vec<Run>,
+    #[serde(flatten)]
+    pub(crate) figures: Figures,
+    pub(crate) runs: Vec<Figures>,
     pub(crate) settings: ThroughputSettings,
     pub(crate) machine: Machine,
 }
@@ -59,19 +55,44 @@ pub(crate) struct ThroughputSettings {
     pub(crate) concurrency: u32,
 }
 
-/// One run: both floors and the whole.
+/// The figures of one run, or their medians. A floor and its ratio are `None` if it wasn't measured.
 #[derive(Debug, Serialize)]
-pub(crate) struct Run {
-    jobs_per_s: f64,
-    store_floor_per_s: f64,
-    sandbox_floor_per_s: f64,
-    ratio_to_floor: f64,
-    enqueued_per_s: f64,
-    fsyncs_per_s: f64,
-    delivered_once: Delivery,
+pub(crate) struct Figures {
+    pub(crate) jobs_per_s: f64,
+    pub(crate) bare_sqlite_per_s: Option<f64>,
+    pub(crate) ratio_to_bare_sqlite: Option<f64>,
+    pub(crate) store_floor_per_s: Option<f64>,
+    pub(crate) sandbox_floor_per_s: Option<f64>,
+    /// Fraction of the slower of the store and sandbox floors.
+    pub(crate) ratio_to_floor: Option<f64>,
+    pub(crate) enqueued_per_s: f64,
+    pub(crate) fsyncs_per_s: f64,
+    /// The largest size of SQLite's write-ahead log in any run.
+    pub(crate) peak_wal_bytes: Option<u64>,
+    pub(crate) delivered_once: Delivery,
 }
 
-/// Measures the throughput and both floors.
+impl Figures {
+    fn median_of(runs: &[Self]) -> Self {
+        let of = |figure: fn(&Self) -> f64| median(runs.iter().map(figure));
+        let if_measured =
+            |figure: fn(&Self) -> Option<f64>| runs.iter().map(figure).collect::<Option<Vec<_>>>().map(median);
+        Self {
+            jobs_per_s: of(|run| run.jobs_per_s),
+            bare_sqlite_per_s: if_measured(|run| run.bare_sqlite_per_s),
+            ratio_to_bare_sqlite: if_measured(|run| run.ratio_to_bare_sqlite),
+            store_floor_per_s: if_measured(|run| run.store_floor_per_s),
+            sandbox_floor_per_s: if_measured(|run| run.sandbox_floor_per_s),
+            ratio_to_floor: if_measured(|run| run.ratio_to_floor),
+            enqueued_per_s: of(|run| run.enqueued_per_s),
+            fsyncs_per_s: of(|run| run.fsyncs_per_s),
+            peak_wal_bytes: runs.iter().filter_map(|run| run.peak_wal_bytes).max(),
+            delivered_once: Delivery::of_all(runs.iter().map(|run| run.delivered_once.clone())),
+        }
+    }
+}
+
+/// Measures the throughput and the floors.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[&plan.workload], options).await?;
@@ -80,15 +101,8 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
     for _ in 0..plan.runs.get() {
         runs.push(run(plan, &guests, options, workspace).await?);
     }
-    let of = |figure: fn(&Run) -> f64| median(runs.iter().map(figure));
     Ok(Report {
-        jobs_per_s: of(|run| run.jobs_per_s),
-        store_floor_per_s: of(|run| run.store_floor_per_s),
-        sandbox_floor_per_s: of(|run| run.sandbox_floor_per_s),
-        ratio_to_floor: of(|run| run.ratio_to_floor),
-        delivered_once: Delivery::of_all(runs.iter().map(|run| run.delivered_once.clone())),
-        enqueued_per_s: of(|run| run.enqueued_per_s),
-        fsyncs_per_s: of(|run| run.fsyncs_per_s),
+        figures: Figures::median_of(&runs),
         runs,
         settings: ThroughputSettings {
             jobs: plan.load.jobs.get(),
@@ -102,24 +116,44 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
     })
 }
 
-async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Run> {
+async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Figures> {
     let Plan { load, workload, .. } = plan;
     let jobs = load.jobs.get() as u64;
     let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
-    let native = NativeHandlers::new().on(workload.job_type.as_str(), |_| async { Ok(String::new()) });
-    let (store, store_delivery) = through_a_queue(plan, Arc::new(native), options, workspace).await?;
-    let sandbox_floor_per_s = guests.floor(workload, options.job_types.of(workload.job_type.as_str()), jobs).await?;
-    let (whole, delivery) = through_a_queue(plan, guests.handlers(), options, workspace).await?;
-    let (jobs_per_s, store_floor_per_s) = (rate(jobs, whole.total), rate(jobs, store.total));
-    Ok(Run {
+    let (mut store, mut sandbox_floor_per_s, mut bare_sqlite_per_s) = (None, None, None);
+    if plan.has_floors {
+        let native = NativeHandlers::new().on(workload.job_type.as_str(), |_| async { Ok(String::new()) });
+        store = Some(through_a_queue(plan, Arc::new(native), options, workspace).await?);
+        sandbox_floor_per_s =
+            Some(guests.floor(workload, options.job_types.of(workload.job_type.as_str()), jobs).await?);
+        if plan.server.is_none() {
+            let (payload, jobs) = (workload.payload.as_str().to_owned(), load.jobs.get());
+            bare_sqlite_per_s = Some(bare_sqlite::jobs_per_second(workspace, plan.durability, payload, jobs).await?);
+        }
+    }
+    let whole = through_a_queue(plan, guests.handlers(), options, workspace).await?;
+    let jobs_per_s = rate(jobs, whole.times.total);
+    let store_floor_per_s = store.as_ref().map(|store| rate(jobs, store.times.total));
+    let slower_floor = store_floor_per_s.zip(sandbox_floor_per_s).map(|(store, sandbox)| store.min(sandbox));
+    Ok(Figures {
         jobs_per_s,
+        bare_sqlite_per_s,
+        ratio_to_bare_sqlite: bare_sqlite_per_s.map(|bare| jobs_per_s / bare),
         store_floor_per_s,
         sandbox_floor_per_s,
-        ratio_to_floor: jobs_per_s / store_floor_per_s.min(sandbox_floor_per_s),
-        enqueued_per_s: rate(jobs, whole.enqueued),
+        ratio_to_floor: slower_floor.map(|floor| jobs_per_s / floor),
+        enqueued_per_s: rate(jobs, whole.times.enqueued),
         fsyncs_per_s,
-        delivered_once: Delivery::of_all([store_delivery, delivery]),
+        peak_wal_bytes: whole.peak_wal_bytes,
+        delivered_once: Delivery::of_all(store.map(|store| store.delivery).into_iter().chain([whole.delivery])),
     })
+}
+
+/// The result of running the load through one queue.
+struct QueueRun {
+    times: LoadResult,
+    delivery: Delivery,
+    peak_wal_bytes: Option<u64>,
 }
 
 async fn through_a_queue(
@@ -127,17 +161,22 @@ async fn through_a_queue(
     handlers: Arc<dyn Handlers>,
     options: &WorkerOptions,
     workspace: &Path,
-) -> anyhow::Result<(LoadResult, Delivery)> {
+) -> anyhow::Result<QueueRun> {
     let jobs = plan.load.jobs.get();
     if let Some(url) = &plan.server {
         let (queue, store) = ServerQueue::create(url, plan.durability).await?;
         let bench_pool = BenchPool::start_on(queue, store, handlers, options.clone());
-        let result = plan.load.drive(&bench_pool, &plan.workload).await?;
+        let times = plan.load.drive(&bench_pool, &plan.workload).await?;
         let delivery = bench_pool.stop().await.queue.check_and_drop(&plan.workload, jobs).await?;
-        return Ok((result, delivery));
+        return Ok(QueueRun { times, delivery, peak_wal_bytes: None });
     }
     let bench_pool = BenchPool::start(workspace, plan.durability, handlers, options.clone())?;
-    let result = plan.load.drive(&bench_pool, &plan.workload).await?;
+    let (wal, mut peak) = (pool::database(bench_pool.queue_dir()).with_extension("db-wal"), 0);
+    let times = tokio::select! {
+        times = plan.load.drive(&bench_pool, &plan.workload) => times?,
+        never = disk::track_size(&wal, &mut peak) => match never {},
+    };
+    let peak_wal_bytes = Some(peak.max(disk::size(&wal)));
     let delivery = bench_pool.stop().await.check(&plan.workload, jobs).await?;
-    Ok((result, delivery))
+    Ok(QueueRun { times, delivery, peak_wal_bytes })
 }

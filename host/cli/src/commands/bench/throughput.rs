@@ -13,10 +13,10 @@ use crate::print::output::Column;
 
 /// Examples for `--help`.
 pub(super) const HELP: &str = "\
-Limits, grants and concurrency come from jobq.toml, if there is one. Three things are measured in
-turn: the store floor (the same queue and pool, with a native no-op function as the handler), the
-sandbox floor (the handler without a queue), and the whole. The exit code is 1 if a job was not
-done exactly once.
+Limits, grants and concurrency come from jobq.toml, if there is one. Three floors are measured for
+comparison: bare SQLite (a minimal queue table, without jobq), the store (the same queue and pool,
+with a native no-op handler) and the sandbox (the handler without a queue). The exit code is 1 if a
+job was not done exactly once.
 
 Examples:
   jobq bench throughput
@@ -43,6 +43,9 @@ pub(crate) struct Args {
     /// Number of runs; the figures are medians
     #[arg(long, default_value = "1", value_parser = positive::<NonZeroUsize>)]
     runs: NonZeroUsize,
+    /// Don't measure the floors
+    #[arg(long)]
+    no_floors: bool,
     /// Measure the usual combinations of options and print a table or an array
     #[arg(long, conflicts_with_all = ["outstanding", "batch", "durability", "payload", "payload_bytes"])]
     all: bool,
@@ -67,14 +70,14 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
         [report] if !args.all => output::one(context.format(), report, || text(report))?,
         reports => output::many(context.format(), reports, || table(reports))?,
     }
-    Ok(reports.iter().try_for_each(|report| report.delivered_once.require())?)
+    Ok(reports.iter().try_for_each(|report| report.figures.delivered_once.require())?)
 }
 
 /// The combinations to measure.
 fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
-    let (load, runs, server) = (Load::from(args.load), args.runs, args.database.clone());
+    let (load, runs, server, has_floors) = (Load::from(args.load), args.runs, args.database.clone(), !args.no_floors);
     if !args.all {
-        return Ok(vec![Plan { load, durability: args.durability.into(), server, workload, runs }]);
+        return Ok(vec![Plan { load, durability: args.durability.into(), server, workload, runs, has_floors }]);
     }
     let mut plans = Vec::new();
     let large = Workload { payload: filler(4096)?, ..workload.clone() };
@@ -87,7 +90,7 @@ fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
             let (jobs, outstanding, batch) = (number(load.jobs.get() / few), number(outstanding), number(batch));
             let load = Load { jobs, outstanding, batch };
             let (durability, server, workload) = (durability.into(), server.clone(), workload.clone());
-            plans.push(Plan { load, durability, server, workload, runs });
+            plans.push(Plan { load, durability, server, workload, runs, has_floors });
         }
     }
     Ok(plans)
@@ -99,21 +102,22 @@ fn describe(plan: &Plan) -> String {
 }
 
 fn text(report: &Report) -> String {
-    let Report { settings, machine, .. } = report;
+    let Report { figures, settings, machine, .. } = report;
     let runs = if report.runs.len() > 1 { format!(", medians of {}", report.runs.len()) } else { String::new() };
+    let percent = |ratio: f64| ratio * 100.0;
+    let lines = [
+        (Some(figures.jobs_per_s), "jobs/s from enqueue to completed"),
+        (figures.bare_sqlite_per_s, "jobs/s bare SQLite: a minimal queue table, without jobq"),
+        (figures.ratio_to_bare_sqlite.map(percent), "% of bare SQLite"),
+        (figures.store_floor_per_s, "jobs/s store floor: a native no-op handler"),
+        (figures.sandbox_floor_per_s, "jobs/s sandbox floor: the handler without a queue"),
+        (figures.ratio_to_floor.map(percent), "% of the slower floor"),
+        (Some(figures.fsyncs_per_s), "fsyncs/s on this disk in the same run"),
+    ];
+    let lines: String =
+        lines.into_iter().filter_map(|(value, what)| Some(format!("{:>8.0} {what}\n", value?))).collect();
     format!(
-        "{:>8.0} jobs/s from enqueue to completed\n\
-         {:>8.0} jobs/s store floor: a native no-op handler\n\
-         {:>8.0} jobs/s sandbox floor: the handler without a queue\n\
-         {:>8.0} % of the slower floor\n\
-         {:>8.0} fsyncs/s on this disk in the same run\n\
-         {} jobs of `{}`, {} B payload, {} outstanding, {} per enqueue, durability {}, {} slots{runs}\n\
-         {}\n{}",
-        report.jobs_per_s,
-        report.store_floor_per_s,
-        report.sandbox_floor_per_s,
-        report.ratio_to_floor * 100.0,
-        report.fsyncs_per_s,
+        "{lines}{} jobs of `{}`, {} B payload, {} outstanding, {} per enqueue, durability {}, {} slots{runs}\n{}\n{}",
         settings.jobs,
         settings.workload.plugin,
         settings.workload.payload_bytes,
@@ -122,7 +126,7 @@ fn text(report: &Report) -> String {
         settings.durability,
         settings.concurrency,
         machine.text(),
-        once(&report.delivered_once),
+        once(&figures.delivered_once),
     )
 }
 
@@ -133,24 +137,28 @@ fn table(reports: &[Report]) -> String {
         Column::Whole("BATCH"),
         Column::Whole("PAYLOAD"),
         Column::Whole("JOBS/S"),
+        Column::Whole("SQLITE"),
+        Column::Whole("RATIO"),
         Column::Whole("STORE"),
         Column::Whole("SANDBOX"),
-        Column::Whole("RATIO"),
         Column::Whole("FSYNCS/S"),
         Column::Whole("ONCE"),
     ];
-    let row = |report: &Report| {
+    let shown =
+        |value: Option<f64>, digits: usize| value.map_or_else(|| "-".to_owned(), |value| format!("{value:.digits$}"));
+    let row = |Report { figures, settings, .. }: &Report| {
         [
-            report.settings.durability.to_owned(),
-            report.settings.outstanding.to_string(),
-            report.settings.batch.to_string(),
-            report.settings.workload.payload_bytes.to_string(),
-            format!("{:.0}", report.jobs_per_s),
-            format!("{:.0}", report.store_floor_per_s),
-            format!("{:.0}", report.sandbox_floor_per_s),
-            format!("{:.2}", report.ratio_to_floor),
-            format!("{:.0}", report.fsyncs_per_s),
-            yes_or_no(&report.delivered_once).to_owned(),
+            settings.durability.to_owned(),
+            settings.outstanding.to_string(),
+            settings.batch.to_string(),
+            settings.workload.payload_bytes.to_string(),
+            format!("{:.0}", figures.jobs_per_s),
+            shown(figures.bare_sqlite_per_s, 0),
+            shown(figures.ratio_to_bare_sqlite, 2),
+            shown(figures.store_floor_per_s, 0),
+            shown(figures.sandbox_floor_per_s, 0),
+            format!("{:.0}", figures.fsyncs_per_s),
+            yes_or_no(&figures.delivered_once).to_owned(),
         ]
     };
     let machine = reports.first().map_or_else(String::new, |report| report.machine.text());
