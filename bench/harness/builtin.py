@@ -15,7 +15,7 @@ OPTIONS = {
 }
 
 # Payload sizes in bytes, with the number of jobs for each.
-PAYLOADS = {100: 50_000, 4096: 20_000, 65_536: 3000}
+PAYLOADS = {100: 50_000, 4096: 20_000, 65_536: 1500}
 
 
 def jobq_bench(plan: Plan, *arguments) -> dict:
