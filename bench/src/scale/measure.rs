@@ -1,7 +1,12 @@
 //! `jobq-bench scale`: throughput with a large table, compared with an empty one.
+//!
+//! The jobs are first enqueued and then run, so that each measurement does the same work. If both happened at once, a
+//! backlog would let the pool run more jobs than were enqueued, and that extra work would look like a slowdown.
 
+use std::fs::File;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use jobq::bench::command::report::Progress;
 use jobq::bench::delivery::Delivery;
@@ -12,8 +17,8 @@ use jobq::bench::pool;
 use jobq::bench::pool::{BenchPool, StoppedPool};
 use jobq::bench::statistics::{median, rate};
 use jobq::bench::workload::{Workload, filler};
-use jobq_queue::Durability;
 use jobq_queue::sqlite::rusqlite::Connection;
+use jobq_queue::{Durability, Retention};
 use jobq_worker::WorkerOptions;
 use serde::Serialize;
 use tempfile::TempDir;
@@ -83,14 +88,17 @@ pub(crate) async fn measure(
     let noop = Workload::noop(filler(100)?)?;
     let guests = Guests::load(workspace, &[&noop], options).await?;
     let (mut rates, mut deliveries) = (FILLERS.map(|_| Vec::new()), Vec::new());
+    let jobs = plan.load.jobs.get() as u64;
     for run in 1..=plan.runs.get() {
         for ((what, kind), rates) in FILLERS.iter().zip(&mut rates) {
             progress(&format!("run {run}: {} jobs beside {}", plan.load.jobs, what.replace('_', " ")));
             let queue_dir = filled(*kind, plan, &noop, workspace).await?;
+            let enqueuing = enqueue(plan, &noop, queue_dir.path()).await?;
+            let started = Instant::now();
             let bench_pool = BenchPool::start_in(queue_dir, plan.durability, guests.handlers(), options.clone())?;
-            let result = plan.load.drive(&bench_pool, &noop).await?;
+            bench_pool.await_ends(jobs).await?;
+            rates.push(rate(jobs, enqueuing + started.elapsed()));
             deliveries.push(delivery(&bench_pool.stop().await, &noop, *kind, plan).await?);
-            rates.push(rate(plan.load.jobs.get() as u64, result.total));
         }
     }
     let beside = beside(plan, rates);
@@ -110,7 +118,16 @@ pub(crate) async fn measure(
     })
 }
 
-/// Creates a queue that contains rows of this kind.
+/// Enqueues the jobs of the plan, and returns how long that took.
+async fn enqueue(plan: Plan, noop: &Workload, queue_dir: &Path) -> anyhow::Result<Duration> {
+    let (store, started) = (pool::open(queue_dir, plan.durability)?, Instant::now());
+    plan.load.enqueue(&store, None, noop).await?;
+    let took = started.elapsed();
+    store.close().await;
+    Ok(took)
+}
+
+/// Creates a queue that contains rows of this kind. They are on the disk, and counted in the queue's statistics.
 async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &Path) -> anyhow::Result<TempDir> {
     let queue_dir = pool::queue_dir(workspace)?;
     let Some(kind) = kind else { return Ok(queue_dir) };
@@ -122,6 +139,10 @@ async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &P
         kind.fill(&sql, job_type.as_str(), plan.rows.get())
     };
     tokio::task::spawn_blocking(fill).await??;
+    File::open(pool::database(queue_dir.path()))?.sync_all()?;
+    let store = pool::open(queue_dir.path(), plan.durability)?;
+    while store.prune(Retention::default(), 1).await?.more {}
+    store.close().await;
     Ok(queue_dir)
 }
 
