@@ -1,6 +1,7 @@
 // Installs the globals that QuickJS lacks. Polyfills detect each other through globals, so the order of imports
 // matters.
 
+import './eager-builtins.js'
 import './native-promises.js'
 import './async-functions.js'
 import { defineGlobals } from './base-globals.js'

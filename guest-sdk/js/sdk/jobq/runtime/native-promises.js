@@ -1,5 +1,5 @@
 // Installs the runtime's `Promise`, and closes every other way to create a native one, which would never settle.
-// This module runs first, because polyfills keep a reference to `Promise`.
+// This module runs before the polyfills, because they keep a reference to `Promise`.
 
 import { queueMicrotask } from './microtasks.js'
 import { Promise } from './promise.js'

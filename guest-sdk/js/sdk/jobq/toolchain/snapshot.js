@@ -39,6 +39,7 @@ export function snapshot(engine, script) {
 
 function load(exports, script) {
   const { memory, realloc } = exports.get('compile')
+  warmUp(exports)
   invoke(exports.get('compile'), script)
   const compiled = Buffer.from(memory.buffer.slice(0))
   try {
@@ -49,6 +50,16 @@ function load(exports, script) {
     if (!(error instanceof HostCall)) throw error
     return { image: compiled, deferredBecause: REASONS[error.message] ?? 'performs I/O' }
   }
+}
+
+/**
+ * Runs one attempt, so that the names that the bindings look up and cache on their first call are in the snapshot. The
+ * handler isn't loaded yet, and the runtime rejects the payload without needing it.
+ */
+function warmUp(exports) {
+  const [, handle] = [...exports].find(([name]) => name.endsWith('#handle'))
+  const job = { id: 'warm-up', jobType: 'warm-up', payload: 'null', attempt: 1, maxAttempts: 1 }
+  handle.postReturn(call(handle, Object.values(job)))
 }
 
 /**
@@ -63,22 +74,27 @@ function fillSmallHoles(realloc) {
   }
 }
 
-/** Calls a function that takes an optional string and returns `result<_, string>`, following the canonical ABI. */
-function invoke({ call, memory, realloc, postReturn }, text) {
-  const parameters = []
-  if (text !== undefined) {
-    const length = Buffer.byteLength(text)
-    const address = realloc(0, 0, 1, length)
-    Buffer.from(memory.buffer).write(text, address)
-    parameters.push(address, length)
-  }
-  const result = call(...parameters)
-  const bytes = Buffer.from(memory.buffer)
+/** Calls a function that returns `result<_, string>`, and fails the build on an error. */
+function invoke(lifted, ...args) {
+  const result = call(lifted, args)
+  const bytes = Buffer.from(lifted.memory.buffer)
   if (bytes[result] !== 0) {
     const start = bytes.readUInt32LE(result + 4)
     throw new BuildError(
       `the handler failed to load: ${bytes.toString('utf8', start, start + bytes.readUInt32LE(result + 8))}`,
     )
   }
-  postReturn(result)
+  lifted.postReturn(result)
+}
+
+/** Calls a function with strings and numbers, following the canonical ABI. Returns the address of its result. */
+function call(lifted, args) {
+  const parameters = args.flatMap((value) => {
+    if (typeof value !== 'string') return value
+    const length = Buffer.byteLength(value)
+    const address = lifted.realloc(0, 0, 1, length)
+    Buffer.from(lifted.memory.buffer).write(value, address)
+    return [address, length]
+  })
+  return lifted.call(...parameters)
 }
