@@ -46,6 +46,7 @@ pub(crate) struct Heartbeat {
     last_beat: Instant,
     renewed: Instant,
     rescue_expired_from: Instant,
+    next_lease_search: Instant,
     outlook: Outlook,
     /// Until when there is no need to look at the queue.
     nothing_to_do_until: Option<Instant>,
@@ -59,6 +60,7 @@ impl Heartbeat {
             last_beat: now,
             renewed: now,
             rescue_expired_from: now + 2 * INTERVAL,
+            next_lease_search: now,
             outlook: Outlook::Running,
             nothing_to_do_until: None,
         }
@@ -125,8 +127,13 @@ impl Heartbeat {
 
     /// A search for expired leases has ended at `now`. Slow ones are spaced out, by up to a third of a lease: beside a long
     /// transaction, PostgreSQL reads the index entry of every job that has run since it began.
-    pub(crate) fn searched(&mut self, took: Duration, now: Instant) {
-        self.rescue_expired_from = self.rescue_expired_from.max(now + (took * SEARCH_SHARE).min(self.lease / 3));
+    pub(crate) fn searched_leases(&mut self, took: Duration, now: Instant) {
+        self.next_lease_search = now + (took * SEARCH_SHARE).min(self.lease / 3);
+    }
+
+    /// Whether the pause after the last search for expired leases is over.
+    pub(crate) fn is_lease_search_due(&self, now: Instant) -> bool {
+        now >= self.next_lease_search
     }
 
     /// Whether expired leases of other daemons may be rescued. A jump since the last heartbeat is left to the next one.
@@ -224,9 +231,10 @@ mod tests {
     fn slow_searches_for_expired_leases_are_spaced_out() {
         for (took, pause) in [(SECOND / 10, 2 * SECOND), (10 * SECOND, LEASE / 3)] {
             let (mut heartbeat, wall, start) = started();
-            heartbeat.searched(took, start);
-            let may_rescue = |after| heartbeat.may_rescue_expired(wall + after, start + after);
-            assert!(!may_rescue(pause - SECOND / 10) && may_rescue(pause), "{took:?}");
+            heartbeat.searched_leases(took, start);
+            let is_due = |after| heartbeat.is_lease_search_due(start + after);
+            assert!(!is_due(pause - SECOND / 10) && is_due(pause), "{took:?}");
+            assert!(heartbeat.may_rescue_expired(wall + SECOND, start + SECOND), "late jobs still expire");
         }
     }
 

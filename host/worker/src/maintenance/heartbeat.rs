@@ -64,14 +64,15 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration)
     // After a jump of the clock, nothing counts as late.
     let has_expired = outlook == Outlook::Idle || !may_rescue_expired() || end_late(pool).await.is_ok();
     // The store may have been blocked meanwhile, and other daemons couldn't renew their leases.
-    let expired = (outlook == Outlook::Running && may_rescue_expired()).then_some(lease);
     let began = Instant::now();
-    if reaper::reap(pool, expired).await.is_err() || !has_expired {
-        machine.failed(Instant::now());
-    } else {
-        machine.searched(began.elapsed(), Instant::now());
-        machine.set_outlook(outlook, Instant::now());
+    let searches_leases = outlook == Outlook::Running && may_rescue_expired() && machine.is_lease_search_due(began);
+    if reaper::reap(pool, searches_leases.then_some(lease)).await.is_err() || !has_expired {
+        return machine.failed(Instant::now());
     }
+    if searches_leases {
+        machine.searched_leases(began.elapsed(), Instant::now());
+    }
+    machine.set_outlook(outlook, Instant::now());
 }
 
 /// Cancels the jobs that had to start by now, and ends the attempts of external workers whose time is up.
