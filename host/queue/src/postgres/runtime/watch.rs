@@ -27,6 +27,11 @@ const REPOLL_DELAYS: [Duration; 3] = [Duration::from_millis(5), Duration::from_m
 
 const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 
+/// Returns a row while a transaction that has taken a number is open: it keeps its lock on the sequence.
+const OPEN_INSERT: &str = r#"
+SELECT 1 FROM pg_locks WHERE relation = '"jobs_seq_seq"'::regclass AND mode = 'RowExclusiveLock'
+  AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 1"#;
+
 /// Waits for changes.
 pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
@@ -148,6 +153,7 @@ impl Changes {
             }
         };
         let poll_requested = async move {
+            let mut may_commit_later = false;
             loop {
                 self.poll_requested.notified().await;
                 let found = match link.lock().await.connection().await {
@@ -158,8 +164,12 @@ impl Changes {
                 if is_deaf && found.is_ok() {
                     self.changed();
                 }
-                if found.is_ok_and(|found| std::mem::replace(&mut last, found) != found) {
+                let has_advanced = found.is_ok_and(|found| std::mem::replace(&mut last, found) != found);
+                if has_advanced || may_commit_later {
+                    may_commit_later = has_open_insert(&mut *link.lock().await).await.unwrap_or(true);
                     self.changed();
+                }
+                if has_advanced {
                     for pause in REPOLL_DELAYS {
                         sleep(pause).await;
                         self.changed();
@@ -175,4 +185,8 @@ impl Changes {
 
 async fn last(connection: &Connection) -> Result<i64> {
     Ok(connection.text(LAST).await?.and_then(|number| number.parse().ok()).unwrap_or_default())
+}
+
+async fn has_open_insert(link: &mut Link) -> Result<bool> {
+    Ok(link.connection().await?.text(OPEN_INSERT).await?.is_some())
 }

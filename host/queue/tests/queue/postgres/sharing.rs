@@ -142,6 +142,26 @@ async fn a_daemon_hears_of_the_jobs_that_another_one_adds() {
 }
 
 #[test]
+async fn changes_are_reported_until_an_application_has_committed_its_insert() {
+    const POLL: Duration = Duration::from_millis(1);
+    let options = options();
+    let (store, application) = (open(&options, 1).remove(0), connect(url(), "jobq").await);
+    let change_after = async |seen| {
+        let change = tokio::time::timeout(Duration::from_secs(60), store.wait_for_change(seen, POLL, POLL));
+        change.await.expect("no change was reported").unwrap()
+    };
+    let insert = format!("BEGIN; INSERT INTO {}.jobs (type) VALUES ('work')", options.schema);
+    application.batch_execute(&insert).await.unwrap();
+    let mut seen = ChangeCursor::default();
+    // More than follow the advance of the sequence alone.
+    for _ in 0..10 {
+        seen = change_after(seen).await;
+    }
+    application.batch_execute("COMMIT").await.unwrap();
+    change_after(seen).await;
+}
+
+#[test]
 async fn a_lease_that_expires_while_a_rescue_waits_for_the_server_may_still_be_renewed() {
     let options = options();
     let stores = open(&options, 2);
