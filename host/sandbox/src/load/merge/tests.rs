@@ -1,3 +1,5 @@
+//! Checks that merged components behave like their originals, and that unusual ones are left alone.
+
 use wasmparser::{Parser, Payload, WasmFeatures};
 use wasmtime::component::{Component, Linker};
 use wasmtime::{Engine, Store, WasmBacktrace};
