@@ -80,20 +80,16 @@ func After(delay time.Duration, cancel <-chan struct{}) <-chan struct{} {
 // Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
 // other remain.
 func Drain() {
-	for {
+	for idle := int64(0); idle == 0; {
+		yield()
 		var polling chan struct{}
-		var idle int64
 		hostcall.Uninterrupted(func() {
 			polling = stopped
 			idle, _ = schedulerState()
 		})
-		switch {
-		case polling != nil:
+		if polling != nil {
 			<-polling
-		case idle == 0:
-			yield()
-		default:
-			return
+			idle = 0
 		}
 	}
 }
