@@ -54,7 +54,7 @@ LANGUAGES = [
     Language("python", "python", "python3", exceptions=True, deeds=(*HOST_DEEDS, "print"), version="componentize-py --version"),
     Language("js", "js", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
     Language("ts", "ts", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
-    Language("go", "go", "python3", deeds=("fetch", "steps", "print"), version=GO_VERSION),
+    Language("go", "go", "python3", deeds=("fetch", "steps", "print", "random"), version=GO_VERSION),
     Language("c", "c", "make", deeds=("fetch", "steps", "print"), version=C_VERSION),
     Language("zig", "zig", "make", deeds=("fetch", "steps"), version=ZIG_VERSION),
     Language("rust-program", "rust", "cargo", program=True, version=RUST_VERSION),

@@ -1,11 +1,17 @@
 // Package handler does what no handler should, and what the template's does not:
-// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
-// "type", "url"}.
+// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
+// "random", "type", "url"}.
 package handler
 
 import (
+	cryptorand "crypto/rand"
 	"fmt"
+	"hash/maphash"
+	"maps"
+	oldrand "math/rand"
+	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"plugin.local/__ident__/jobq"
@@ -38,6 +44,8 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 	case "print":
 		fmt.Print("no newline")
 		return Result{}, nil
+	case "random":
+		return Result{"random": append(draw(), drawnAtStart...)}, nil
 	case "fetch":
 		return fetch(ctx, payload.URL)
 	case "steps":
@@ -94,4 +102,32 @@ func steps(ctx *jobq.Context, jobType string) (Result, error) {
 		return nil, jobq.RetryAfter(0, "once more")
 	}
 	return Result{"at": at, "key": ctx.StepKey("at")}, nil
+}
+
+var drawnAtStart = draw()
+
+// draw returns a value from each source of randomness that the build's snapshot could freeze.
+func draw() []string {
+	keys := map[int]bool{}
+	ready := make(chan bool)
+	close(ready)
+	var selected []bool
+	for key := range 100 {
+		keys[key] = true
+		select {
+		case <-ready:
+			selected = append(selected, true)
+		case <-ready:
+			selected = append(selected, false)
+		}
+	}
+	return []string{
+		cryptorand.Text(),
+		fmt.Sprint(rand.Uint64()),
+		fmt.Sprint(oldrand.Uint64()),
+		fmt.Sprint(oldrand.New(oldrand.NewSource(time.Now().UnixNano())).Uint64()),
+		fmt.Sprint(maphash.String(maphash.MakeSeed(), "text")),
+		fmt.Sprint(slices.Collect(maps.Keys(keys))),
+		fmt.Sprint(selected),
+	}
 }

@@ -58,14 +58,20 @@ func build(output string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	return finish(core, output)
+	// `go build` keeps an output that looks up to date, so core must stay as it is.
+	snapshot := filepath.Join(workDir, "snapshot.wasm")
+	if err := writeSnapshot(core, snapshot, flags); err != nil {
+		fmt.Fprintln(os.Stderr, "warning: the handler has no snapshot, so it will start more slowly:", err)
+		return finish(core, output)
+	}
+	return finish(snapshot, output)
 }
 
 // runGo runs a subcommand of go for WebAssembly and returns its stdout.
 func runGo(subcommand string, flags []string, args ...string) (string, error) {
 	command := exec.Command("go", slices.Concat([]string{subcommand}, flags, args)...)
-	// The newer implementation of encoding/json adds 1 MB and makes attempts a quarter slower to start. Later entries
-	// win, so the user's GOEXPERIMENT overrides this one.
+	// The newer implementation of encoding/json adds 1 MB. Later entries win, so the user's GOEXPERIMENT overrides this
+	// one.
 	command.Env = slices.Concat([]string{"GOEXPERIMENT=nojsonv2"}, os.Environ(), []string{"GOOS=wasip1", "GOARCH=wasm"})
 	command.Stderr = os.Stderr
 	stdout, err := command.Output()

@@ -3,13 +3,14 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 )
 
-// overlayDir has one file, jobq.go, for each package of the standard library that the SDK changes.
+// overlayDir has a directory of additional files for each package of the standard library that the SDK changes.
 const overlayDir = "bindings/_overlay"
 
 // A replacement is a function of the standard library that overlayDir defines anew.
@@ -23,6 +24,11 @@ type replacement struct {
 var replacements = []replacement{
 	{file: "runtime/lock_wasip1.go", function: "notetsleepg"},
 	{file: "runtime/os_wasip1.go", function: "goenvs"},
+	{file: "runtime/os_wasm.go", function: "osinit"},
+	{file: "runtime/proc.go", function: "doInit"},
+	{file: "runtime/env_posix.go", function: "gogetenv"},
+	{file: "syscall/env_unix.go", function: "Getenv"},
+	{file: "syscall/syscall_wasip1.go", function: "SetNonblock"},
 	{file: "time/zoneinfo_wasip1.go", function: "initLocal"},
 	{file: "os/file_open_wasip1.go", function: "open"},
 	{file: "os/exec/exec.go", receiver: "(c *Cmd) ", function: "Start"},
@@ -40,7 +46,7 @@ type overlay struct {
 // writeOverlay prepares the changes to the standard library and returns the file to pass to `go build -overlay`. The
 // installation of Go isn't modified.
 //
-// The HTTP transport is linked only if usesHTTP is set, because net/http is large and slow to initialise.
+// The HTTP transport is linked only if usesHTTP is set, because net/http is large.
 func writeOverlay(usesHTTP bool) (string, error) {
 	sources, err := standardLibrary()
 	if err != nil {
@@ -56,8 +62,13 @@ func writeOverlay(usesHTTP bool) (string, error) {
 		if err := files.add(original, renamed); err != nil {
 			return "", err
 		}
-		addition := path.Join(path.Dir(replacement.file), "jobq.go")
-		files.Replace[filepath.Join(sources, addition)] = filepath.Join(overlayDir, addition)
+		additions, err := fs.Glob(os.DirFS(overlayDir), path.Join(path.Dir(replacement.file), "*.go"))
+		if err != nil {
+			return "", err
+		}
+		for _, addition := range additions {
+			files.Replace[filepath.Join(sources, addition)] = filepath.Join(overlayDir, addition)
+		}
 	}
 	if usesHTTP {
 		source := fmt.Sprintf("package main\n\nimport _ %q\n", modulePath+"/bindings/transport")

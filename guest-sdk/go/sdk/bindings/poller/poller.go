@@ -80,16 +80,20 @@ func After(delay time.Duration, cancel <-chan struct{}) <-chan struct{} {
 // Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
 // other remain.
 func Drain() {
-	for idle := int64(0); idle == 0; {
-		yield()
+	for {
 		var polling chan struct{}
+		var idle int64
 		hostcall.Uninterrupted(func() {
 			polling = stopped
 			idle, _ = schedulerState()
 		})
-		if polling != nil {
+		switch {
+		case polling != nil:
 			<-polling
-			idle = 0
+		case idle == 0:
+			yield()
+		default:
+			return
 		}
 	}
 }

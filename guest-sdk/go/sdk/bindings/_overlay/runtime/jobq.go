@@ -45,10 +45,14 @@ func notetsleepg(n *note, ns int64) bool {
 	return true
 }
 
-// goenvs gives the program a name. A handler has no arguments, but libraries read os.Args[0] while they are
-// initialised.
 func goenvs() {
 	originalGoenvs()
+	readSnapshotRequest()
+	nameProgram()
+}
+
+// nameProgram sets os.Args[0]. A handler has no arguments, but libraries read that one while they are initialised.
+func nameProgram() {
 	if len(argslice) == 0 {
 		argslice = []string{"handler"}
 	}
