@@ -49,7 +49,12 @@ func build(output string, flags []string) error {
 			"use http.DefaultClient instead of jobqhttp.Client(ctx), " +
 			"and jobq.CheckStatus instead of jobqhttp.CheckStatus")
 	}
-	overlay, err := writeOverlay(slices.Contains(packages, "net/http"))
+	files, err := newOverlay(slices.Contains(packages, "net/http"))
+	if err != nil {
+		return err
+	}
+	snapshotErr := files.apply(hashReplacements)
+	overlay, err := files.write()
 	if err != nil {
 		return err
 	}
@@ -60,8 +65,11 @@ func build(output string, flags []string) error {
 	}
 	// `go build` keeps an output that looks up to date, so core must stay as it is.
 	snapshot := filepath.Join(workDir, "snapshot.wasm")
-	if err := writeSnapshot(core, snapshot, flags); err != nil {
-		fmt.Fprintln(os.Stderr, "warning: the handler has no snapshot, so it will start more slowly:", err)
+	if snapshotErr == nil {
+		snapshotErr = writeSnapshot(core, snapshot, flags)
+	}
+	if snapshotErr != nil {
+		fmt.Fprintln(os.Stderr, "warning: the handler has no snapshot, so it will start more slowly:", snapshotErr)
 		return finish(core, output)
 	}
 	return finish(snapshot, output)

@@ -38,45 +38,72 @@ var replacements = []replacement{
 	{file: "net/http/transport_default_wasm.go", function: "defaultTransportDialContext"},
 }
 
-// An overlay maps the files that `go build` looks for to those that it reads instead.
-type overlay struct {
-	Replace map[string]string
+// hashReplacements let each attempt have its own hash key. Only a snapshot needs them, and it is unsafe without them.
+var hashReplacements = []replacement{
+	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHashFallback"},
+	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHash32Fallback"},
+	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHash64Fallback"},
 }
 
-// writeOverlay prepares the changes to the standard library and returns the file to pass to `go build -overlay`. The
-// installation of Go isn't modified.
+// An overlay holds changes to the standard library. The installation of Go isn't modified.
+type overlay struct {
+	// Replace maps the files that `go build` looks for to those that it reads instead.
+	Replace map[string]string
+	// sources is the directory of the standard library.
+	sources string
+}
+
+// newOverlay prepares the changes that every handler needs.
 //
 // The HTTP transport is linked only if usesHTTP is set, because net/http is large.
-func writeOverlay(usesHTTP bool) (string, error) {
+func newOverlay(usesHTTP bool) (overlay, error) {
 	sources, err := standardLibrary()
 	if err != nil {
-		return "", err
+		return overlay{}, err
 	}
-	files := overlay{Replace: map[string]string{}}
-	for _, replacement := range replacements {
-		original := filepath.Join(sources, replacement.file)
-		renamed, err := replacement.renameOriginal(original)
-		if err != nil {
-			return "", err
-		}
-		if err := files.add(original, renamed); err != nil {
-			return "", err
-		}
-		additions, err := fs.Glob(os.DirFS(overlayDir), path.Join(path.Dir(replacement.file), "*.go"))
-		if err != nil {
-			return "", err
-		}
-		for _, addition := range additions {
-			files.Replace[filepath.Join(sources, addition)] = filepath.Join(overlayDir, addition)
-		}
-	}
+	files := overlay{Replace: map[string]string{}, sources: sources}
 	if usesHTTP {
 		source := fmt.Sprintf("package main\n\nimport _ %q\n", modulePath+"/bindings/transport")
 		if err := files.add(filepath.Join(mainPackage, "link_transport.go"), source); err != nil {
-			return "", err
+			return overlay{}, err
 		}
 	}
-	text, err := json.Marshal(files)
+	return files, files.apply(replacements)
+}
+
+// apply makes the replacements. If one of the functions is missing, it makes none.
+func (o overlay) apply(replacements []replacement) error {
+	edited := map[string]string{}
+	for _, r := range replacements {
+		if edited[r.file] == "" {
+			// A file that can't be read is reported as lacking the function.
+			source, _ := os.ReadFile(filepath.Join(o.sources, r.file))
+			edited[r.file] = string(source)
+		}
+		renamed, err := r.renameOriginal(edited[r.file])
+		if err != nil {
+			return err
+		}
+		edited[r.file] = renamed
+	}
+	for file, source := range edited {
+		if err := o.add(filepath.Join(o.sources, file), source); err != nil {
+			return err
+		}
+		additions, err := fs.Glob(os.DirFS(overlayDir), path.Join(path.Dir(file), "*.go"))
+		if err != nil {
+			return err
+		}
+		for _, addition := range additions {
+			o.Replace[filepath.Join(o.sources, addition)] = filepath.Join(overlayDir, addition)
+		}
+	}
+	return nil
+}
+
+// write returns the file to pass to `go build -overlay`.
+func (o overlay) write() (string, error) {
+	text, err := json.Marshal(o)
 	if err != nil {
 		return "", err
 	}
@@ -98,14 +125,13 @@ func standardLibrary() (string, error) {
 	return filepath.Join(root, "src"), nil
 }
 
-// renameOriginal returns the source of file, with the function renamed from `name` to `originalName`.
-func (r replacement) renameOriginal(file string) (string, error) {
-	source, err := os.ReadFile(file)
+// renameOriginal returns source with the function renamed from `name` to `originalName`.
+func (r replacement) renameOriginal(source string) (string, error) {
 	prefix := "\nfunc " + r.receiver
-	before, after, found := strings.Cut(string(source), prefix+r.function+"(")
-	if err != nil || !found {
+	before, after, found := strings.Cut(source, prefix+r.function+"(")
+	if !found {
 		return "", fmt.Errorf("this version of Go isn't supported, because %s has no function %s: "+
-			"install the version that go.mod names", file, r.function)
+			"install the version that go.mod names", r.file, r.function)
 	}
 	return before + prefix + "original" + strings.ToUpper(r.function[:1]) + r.function[1:] + "(" + after, nil
 }

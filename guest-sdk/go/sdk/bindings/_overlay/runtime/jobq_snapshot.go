@@ -6,14 +6,20 @@ package runtime
 import (
 	"internal/abi"
 	"internal/goarch"
+	"internal/runtime/maps"
 	"unsafe"
 )
 
 // adapterMemory is what the adapter to WASI 0.2 allocates when it is first called.
 const adapterMemory = 128 << 10
 
+// isTakingSnapshot is also read by the hash functions.
+//
+//go:linkname isTakingSnapshot
+var isTakingSnapshot bool
+
 var snapshot struct {
-	// packages are the ones to initialise for the snapshot. It is nil unless one is being taken.
+	// packages are the ones to initialise for the snapshot.
 	packages []string
 	// variables are the environment variables that were read for the snapshot, and found to be unset.
 	variables []string
@@ -26,13 +32,13 @@ var snapshot struct {
 // readSnapshotRequest consumes the arguments `--snapshot PACKAGE...`, which only the build passes.
 func readSnapshotRequest() {
 	if len(argslice) > 0 && argslice[0] == "--snapshot" {
-		snapshot.packages, argslice = argslice[1:], nil
+		isTakingSnapshot, snapshot.packages, argslice = true, argslice[1:], nil
 	}
 }
 
 // doInit initialises only the requested packages while a snapshot is being taken.
 func doInit(tasks []*initTask) {
-	if snapshot.packages == nil {
+	if !isTakingSnapshot {
 		originalDoInit(tasks)
 		return
 	}
@@ -62,7 +68,7 @@ func gogetenv(key string) string {
 
 //go:linkname noteVariable syscall.noteVariable
 func noteVariable(name string) {
-	if snapshot.packages != nil {
+	if isTakingSnapshot {
 		snapshot.variables = append(snapshot.variables, name)
 	}
 }
@@ -73,7 +79,7 @@ func noteVariable(name string) {
 func finishSnapshot() uintptr {
 	// The runtime's own goroutines run until they block.
 	Gosched()
-	snapshot.packages = nil
+	isTakingSnapshot = false
 	// Growing the memory now saves each attempt two system calls.
 	bloc = uintptr(sbrk(adapterMemory))
 	return bloc
@@ -88,6 +94,8 @@ func resume() *uint32 {
 	globalRand.init = false
 	randinit()
 	mrandinit(getg().m)
+	// Nor is its hash key. The tables that it has filled remain valid; see internal/runtime/maps/jobq.go.
+	maps.AlgInit()
 
 	originalGoenvs()
 	if len(argslice) > 0 || isAnySet(snapshot.variables) {
