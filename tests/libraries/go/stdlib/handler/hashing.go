@@ -24,7 +24,7 @@ var seedEraser = func() string {
 // hashing checks that an attempt has its own hash key, and that the snapshot's tables still work.
 var hashing = map[string]check{
 	"hash_key": func(*jobq.Context, Payload) any {
-		hash := func() uint64 { return maphash.String(maphash.MakeSeed(), seedEraser+"0000") }
+		hash := func() uint64 { return maphash.Comparable(maphash.MakeSeed(), seedEraser+"0000") }
 		return []bool{isResumed, hash() != hash()}
 	},
 	"flooded_new_tables": func(*jobq.Context, Payload) any {
