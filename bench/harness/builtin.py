@@ -4,7 +4,7 @@ import json
 
 from harness.install import JOBQ
 from harness.plan import Plan
-from harness.processes import run
+from harness.processes import run, time_limit
 
 # The options of each benchmark of `jobq-bench`, for a full run and for a smoke test.
 OPTIONS = {
@@ -15,19 +15,20 @@ OPTIONS = {
 }
 
 # Payload sizes in bytes, with the number of jobs for each.
-PAYLOADS = {100: 50_000, 4096: 20_000, 65_536: 1500}
+PAYLOADS = {100: 50_000, 4096: 20_000, 65_536: 3000}
 
 
 def jobq_bench(plan: Plan, *arguments) -> dict:
     return _report(plan, JOBQ, "bench", *arguments)
 
 
-def throughput(plan: Plan) -> list[dict]:
-    runs = ["--runs", plan.size(3, smoke=1)]
-    return [
-        jobq_bench(plan, "throughput", "--payload-bytes", size, "--jobs", plan.size(jobs, smoke=50), *runs)
-        for size, jobs in PAYLOADS.items()
-    ]
+def throughput(plan: Plan) -> dict[str, list[dict]]:
+    """Returns a report per round for each payload size."""
+    reports = {str(size): [] for size in PAYLOADS}
+    for _, (size, jobs) in plan.rounds(3, PAYLOADS.items()):
+        options = ["--payload-bytes", size, "--jobs", plan.size(jobs, smoke=50)]
+        reports[str(size)].append(jobq_bench(plan, "throughput", *options))
+    return reports
 
 
 def latency(plan: Plan) -> dict:
@@ -41,5 +42,5 @@ def developer_benchmark(name: str, plan: Plan) -> dict:
 
 def _report(plan: Plan, *command) -> dict:
     # An empty directory has no jobq.toml, so the default settings apply.
-    with plan.scratch() as directory:
-        return json.loads(run(*command, "--output", "json", cwd=directory, timeout=240))
+    with plan.scratch() as directory, time_limit(240):
+        return json.loads(run(*command, "--output", "json", cwd=directory))

@@ -4,6 +4,7 @@ import functools
 import hashlib
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -14,6 +15,7 @@ REPO = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "jobq-peers").resolve()
 JOBQ = Path(os.environ.get("JOBQ") or REPO / "target/release/jobq").resolve()
 
+TEMPLATES = {"go", "js", "python"}
 PREBUILT_HANDLERS = {
     "noop": REPO / "tests/guests/noop.wasm",
     "sleep": REPO / "tests/guests/sleep.wasm",
@@ -72,14 +74,15 @@ def driver(name: str) -> list[Path]:
 @functools.cache
 def handler(name: str) -> Path:
     """Returns a prebuilt handler, or the unmodified template of the language `name` as this jobq builds it."""
-    if name in PREBUILT_HANDLERS:
+    if name not in TEMPLATES:
         return PREBUILT_HANDLERS[name]
     wasm = CACHE / f"template-{name}.wasm"
 
     def build():
         with tempfile.TemporaryDirectory() as parent:
             run(JOBQ, "plugin", "new", "template", "--lang", name, cwd=parent)
-            run(JOBQ, "plugin", "build", cwd=Path(parent, "template"))
+            # Shows the warnings, since a build that skips an optimisation still succeeds.
+            log(run(JOBQ, "plugin", "build", cwd=Path(parent, "template"), stderr=subprocess.STDOUT))
             shutil.copy(Path(parent, "template/template.wasm"), wasm)
 
     once(wasm.stem, JOBQ, build)

@@ -35,21 +35,24 @@ def main() -> int:
     plan = Plan(arguments.dir.resolve(), arguments.smoke, arguments.only)
     isolate_environment()
     # Unwinding stops the servers and deletes their files.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
+    for number in (signal.SIGHUP, signal.SIGTERM):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, lambda number, _: sys.exit(128 + number))
 
     saved = arguments.out / FIGURES
     keep = (arguments.parts or arguments.render) and saved.exists()
     figures = json.loads(saved.read_text()) if keep else {}
     failed = []
-    for name in [] if arguments.render else arguments.parts or PARTS:
-        figures["machine"] = machine.describe(plan.disk)
-        if not run_part(name, plan, figures):
-            failed.append(name)
-        write(saved, json.dumps(figures, indent=1) + "\n")
-
-    write(arguments.out / DOCUMENT, document.fill((REPO / DOCUMENT).read_text(), figures))
-    write(arguments.out / CHART, chart.draw(figures))
-    log(f"wrote {arguments.out / DOCUMENT}")
+    try:
+        for name in [] if arguments.render else arguments.parts or PARTS:
+            figures["machine"] = machine.describe(plan.disk)
+            if not run_part(name, plan, figures):
+                failed.append(name)
+            write(saved, json.dumps(figures, indent=1) + "\n")
+    finally:
+        write(arguments.out / CHART, chart.draw(figures))
+        write(arguments.out / DOCUMENT, document.fill((REPO / DOCUMENT).read_text(), figures))
+        log(f"wrote {arguments.out / DOCUMENT}")
     if failed:
         log(f"error: some parts failed; to repeat them, run: bench/report {' '.join(failed)}")
     return 1 if failed else 0
@@ -65,7 +68,7 @@ def run_part(name: str, plan: Plan, figures: dict) -> bool:
         log(f"== {name} FAILED: {error}")
         return False
     log(f"== {name} took {time.monotonic() - started:.0f} s")
-    return name not in rows.WORKLOADS or not any("error" in row for row in figures[name])
+    return not (isinstance(figures[name], list) and any(row.get("errors") for row in figures[name]))
 
 
 def write(path: Path, text: str) -> None:

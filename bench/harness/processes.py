@@ -19,13 +19,18 @@ def log(message: str) -> None:
 
 
 def run(*command, **options) -> str:
-    """Runs a command to completion and returns its standard output."""
+    """Runs a command to completion and returns its standard output. Its descendants don't outlive the call."""
     command = [str(word) for word in command]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, **options)
-    if done.returncode != 0:
-        output = done.stderr or done.stdout
-        raise Failure(f"`{' '.join(command)}` exited with {done.returncode}:\n{output[-2000:]}")
-    return done.stdout
+    streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen(command, text=True, process_group=0, **streams | options) as process:
+        try:
+            stdout, stderr = process.communicate()
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+    if process.returncode != 0:
+        raise Failure(f"`{' '.join(command)}` exited with {process.returncode}:\n{(stderr or stdout)[-2000:]}")
+    return stdout
 
 
 @contextlib.contextmanager

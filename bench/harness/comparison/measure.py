@@ -1,48 +1,55 @@
-"""Runs a workload on all of its queues, in turns."""
+"""Runs a workload on all of its queues, in interleaved rounds."""
 
 import re
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 from harness import install
 from harness.comparison.rows import IN_FLIGHT, Row, Workload
 from harness.comparison.session import Session
 from harness.plan import Plan
-from harness.processes import cpu_seconds, log, time_limit
+from harness.processes import Failure, cpu_seconds, log, time_limit
 from harness.services import postgres, redis
 
 # The duration that each run is sized for.
 SECONDS = 2
+# A row is skipped after this many failed runs.
+MAX_FAILURES = 2
 
 
 def measure(workload: Workload, plan: Plan) -> list[dict]:
-    """Returns the rows with their runs. A row that fails gets an `error` and is skipped from then on."""
-    selected = [row for row in workload.rows if re.search(plan.only, row.name)]
-    rows = {row: vars(row) | {"language": install.language(row.driver), "runs": []} for row in selected}
+    """Returns the rows, each with its successful `runs` and the `errors` of the others."""
+    results = {row: _prepare(row) for row in workload.rows if re.search(plan.only, row.name)}
+    compared = {row for pair in workload.ratios for row in pair}
     with ExitStack() as stack:
-        needs_server = any(row.store == "PostgreSQL" for row in rows)
+        needs_server = any(row.store == "PostgreSQL" for row in results)
         server = stack.enter_context(postgres.serve(plan)) if needs_server else None
-        for _ in range(plan.size(workload.runs, smoke=1)):
-            for row, result in rows.items():
-                if "error" in result:
-                    continue
-                label = f"{row.name} ({row.store}, {row.callers} calls at once{', direct' if row.direct else ''})"
-                try:
-                    known_rate = max((run["jobs_per_s"] for run in result["runs"]), default=0)
-                    result["versions"], run = _run(row, workload, plan, server, known_rate)
-                    result["runs"].append(run)
-                    log(f"  {label}: {run['jobs_per_s']:,.0f} jobs/s ({run['jobs']:,} jobs)")
-                except Exception as error:
-                    result["error"] = str(error)
-                    log(f"  {label} FAILED: {error}")
-    return list(rows.values())
+        for number, (row, result) in plan.rounds(workload.rounds + workload.extra_rounds, results.items()):
+            if len(result["errors"]) >= MAX_FAILURES or (number >= workload.rounds and row not in compared):
+                continue
+            try:
+                known_rate = max((run["jobs_per_s"] for run in result["runs"]), default=0)
+                result["versions"], run = _run(row, workload, plan, server, known_rate)
+                result["runs"].append(run | {"round": number})
+                log(f"  {row.label}: {run['jobs_per_s']:,.0f} jobs/s ({run['jobs']:,} jobs)")
+            except Exception as error:
+                result["errors"].append(str(error))
+                log(f"  {row.label} FAILED: {error}")
+    return list(results.values())
+
+
+def _prepare(row: Row) -> dict:
+    """Returns the row's empty result. It installs what the row needs now, so that no build separates two runs."""
+    # A failure is reported by the row's first run, which tries again.
+    with suppress(Failure):
+        install.driver(row.driver)
+        if row.handler not in (None, "external"):
+            install.handler(row.handler)
+    producer = f"{install.language(row.driver)}, {row.calls}"
+    return vars(row) | {"label": row.label, "producer": producer, "runs": [], "errors": []}
 
 
 def _run(row: Row, workload: Workload, plan: Plan, server, known_rate: float) -> tuple[list[str], dict]:
-    install.driver(row.driver)
-    if row.handler not in (None, "external"):
-        install.handler(row.handler)
-
     with ExitStack() as stack:
         directory = stack.enter_context(plan.scratch())
         database = stack.enter_context(server.database()) if row.store == "PostgreSQL" else None
@@ -59,7 +66,7 @@ def _run(row: Row, workload: Workload, plan: Plan, server, known_rate: float) ->
 
 
 def _warm_up(session: Session) -> float:
-    """Runs ever more jobs for half a run's duration, and returns the last rate."""
+    """Runs increasingly large batches of jobs for half a run's duration, and returns the last rate."""
     jobs, deadline = IN_FLIGHT, time.monotonic() + SECONDS / 2
     while True:
         rate = jobs / session.run(jobs)

@@ -1,6 +1,6 @@
 """The workloads, and the queues that run each of them."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 # Concurrent enqueue calls of an asynchronous producer, and also the size of a bulk call.
 IN_FLIGHT = 256
@@ -22,11 +22,25 @@ class Row:
     # Whether jobq's client inserts through the application's own connection, bypassing HTTP.
     direct: bool = False
 
+    @property
+    def label(self) -> str:
+        """Identifies the row within its workload."""
+        return f"{self.name} ({self.store}; {self.calls})"
+
+    @property
+    def calls(self) -> str:
+        return ("sequential" if self.callers == 1 else "concurrent") + (", direct insert" if self.direct else "")
+
 
 @dataclass(frozen=True)
 class Workload:
     rows: list[Row]
-    runs: int = 3
+    # The pairs of rows whose ratio is reported.
+    ratios: list[tuple[Row, Row]] = field(default_factory=list)
+    # Each round runs every row once.
+    rounds: int = 3
+    # Further rounds with only the rows in `ratios`.
+    extra_rounds: int = 0
     # Jobs per enqueue call.
     batch: int = 1
     # Whether each job calls the slow API.
@@ -55,22 +69,34 @@ def each(*rows: Row, **changes) -> list[Row]:
     return [replace(row, **changes) for row in rows]
 
 
-# Rows run in this order, so the ones that are compared most often are neighbours.
+SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ, SEQUENTIAL_PYTHON = each(JAVASCRIPT, BULLMQ, PYTHON, callers=1)
+DIRECT_PYTHON = replace(SEQUENTIAL_PYTHON, direct=True)
+
+# A machine's speed drifts, so the two rows of a ratio should be close together.
 WORKLOADS = {
     "single": Workload(
-        each(NOOP, GO, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON_WORKER, PYTHON, HUEY)
-        + [replace(PYTHON, callers=1, direct=True), replace(PYTHON, callers=1)]
-        + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE)
+        [NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
+        + [PYTHON_WORKER, PYTHON, HUEY, SEQUENTIAL_PYTHON, DIRECT_PYTHON]
+        + [NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE],
+        ratios=[
+            (JAVASCRIPT, BULLMQ),
+            (SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ),
+            (PYTHON, HUEY),
+            (SEQUENTIAL_PYTHON, HUEY),
+            (DIRECT_PYTHON, HUEY),
+        ],
+        extra_rounds=2,
     ),
     "bulk": Workload(
         each(NOOP, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, callers=1)
         + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE, callers=1),
+        ratios=[(SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ)],
         batch=IN_FLIGHT,
     ),
     "http": Workload(
         each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON, HUEY, concurrency=CONCURRENCY)
         + each(replace(WEBHOOK, store="PostgreSQL"), GRAPHILE, PG_BOSS, PROCRASTINATE, concurrency=CONCURRENCY),
-        runs=1,
+        rounds=1,
         waits=True,
     ),
 }

@@ -25,7 +25,8 @@ class Session:
 
     def __init__(self, stack: ExitStack, directory: Path, row: Row, workload: Workload, postgres: Postgres | None):
         self._stack, self._directory, self._row, self._total = stack, directory, row, 0
-        origin = slow_api.origin() if workload.waits else None
+        self._api = stack.enter_context(slow_api.serve()) if workload.waits else None
+        origin = self._api and self._api.origin
         self._settings = vars(row) | _payload(row, origin) | {"batch": workload.batch, "connections": CONNECTIONS}
         clients = install.REPO / "clients"
         self._env = os.environ | {"JOBQ_CLIENTS": clients, "PYTHONPATH": f"{install.CACHE}/peers:{clients}/python"}
@@ -55,9 +56,14 @@ class Session:
         return time.perf_counter() - started
 
     def verify(self) -> None:
-        """Checks that each job of all runs was handled exactly once. No run may follow."""
+        """Checks that each job of all runs did its work exactly once. This ends the session."""
+        if self._api and self._api.responses != self._total:
+            raise Failure(f"{self._total} jobs made {self._api.responses} HTTP requests")
         if self._table:
             self._table.verify(self._total)
+            # The templates return twice the job's number.
+            if self._row.handler in install.TEMPLATES and self._table.distinct_results() != self._total:
+                raise Failure("some jobs have no result of their own")
         if self._worker:
             self._worker.stdin.close()
             if not _reply(self._worker):

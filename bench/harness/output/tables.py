@@ -1,5 +1,6 @@
 """Turns figures into Markdown. Each public function renders the section of the same name."""
 
+from operator import truediv
 from statistics import median
 
 from harness.comparison.rows import WORKLOADS
@@ -10,25 +11,26 @@ def machine(figures: dict) -> str:
     text = "Measured on {date} with {jobq}, on {cores} cores ({cpu}), Linux {kernel} and {file_system}."
     text = text.format(**figures["machine"])
     if "throughput" in figures:
-        text += f" The disk completed {figures['throughput'][0]['fsyncs_per_s']:,.0f} fsyncs per second."
+        fsyncs = [run["fsyncs_per_s"] for runs in figures["throughput"].values() for run in runs]
+        text += f" The disk completed {summary.spread(fsyncs)} fsyncs per second."
     return text
 
 
 def chart(figures: dict) -> str:
     measured = any(name in figures for name in WORKLOADS)
-    return "![Bar charts of the three comparisons below](images/performance.svg)" if measured else ""
+    return "![Bar charts of the comparisons below](images/performance.svg)" if measured else ""
 
 
 def single(figures: dict) -> str:
-    return _comparison(figures["single"])
+    return _comparison(figures, "single")
 
 
 def bulk(figures: dict) -> str:
-    return _comparison(figures["bulk"])
+    return _comparison(figures, "bulk")
 
 
 def http(figures: dict) -> str:
-    return _comparison(figures["http"])
+    return _comparison(figures, "http")
 
 
 def versions(figures: dict) -> str:
@@ -37,25 +39,44 @@ def versions(figures: dict) -> str:
 
 
 def throughput(figures: dict) -> str:
-    smallest = figures["throughput"][0]["jobs_per_s"]
+    reports = figures["throughput"]
+    smallest = min(reports, key=int)
+
+    def each(size, figure):
+        return [run[figure] for run in reports[size]]
+
+    def relative(size):
+        return "" if size == smallest else _ratio(each(size, "jobs_per_s"), each(smallest, "jobs_per_s"))
+
+    def rate(figure):
+        return lambda size: f"{median(each(size, figure)):,.0f}"
+
     columns = {
-        "Payload": lambda run: _size(run["settings"]["payload_bytes"]),
-        "Jobs/s": lambda run: f"{run['jobs_per_s']:,.0f}",
-        "Ratio to the first row": lambda run: f"{run['jobs_per_s'] / smallest:.2f}",
-        "Bare SQLite": lambda run: f"{run['bare_sqlite_per_s']:,.0f}",
-        "Ratio to bare SQLite": lambda run: f"{run['ratio_to_bare_sqlite']:.2f}",
-        "Store alone": lambda run: f"{run['store_floor_per_s']:,.0f}",
-        "Sandbox alone": lambda run: f"{run['sandbox_floor_per_s']:,.0f}",
-        "Peak WAL": lambda run: f"{run['peak_wal_bytes'] / 2**20:.0f} MiB",
+        "Payload": _size,
+        "Jobs": lambda size: f"{reports[size][0]['settings']['jobs']:,}",
+        "Jobs/s, in-process": rate("jobs_per_s"),
+        f"Ratio to {_size(smallest)}": relative,
+        "Bare SQLite": rate("bare_sqlite_per_s"),
+        "Ratio to bare SQLite": lambda size: summary.spread(each(size, "ratio_to_bare_sqlite"), 2),
+        "Store alone": rate("store_floor_per_s"),
+        "Sandbox alone": rate("sandbox_floor_per_s"),
+        "Peak WAL": lambda size: f"{max(each(size, 'peak_wal_bytes')) / 2**20:.0f} MiB",
     }
-    return _table(columns, figures["throughput"])
+    return _table(columns, reports)
 
 
 def scale(figures: dict) -> str:
+    labels = {
+        "nothing": "None",
+        "future": "Due next year, 10 priorities",
+        "future_priorities": "Due next year, 32,768 priorities",
+        "not_served": "Due, of a type without a handler",
+        "waiting": "Due, of the same type (a backlog)",
+    }
     columns = {
-        "Other rows": lambda run: run["what"].replace("_", " ").capitalize(),
+        "Other rows": lambda run: labels.get(run["what"], run["what"].capitalize()),
         "Count": lambda run: f"{run['rows']:,}",
-        "Jobs/s": lambda run: f"{run['jobs_per_s']:,.0f}",
+        "Jobs/s, in-process": lambda run: f"{run['jobs_per_s']:,.0f}",
         "Ratio to an empty table": lambda run: f"{run['ratio']:.2f}",
     }
     return _table(columns, figures["scale"]["beside"])
@@ -88,17 +109,24 @@ def resources(figures: dict) -> str:
 
 
 def postgres(figures: dict) -> str:
-    def of(case, figure):
-        return median(map(figure, figures["postgres"][case]))
+    jobs, rates = figures["postgres"]["jobs"], figures["postgres"]["jobs_per_s"]
+    labels = {
+        "bare": "Bare PostgreSQL",
+        "jobq": "jobq, in-process",
+        "long_transaction": "jobq, in-process, beside a long transaction",
+    }
+
+    def ratio(baseline):
+        return lambda case: "" if case in ("bare", baseline) else _ratio(rates[case], rates[baseline])
 
     columns = {
-        "Case": lambda case: case.replace("_", " ").capitalize(),
-        "Duration": lambda case: f"{of(case, lambda pair: pair['jobs'] / pair['jobs_per_s']):.0f} s",
-        "Jobs/s": lambda case: f"{of(case, lambda pair: pair['jobs_per_s']):,.0f}",
-        "Bare PostgreSQL": lambda case: f"{of(case, lambda pair: pair['bare_per_s']):,.0f}",
-        "Ratio": lambda case: f"{of(case, lambda pair: pair['jobs_per_s'] / pair['bare_per_s']):.2f}",
+        "Case": labels.get,
+        f"Time for {jobs:,} jobs": lambda case: f"{jobs / median(rates[case]):.0f} s",
+        "Jobs/s": lambda case: summary.spread(rates[case]),
+        "Ratio to bare PostgreSQL": ratio("bare"),
+        "Ratio to jobq alone": ratio("jobq"),
     }
-    return _table(columns, figures["postgres"])
+    return _table(columns, labels)
 
 
 def daemons(figures: dict) -> str:
@@ -116,29 +144,47 @@ def daemons(figures: dict) -> str:
         "Connections": lambda run: str(run["connections"]),
         "Mean waiting for a lock": lambda run: f"{waiting(run):.2f}",
     }
-    return _table(columns, figures["daemons"])
+    failed = [f"\n\nThe run with {run['daemons']} daemons failed." for run in figures["daemons"] if "errors" in run]
+    return _table(columns, [run for run in figures["daemons"] if "errors" not in run]) + "".join(failed)
 
 
-def _comparison(rows: list[dict]) -> str:
+def _comparison(figures: dict, workload: str) -> str:
     def rate(row):
-        if "error" in row:
-            return "failed"
-        rates = [run["jobs_per_s"] for run in row["runs"]]
-        return f"{median(rates):,.0f}" + (f" ({min(rates):,.0f}–{max(rates):,.0f})" if len(rates) > 1 else "")
+        failures = f"; {len(row['errors'])} failed" if row["errors"] and row["runs"] else ""
+        return summary.spread(summary.rates(row)) + failures
 
     def cpu(row):
-        if "error" in row or row["handler"] in (None, "external"):
+        if not row["runs"] or row["handler"] in (None, "external"):
             return ""
         return f"{median(run['daemon_cpu_ms_per_job'] for run in row['runs']):.2f} ms"
 
     columns = {
         "Queue": lambda row: f"**{row['name']}**" if row["handler"] else row["name"],
         "Store": lambda row: row["store"],
-        "Producer": summary.producer,
+        "Producer process": lambda row: row["producer"],
         "Jobs/s": rate,
         "Daemon CPU per job": cpu,
     }
-    return _table(columns, summary.ranked(rows), labels=3)
+    table = _table(columns, summary.ranked(figures[workload]), labels=3)
+    rows = {row["label"]: row for row in figures[workload]}
+    pairs = [(rows.get(row.label), rows.get(baseline.label)) for row, baseline in WORKLOADS[workload].ratios]
+    pairs = list(filter(all, pairs))
+    return f"{table}\n\n{_head_to_head(pairs)}" if pairs else table
+
+
+def _head_to_head(pairs: list[tuple[dict, dict]]) -> str:
+    columns = {
+        "Queue": lambda pair: "{name} ({producer})".format(**pair[0]),
+        "Compared with": lambda pair: "{name} ({producer})".format(**pair[1]),
+        "Rounds": lambda pair: str(len(summary.ratios(*pair))),
+        "Ratio within a round": lambda pair: summary.spread(summary.ratios(*pair), 2),
+    }
+    return _table(columns, pairs, labels=2)
+
+
+def _ratio(rates: list[float], baselines: list[float]) -> str:
+    """Both lists have one rate per round."""
+    return summary.spread(list(map(truediv, rates, baselines)), 2)
 
 
 def _table(columns: dict, rows, labels=1) -> str:
@@ -148,5 +194,5 @@ def _table(columns: dict, rows, labels=1) -> str:
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
-def _size(size: int) -> str:
-    return f"{size // 1024} KiB" if size >= 1024 else f"{size} B"
+def _size(size: str) -> str:
+    return f"{int(size) // 1024} KiB" if int(size) >= 1024 else f"{size} B"

@@ -25,8 +25,16 @@ COSTLIEST = """
 
 
 def scaling(plan: Plan) -> list[dict]:
-    with time_limit(240), postgres.serve(plan, **SERVER_SETTINGS) as server:
-        return [_drain_backlog(plan, server, count) for count in plan.size([1, 2, 4, 16], smoke=[2])]
+    results = []
+    with postgres.serve(plan, **SERVER_SETTINGS) as server:
+        for count in plan.size([1, 2, 4, 16], smoke=[2]):
+            try:
+                with time_limit(90):
+                    results.append(_drain_backlog(plan, server, count))
+            except Exception as error:
+                results.append({"daemons": count, "errors": [str(error)]})
+                log(f"  {count} daemons FAILED: {error}")
+    return results
 
 
 def idle(plan: Plan) -> dict:

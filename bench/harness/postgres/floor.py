@@ -25,7 +25,7 @@ COMPLETE = """
     INSERT INTO history
     SELECT seq, id, type, attempts + 1, worker, started_at, statement_timestamp(), payload, 'null' FROM completed"""
 
-# Starting at the last claimed job skips the dead index entries that a long transaction keeps vacuum from removing.
+# Starting at the last claimed job skips the dead index entries before it.
 CLAIM = """
     UPDATE jobs SET status = 'running', worker = 'floor', lease = lease + 1,
                     started_at = statement_timestamp(), lease_until = statement_timestamp() + interval '15 s'
@@ -37,11 +37,11 @@ CLAIM = """
     RETURNING scheduled_at, seq, lease, payload::text"""
 
 
-def jobs_per_second(connection: psycopg.Connection, seconds: float) -> float:
+def jobs_per_second(connection: psycopg.Connection, jobs: int) -> float:
     connection.execute(Path(__file__).with_suffix(".sql").read_text())
     watermark, claimed, completed = (datetime.datetime.fromtimestamp(0, datetime.UTC), 0), [], 0
     started = time.perf_counter()
-    while (elapsed := time.perf_counter() - started) < seconds or not completed:
+    while completed < jobs:
         with connection.transaction():
             connection.execute(ENQUEUE, [[uuid.uuid4() for _ in range(BATCH)], [PAYLOAD] * BATCH])
             leases = [job[1] for job in claimed], [job[2] for job in claimed]
@@ -50,4 +50,4 @@ def jobs_per_second(connection: psycopg.Connection, seconds: float) -> float:
         if len(claimed) != BATCH:
             raise Failure(f"the floor claimed {len(claimed)} of {BATCH} jobs")
         watermark = max(claimed)[:2]
-    return completed / elapsed
+    return completed / (time.perf_counter() - started)

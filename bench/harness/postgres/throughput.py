@@ -1,36 +1,38 @@
-"""`jobq bench throughput` and bare PostgreSQL in turns, alone and beside a long transaction."""
-
-import contextlib
-import statistics
+"""Bare PostgreSQL, `jobq bench throughput`, and the latter beside a long transaction, in interleaved rounds."""
 
 from harness.builtin import jobq_bench
 from harness.plan import Plan
 from harness.postgres import floor
-from harness.processes import time_limit
+from harness.processes import log, time_limit
 from harness.services import postgres
+
+# The same for all cases, because rates fall as tables grow.
+JOBS = 100_000
 
 
 def measure(plan: Plan) -> dict:
-    with time_limit(240), postgres.serve(plan) as server:
-        seconds, jobs = plan.size((3, 25_000), smoke=(0, 300))
-        alone = [_pair(plan, server, seconds, jobs, held=False) for _ in range(plan.size(3, smoke=1))]
-        rate = statistics.median(pair["jobs_per_s"] for pair in alone)
-        seconds, jobs = plan.size((22, round(22 * rate)), smoke=(0, 300))
-        return {"alone": alone, "long_transaction": [_pair(plan, server, seconds, jobs, held=True)]}
+    """Returns the rate of each case in each round."""
+    cases = {"bare": _bare, "jobq": _jobq, "long_transaction": _beside_long_transaction}
+    jobs, rates = plan.size(JOBS, smoke=300), {name: [] for name in cases}
+    with postgres.serve(plan) as server:
+        for _, name in plan.rounds(3, cases):
+            with server.database() as database:
+                rates[name].append(cases[name](plan, database, jobs))
+            log(f"  {name}: {rates[name][-1]:,.0f} jobs/s")
+    return {"jobs": jobs, "jobs_per_s": rates}
 
 
-def _pair(plan: Plan, server: postgres.Postgres, floor_seconds: float, jobs: int, *, held: bool) -> dict:
-    with _database(server, held) as database, database.connect() as connection:
-        bare = floor.jobs_per_second(connection, floor_seconds)
-    with _database(server, held) as database:
-        report = jobq_bench(plan, "throughput", "--no-floors", "--database", database.url, "--jobs", jobs)
-    return {"jobs": jobs, "jobs_per_s": report["jobs_per_s"], "bare_per_s": bare}
+def _bare(_: Plan, database: postgres.Postgres, jobs: int) -> float:
+    with time_limit(60), database.connect() as connection:
+        return floor.jobs_per_second(connection, jobs)
 
 
-@contextlib.contextmanager
-def _database(server: postgres.Postgres, held: bool):
-    """Yields an empty database. If `held`, an open snapshot keeps vacuum from removing any row."""
-    with server.database() as database, database.connect() as holder:
-        if held:
-            holder.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
-        yield database
+def _jobq(plan: Plan, database: postgres.Postgres, jobs: int) -> float:
+    return jobq_bench(plan, "throughput", "--no-floors", "--database", database.url, "--jobs", jobs)["jobs_per_s"]
+
+
+def _beside_long_transaction(plan: Plan, database: postgres.Postgres, jobs: int) -> float:
+    with database.connect() as holder:
+        # An open snapshot keeps PostgreSQL from removing any old row version.
+        holder.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+        return _jobq(plan, database, jobs)

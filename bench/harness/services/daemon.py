@@ -65,6 +65,9 @@ class JobTable:
             ((self._watermark,),) = unfinished
             time.sleep(0.01)
 
+    def distinct_results(self) -> int:
+        return self._connection.execute("SELECT count(DISTINCT result) FROM jobs").fetchone()[0]
+
     def verify(self, total: int) -> None:
         """Checks that there are `total` jobs, and that each completed in its only attempt."""
         query = """
