@@ -58,11 +58,16 @@ def _run(row: Row, workload: Workload, plan: Plan, server, known_rate: float) ->
             session = Session(stack, directory, row, workload, database)
             session.run(1)
         with time_limit(45):
-            jobs = 20 if plan.smoke else round(max(_warm_up(session), known_rate) * SECONDS)
+            jobs = 20 if plan.smoke else _jobs_per_run(_warm_up(session), known_rate)
             run = _timed(session, jobs)
             session.verify()
         store = {"Redis": redis, "PostgreSQL": postgres}.get(row.store)
         return session.versions + ([store.version()] if store else []), run
+
+
+def _jobs_per_run(warm_up_rate: float, known_rate: float) -> int:
+    """A warm-up understates the rate, so earlier rounds count too, unless the machine has since become much slower."""
+    return round(SECONDS * min(max(warm_up_rate, known_rate), 2 * warm_up_rate))
 
 
 def _warm_up(session: Session) -> float:
