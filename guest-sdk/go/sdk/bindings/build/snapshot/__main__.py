@@ -19,7 +19,8 @@ from rewrite import rewrite
 _, source, output, *packages = sys.argv
 wasm = Path(source).read_bytes()
 try:
-    snapshot = capture(Module(wasm), packages)
+    rewritten = rewrite(Module(wasm), capture(Module(wasm), packages))
+    wasmtime.Module.validate(wasmtime.Engine(), rewritten)
 except (wasmtime.Trap, wasmtime.WasmtimeError) as error:
     sys.exit(str(error))
-Path(output).write_bytes(rewrite(Module(wasm), snapshot))
+Path(output).write_bytes(rewritten)

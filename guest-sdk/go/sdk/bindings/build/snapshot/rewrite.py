@@ -12,8 +12,8 @@ MUTABLE_GLOBAL = {"i32": b"\x7f\x01\x41", "i64": b"\x7e\x01\x42"}
 NO_MAXIMUM = b"\x00"
 ACTIVE, PASSIVE = b"\x00", b"\x01"
 END = b"\x0b"
-# Short runs of zeros stay inside a data segment, because a module may only have 100,000 segments.
-SEGMENT = re.compile(rb"[^\0]+(?:\0{1,64}[^\0]+)*")
+# The limit of WebAssembly engines.
+MAX_SEGMENTS = 100_000
 
 
 def rewrite(module: Module, snapshot: Snapshot) -> bytes:
@@ -24,12 +24,18 @@ def rewrite(module: Module, snapshot: Snapshot) -> bytes:
     start = first_changed_page(snapshot)
     original = snapshot.original_memory[start:].rstrip(b"\0")
     segments = [PASSIVE + sized(original)]
-    segments += [ACTIVE + i32(run.start()) + END + sized(run[0]) for run in SEGMENT.finditer(snapshot.memory)]
+    segments += [ACTIVE + i32(run.start()) + END + sized(run[0]) for run in used_ranges(snapshot.memory)]
     module.replace(DATA, segments)
     module.insert(DATA_COUNT, unsigned(len(segments)), before=CODE)
 
     replace_initialize(module, start, len(original), snapshot.heap_end)
     return module.encode()
+
+
+def used_ranges(memory: bytes, gap: int = 64) -> list:
+    """Splits `memory` at runs of more than `gap` zeros, or at longer ones if that would make too many segments."""
+    ranges = list(re.finditer(rb"[^\0]+(?:\0{1,%d}[^\0]+)*" % gap, memory))
+    return ranges if len(ranges) < MAX_SEGMENTS else used_ranges(memory, gap * 2)
 
 
 def replace_initialize(module: Module, start: int, length: int, heap_end: int) -> None:
