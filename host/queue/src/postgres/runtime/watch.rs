@@ -136,7 +136,8 @@ impl Changes {
         } else {
             Link::listening(options, outage, Rc::new(listener))
         };
-        let mut last = last(&*link.connection().await?).await?;
+        let first = link.connection().await?;
+        let (mut last, mut listening) = (last(&first).await?, Rc::downgrade(&first));
         let link = Rc::new(Mutex::new(link));
         let send_notification = {
             let (changes, link) = (self.clone(), link.clone());
@@ -157,7 +158,13 @@ impl Changes {
             loop {
                 self.poll_requested.notified().await;
                 let found = match link.lock().await.connection().await {
-                    Ok(connection) => self::last(&connection).await,
+                    Ok(connection) => {
+                        // Notifications are lost while there is no connection.
+                        if !std::mem::replace(&mut listening, Rc::downgrade(&connection)).ptr_eq(&listening) {
+                            self.changed();
+                        }
+                        self::last(&connection).await
+                    }
                     Err(error) => Err(error),
                 };
                 // Without notifications, any poll may be the first after a change by another daemon.

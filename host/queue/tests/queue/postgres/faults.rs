@@ -8,7 +8,7 @@ use std::time::Duration;
 use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::prelude::*;
-use jobq_queue::{AttemptWrite, Durability, Id, OpenMode, Outcome, Status, Store, StoreError};
+use jobq_queue::{AttemptWrite, ChangeCursor, Durability, Id, OpenMode, Outcome, Status, Store, StoreError};
 use tokio::time::sleep;
 use tokio_postgres::Client;
 
@@ -208,4 +208,15 @@ async fn a_lock_on_the_table_delays_calls() {
     assert!(tokio::time::timeout(Duration::from_secs(1), &mut enqueue).await.is_err());
     other.batch_execute("COMMIT").await.unwrap();
     enqueue.await.unwrap();
+}
+
+#[test]
+async fn a_reconnection_counts_as_a_change_because_notifications_may_have_been_lost() {
+    const NEVER: Duration = Duration::from_secs(3600);
+    let options = options_at(url());
+    let store = sharing::open(&options, 1).remove(0);
+    let seen = store.wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
+    terminate(&connect(url(), "jobq").await, &options).await;
+    let change = tokio::time::timeout(Duration::from_secs(60), store.wait_for_change(seen, NEVER, NEVER));
+    change.await.expect("no change was reported").unwrap();
 }
