@@ -54,7 +54,7 @@ fn scale_is_reported_for_each_kind_of_rows() {
     let report = report(bench(&project_with(""), &["scale", "--rows", "3000", "--jobs", "200", "--runs", "2"]));
     let beside = report["beside"].as_array().unwrap();
     let what: Vec<&str> = beside.iter().map(|beside| beside["what"].as_str().unwrap()).collect();
-    assert_eq!(what, ["nothing", "finished", "future", "future_priorities", "not_served", "waiting"]);
+    assert_eq!(what, ["nothing", "waiting", "finished", "future", "future_priorities", "not_served"]);
     for beside in beside {
         let ratio = number(beside, "jobs_per_s") / number(&report["beside"][0], "jobs_per_s");
         assert!((ratio - number(beside, "ratio")).abs() < 1e-6, "{report:#}");

@@ -28,11 +28,11 @@ use super::filler::Filler;
 /// The other rows in the queue.
 const FILLERS: [(&str, Option<Filler>); 6] = [
     ("nothing", None),
+    ("waiting", Some(Filler::Waiting)),
     ("finished", Some(Filler::Finished)),
     ("future", Some(Filler::Future)),
     ("future_priorities", Some(Filler::FuturePriorities)),
     ("not_served", Some(Filler::Unserved)),
-    ("waiting", Some(Filler::Waiting)),
 ];
 
 /// What to measure.
