@@ -27,7 +27,7 @@ use super::watch::Watch;
 use crate::{Metering, Sandbox};
 
 /// How often the directory is scanned without an event; not every file system sends events.
-const SCAN_INTERVAL: Duration = Duration::from_secs(2);
+const SCAN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a file must be unchanged before it is loaded; also the pause between two scans while a file is changing.
 const DEBOUNCE: Duration = Duration::from_millis(100);

@@ -9,9 +9,10 @@ use std::time::Duration;
 use jobq_queue::{HookAdvance, HookState, Incident, NewJob, Payload, Priority, StoreError, Tags};
 use serde_json::{Value, json};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 
 use super::repeated_error::RepeatedError;
+use super::writes::Writes;
 use crate::machine::hooks::{Decision, Message, decide};
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
@@ -31,7 +32,7 @@ const MAX_MESSAGE: usize = 1 << 20;
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut written, mut oldest_due) = (pool.written.subscribe(), pool.oldest_due.subscribe());
+    let (mut writes, mut oldest_due) = (Writes::of(&pool), pool.oldest_due.subscribe());
     let mut errors = RepeatedError::default();
     loop {
         let hooks = options.borrow_and_update().hooks.clone();
@@ -42,7 +43,6 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
             continue;
         }
         let polled_at = Instant::now();
-        written.mark_unchanged();
         let ages = oldest_due.borrow_and_update().clone();
         let mut pause = MAX_POLL_INTERVAL;
         for hook in &hooks {
@@ -55,7 +55,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
             }
         }
         tokio::select! {
-            Ok(()) = written.changed() => sleep_until(polled_at + COOLDOWN).await,
+            () = writes.next(polled_at + COOLDOWN) => {}
             Ok(()) = oldest_due.changed() => {}
             Ok(()) = options.changed() => {}
             () = sleep(pause) => {}

@@ -1,6 +1,5 @@
 //! The background loops of a pool, one per file.
 
-mod changes;
 pub(crate) mod cleaner;
 pub(crate) mod daemon_status;
 pub(crate) mod heartbeat;
@@ -12,3 +11,4 @@ pub(crate) mod repeated_error;
 pub(crate) mod scheduler;
 pub(crate) mod trials;
 pub(crate) mod type_limits;
+mod writes;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jobq_queue::{Activities, StoreError, Timestamp};
 use tokio::time::{Instant, sleep};
 
-use super::changes::Changes;
+use super::writes::Writes;
 use crate::state::PoolState;
 
 /// A sample counts every waiting job. With millions of them, samples are rarer, so that they take at most a hundredth of the time.
@@ -13,15 +13,16 @@ const SHARE: u32 = 100;
 
 /// Takes a sample for each period of the charts, until it is cancelled.
 pub(crate) async fn sample(pool: Arc<PoolState>) {
-    let (mut pause, mut has_waiting, mut changes) = (Activities::PERIOD, true, Changes::of(&pool));
+    let (mut pause, mut may_be_waiting, mut writes) = (Activities::PERIOD, true, Writes::of(&pool));
     loop {
-        if has_waiting {
+        // A waiting job becomes due without a write.
+        if may_be_waiting {
             sleep(pause).await
         } else {
-            changes.wait(pause).await
+            writes.next(Instant::now() + pause).await
         }
         let began = Instant::now();
-        has_waiting = note(&pool).await.unwrap_or_else(|error| {
+        may_be_waiting = note(&pool).await.unwrap_or_else(|error| {
             tracing::debug!("cannot note how long jobs have been due: {error}");
             pool.stop_if_fatal(&error);
             true

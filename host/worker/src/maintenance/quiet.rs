@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::changes::Changes;
+use tokio::time::Instant;
+
+use super::writes::Writes;
 use crate::state::PoolState;
 
 /// How long changes of the queue are ignored after a poll.
@@ -12,14 +14,14 @@ const COOLDOWN: Duration = Duration::from_millis(500);
 
 /// Follows the requests until it is cancelled.
 pub(crate) async fn watch(pool: Arc<PoolState>) {
-    let mut changes = Changes::of(&pool);
+    let mut writes = Writes::of(&pool);
     loop {
         match pool.store.is_quiet(&pool.worker).await {
             Ok(is_quiet) => set(&pool, is_quiet),
             // The next poll may succeed.
             Err(error) => pool.stop_if_fatal(&error),
         }
-        changes.wait(COOLDOWN).await;
+        writes.next(Instant::now() + COOLDOWN).await;
     }
 }
 

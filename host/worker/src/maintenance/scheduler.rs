@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::repeated_error::RepeatedError;
+use super::writes::Writes;
 use crate::WorkerOptions;
 use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueSlots, decide};
@@ -24,7 +25,7 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut taken = None;
+    let (mut taken, mut writes) = (None, Writes::of(&pool));
     let mut errors = RepeatedError::default();
     loop {
         let polled_at = Instant::now();
@@ -40,13 +41,9 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
                 Instant::now() + COOLDOWN
             }
         };
-        let changed = async {
-            pool.schedules_changed.notified().await;
-            tokio::time::sleep_until(polled_at + COOLDOWN).await;
-        };
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
-            () = changed => {}
+            () = writes.next(polled_at + COOLDOWN) => {}
             Ok(()) = options.changed() => {}
         }
     }

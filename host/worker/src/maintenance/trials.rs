@@ -9,8 +9,10 @@ use std::time::Duration;
 use jobq_queue::{Digest, JobType, Refund, StoreError, VersionRecord, VersionState};
 use jobq_sandbox::plugins::Admitted;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::repeated_error::RepeatedError;
+use super::writes::Writes;
 use crate::WorkerOptions;
 use crate::attempt::record::RetryPause;
 use crate::machine::trials::{Action, Decision, Trials};
@@ -24,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     // The rescue may quarantine the version that crashed the previous daemon.
     pool.recovered.cancelled().await;
-    let mut handlers = pool.handlers.changes();
+    let (mut handlers, mut writes) = (pool.handlers.changes(), Writes::of(&pool));
     let mut machine = Trials::default();
     let mut retry = RetryPause::default();
     let mut errors = RepeatedError::default();
@@ -47,15 +49,9 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
             Ok(()) = handlers.changed() => {}
             Ok(()) = options.changed() => {}
             () = pool.counted_versions.counted.notified(), if is_open => {}
-            () = others(&pool), if is_open => {}
+            () = writes.next(Instant::now() + PAUSE), if is_open => {}
         }
     }
-}
-
-/// Waits until another daemon or a command may have changed the versions table.
-async fn others(pool: &PoolState) {
-    tokio::time::sleep(PAUSE).await;
-    pool.counted_versions.written.notified().await;
 }
 
 /// Whether the versions table has to be read again.

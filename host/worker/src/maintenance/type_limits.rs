@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use jobq_queue::{JobType, StoreError, TypeLimits};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
-use super::changes::Changes;
 use super::repeated_error::RepeatedError;
+use super::writes::Writes;
 use crate::WorkerOptions;
 use crate::attempt::record::RetryPause;
 use crate::state::PoolState;
@@ -43,7 +44,7 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
 
 /// Publishes the limits after each reload, and warns when another daemon has set others.
 pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut reported, mut changes) = (BTreeMap::new(), Changes::of(&pool));
+    let (mut reported, mut writes) = (BTreeMap::new(), Writes::of(&pool));
     loop {
         tokio::select! {
             changed = options.changed() => {
@@ -54,7 +55,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc
                 publish(&pool, &options).await;
                 reported.clear();
             }
-            () = changes.wait(INTERVAL) => {
+            () = writes.next(Instant::now() + INTERVAL) => {
                 let options = options.borrow().clone();
                 // The next one may succeed.
                 let Ok(found) = different(&pool, &options).await else { continue };

@@ -31,6 +31,9 @@ use crate::{Failures, Handlers, WorkerOptions};
 /// The pause after the change watcher failed.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// The longest time for which the queue is assumed not to have changed, in case a write went unreported.
+const MAX_SILENCE: Duration = Duration::from_secs(300);
+
 /// What [`Pool::start`] needs.
 pub struct Setup {
     /// The queue.
@@ -219,7 +222,7 @@ impl Pool {
 
 type BoxedTask = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Wakes the pool after each write to the queue by any process.
+/// Wakes the pool after each write to the queue by any process, and after a reload.
 async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut seen = ChangeCursor::default();
     let mut errors = RepeatedError::default();
@@ -230,15 +233,14 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
         };
         let change = tokio::select! {
             change = state.store.wait_for_change(seen, poll, max_poll) => change,
-            Ok(()) = options.changed() => continue,
+            Ok(()) = options.changed() => Ok(seen),
+            () = tokio::time::sleep(MAX_SILENCE) => Ok(seen),
         };
         match change {
             Ok(cursor) => {
                 seen = cursor;
                 errors.succeeded();
                 state.queue_changed.notify_one();
-                state.schedules_changed.notify_one();
-                state.counted_versions.written.notify_one();
                 state.written.send_replace(());
                 state.wake.notify_one();
             }

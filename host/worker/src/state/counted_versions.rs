@@ -16,8 +16,6 @@ pub(crate) struct CountedVersions {
     versions: ArcSwap<BTreeMap<String, BTreeSet<Digest>>>,
     /// Notified when an attempt on one of them was recorded.
     pub(crate) counted: Notify,
-    /// Notified when the queue was written to, by this process or another.
-    pub(crate) written: Notify,
 }
 
 impl CountedVersions {

@@ -69,11 +69,9 @@ pub(crate) struct PoolState {
     pub(crate) started_at: Timestamp,
     /// There may be jobs to claim.
     pub(crate) wake: Notify,
-    /// The queue was written to, by this process or another.
+    /// Ends an idle pause of the heartbeat: the queue was written to.
     pub(crate) queue_changed: Notify,
-    /// The same, for the scheduler.
-    pub(crate) schedules_changed: Notify,
-    /// The same, for any number of receivers.
+    /// Tells the other loops of each write to the queue, by this process or another.
     pub(crate) written: watch::Sender<()>,
     /// How long the oldest due job of each type had been due at the last poll; `None` before the first.
     pub(crate) oldest_due: watch::Sender<Option<Vec<(String, Duration)>>>,
@@ -129,7 +127,6 @@ impl PoolState {
             started_at: Timestamp::now(),
             wake: Notify::new(),
             queue_changed: Notify::new(),
-            schedules_changed: Notify::new(),
             written: watch::Sender::default(),
             oldest_due: watch::Sender::default(),
             recovered: CancellationToken::new(),

@@ -23,7 +23,7 @@ const RETRY_CLAIM: (Duration, Duration) = (Duration::from_millis(50), Duration::
 
 /// While nothing happens, the pause between two polls grows to this multiple of `max_poll_interval`. Changes of the queue are
 /// reported by the store, which checks for them every `max_poll_interval` itself; these polls are only a safety net.
-const IDLE_POLL_FACTOR: u32 = 10;
+const IDLE_POLL_FACTOR: u32 = 60;
 
 /// What a pool may run now.
 #[derive(Clone, Debug, PartialEq, Eq)]

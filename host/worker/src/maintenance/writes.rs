@@ -1,0 +1,22 @@
+//! Paces a task that polls the queue, so that it costs nothing while the queue doesn't change.
+
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+
+use crate::state::PoolState;
+
+/// The writes to the queue, by any process, that a task hasn't seen yet.
+pub(super) struct Writes(watch::Receiver<()>);
+
+impl Writes {
+    pub(super) fn of(pool: &PoolState) -> Self {
+        Self(pool.written.subscribe())
+    }
+
+    /// Waits for a write, and then until `not_before`. The caller must poll afterwards, even if it cancels the wait.
+    pub(super) async fn next(&mut self, not_before: Instant) {
+        _ = self.0.changed().await;
+        sleep_until(not_before).await;
+        self.0.mark_unchanged();
+    }
+}
