@@ -10,7 +10,7 @@ from harness.processes import run, time_limit
 OPTIONS = {
     "client": ([], ["--jobs", 20]),
     "scale": ([], ["--rows", 1000, "--jobs", 300]),
-    "idle": (["--time", "15s"], ["--time", "1s"]),
+    "idle": (["--time", "120s"], ["--time", "1s"]),
     "memory": ([], ["--jobs", 300]),
 }
 

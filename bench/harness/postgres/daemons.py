@@ -38,8 +38,9 @@ def scaling(plan: Plan) -> list[dict]:
 
 
 def idle(plan: Plan) -> dict:
-    with time_limit(90), postgres.serve(plan, **SERVER_SETTINGS) as server, _cluster(plan, server, 1) as (sql, _):
-        settle, seconds = plan.size((5, 15), smoke=(0, 1))
+    with time_limit(180), postgres.serve(plan, **SERVER_SETTINGS) as server, _cluster(plan, server, 1) as (sql, _):
+        # The polls back off for a minute, and the maintenance repeats every minute.
+        settle, seconds = plan.size((65, 60), smoke=(0, 1))
         time.sleep(settle)
         sql.execute("SELECT pg_stat_statements_reset()")
         time.sleep(seconds)
