@@ -4,9 +4,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Daemon, JobType, PluginReport, StoreError, Timestamp};
+use jobq_queue::{Daemon, JobType, PluginReport, Timestamp};
 use tokio::sync::watch;
-use tokio::time::error::Elapsed;
 use tokio::time::{sleep, timeout_at};
 
 use super::repeated_error::RepeatedError;
@@ -27,16 +26,18 @@ const DEBOUNCE: Duration = Duration::from_millis(250);
 pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     let (mut last_warning, mut errors, mut published) = (None, RepeatedError::default(), None);
     let (mut changes, mut written) = (pool.handlers.changes(), pool.written.subscribe());
-    let mut is_idle = false;
     loop {
         written.mark_unchanged();
-        if !std::mem::take(&mut is_idle) {
-            match check_health(&pool, &mut last_warning).await {
-                Ok(()) => {}
-                Err(error) if error.is_fatal() => return pool.stop_if_fatal(&error),
-                // Writes fail. Another one shows whether they still do.
-                Err(_) => published = None,
+        match pool.store.health().await {
+            Ok(warning) => {
+                if let (Some(text), None) = (&warning, &last_warning) {
+                    tracing::warn!("{text}");
+                }
+                last_warning = warning;
             }
+            Err(error) if error.is_fatal() => return pool.stop_if_fatal(&error),
+            // Writes fail. Another one shows whether they still do.
+            Err(_) => published = None,
         }
         let daemon = current_status(&pool, &options.borrow_and_update().clone());
         if let Some(update) = update_for(published.as_ref(), &daemon, Instant::now()) {
@@ -58,36 +59,20 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
             _ = changes.changed() => {}
             () = pool.health.changed.notified() => {}
             Ok(()) = options.changed() => {}
-            waited = next_check(&mut written, refresh_at) => {
-                is_idle = waited.is_err();
-                continue;
-            }
+            () = next_check(&mut written, refresh_at) => continue,
         }
         sleep(DEBOUNCE).await;
     }
 }
 
-/// Logs the store's warning, unless the last check had one too.
-async fn check_health(pool: &PoolState, last_warning: &mut Option<String>) -> Result<(), StoreError> {
-    let warning = pool.store.health().await?;
-    if let (Some(text), None) = (&warning, &last_warning) {
-        tracing::warn!("{text}");
-    }
-    *last_warning = warning;
-    Ok(())
-}
-
-/// Waits for [`INTERVAL`]. With `refresh_at`, that begins with the next write, and times out then.
-async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) -> Result<(), Elapsed> {
-    let Some(refresh_at) = refresh_at else {
-        sleep(INTERVAL).await;
-        return Ok(());
-    };
+/// Waits for [`INTERVAL`]. With `refresh_at`, that begins with the next write, and the wait ends then at the latest.
+async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) {
+    let Some(refresh_at) = refresh_at else { return sleep(INTERVAL).await };
     let after_a_write = async {
         _ = written.changed().await;
         sleep(INTERVAL).await;
     };
-    timeout_at(refresh_at.into(), after_a_write).await
+    _ = timeout_at(refresh_at.into(), after_a_write).await;
 }
 
 /// Why a status is written.
