@@ -1,5 +1,6 @@
 //! Daemons on several hosts: each has a directory of its own, and all have one queue.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -7,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use jobq_harness::{eventually, guest, postgres};
 
-use crate::project::{CommandOutput, Daemon, Server, TestProject};
+use crate::project::{CommandOutput, Daemon, JOBQ, Server, TestProject};
 
 /// A daemon on another host has another directory for its files.
 const ELSEWHERE: [(&str, &str); 1] = [("JOBQ_PLUGINS__CACHE_DIR", ".jobq/cache")];
@@ -262,4 +263,22 @@ fn a_daemon_that_stops_during_an_outage_reports_what_runs_again() {
     daemon.signal("TERM");
     daemon.await_end();
     assert!(daemon.log().contains("outcomes that could not be stored: 1;"), "{}", daemon.log());
+}
+
+#[test]
+fn every_command_that_writes_notifies_the_daemons_before_it_exits() {
+    const ROUNDS: usize = 20;
+    let project = TestProject::new("[jobs.mail]\nhandler = 'external'");
+    let Server { url, schema } = project.server.as_ref().unwrap();
+    project.enqueue("mail", "{}", &[]);
+    let mut psql = project.prepare(Command::new("psql"));
+    psql.args([url, "-c", &format!("LISTEN \"{schema}.jobs\"")]);
+    for command in ["pause", "resume"].repeat(ROUNDS) {
+        psql.args(["-c", &format!("\\! '{JOBQ}' {command} mail")]);
+    }
+    let output = CommandOutput::from(psql.args(["-c", "SELECT 1"]).output().unwrap());
+    // The payload identifies the sender.
+    let senders: BTreeSet<&str> =
+        output.stdout.lines().filter_map(|line| line.split_once("with payload")?.1.split('"').nth(1)).collect();
+    assert_eq!(senders.len(), 2 * ROUNDS, "{}{}", output.stdout, output.stderr);
 }

@@ -164,6 +164,7 @@ pub fn main() -> ExitCode {
     }
     let context = Context::new(cli.global);
     let code = dispatch(cli.command, &context, early).unwrap_or_else(|error| exit::report(&error));
+    context.close();
     log::finish();
     code.into()
 }

@@ -11,6 +11,7 @@ use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
 use jobq_daemon::config::{Environment, Location, Settings};
 use jobq_queue::{JobType, OpenError, OpenMode, Store};
+use parking_lot::Mutex;
 
 use crate::args::parse;
 use crate::exit::{Code, Failure};
@@ -19,6 +20,9 @@ use crate::user_cache::users_cache;
 
 /// How long a command waits for another process that holds the database.
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How long a command that has ended waits for its stores to close.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Flags of every command.
 #[derive(Clone, Debug, clap::Args)]
@@ -45,11 +49,13 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
+    /// The PostgreSQL stores that the command may have written to.
+    to_close: Arc<Mutex<Vec<Arc<dyn Store>>>>,
 }
 
 impl Context {
     pub(crate) fn new(global: Global) -> Self {
-        Self { global }
+        Self { global, to_close: Arc::default() }
     }
 
     /// How data is printed.
@@ -100,7 +106,20 @@ impl Context {
 
     /// The queue of the settings.
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
-        jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode).map_err(|error| explain(error, settings))
+        let opened = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode);
+        let store = opened.map_err(|error| explain(error, settings))?;
+        if settings.queue.database.file().is_none() {
+            self.to_close.lock().push(store.clone());
+        }
+        Ok(store)
+    }
+
+    /// Lets the stores notify the daemons of the command's writes, which PostgreSQL's do only after the commit.
+    pub(crate) fn close(&self) {
+        for store in std::mem::take(&mut *self.to_close.lock()) {
+            // If this fails, the daemons notice the writes when they poll.
+            _ = self.block_on(async { Ok(tokio::time::timeout(CLOSE_TIMEOUT, store.close()).await?) });
+        }
     }
 
     /// Opens the queue for a command that only reads. Works for users who can't write it.

@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use futures_util::future::{join, join_all, select};
 use parking_lot::Mutex;
@@ -24,6 +25,9 @@ use crate::postgres::options::PostgresOptions;
 
 /// Reads that run at the same time. Others wait.
 const READERS: usize = 2;
+
+/// How long closing waits for the notification of the last write to be sent.
+const LAST_NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Bytes of the longest table name: PostgreSQL allows 63 for the names of its indexes and constraints.
 const MAX_TABLE_NAME_LEN: usize = 40;
@@ -86,8 +90,13 @@ impl Thread {
             let reader =
                 |_| Reader::new(Link::new(options.clone(), outage.clone(), None), changes.clone()).run(calls.clone());
             let readers = (0..READERS).map(reader);
+            let work = async {
+                join(writer.run(), join_all(readers)).await;
+                changes.close();
+                tokio::time::sleep(LAST_NOTIFICATION_TIMEOUT).await;
+            };
             // These share one task, so that a panic in any of them closes the store.
-            select(pin!(join(writer.run(), join_all(readers))), pin!(watch)).await;
+            select(pin!(work), pin!(watch)).await;
         };
         let thread = thread::Builder::new()
             .name("jobq-postgres".to_owned())

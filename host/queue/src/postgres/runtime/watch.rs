@@ -5,12 +5,14 @@
 //! transactions of their own.
 
 use std::cell::Cell;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::{Either, select};
 use tokio::sync::{Mutex, Notify, watch};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::postgres::db::connection::{Connection, Listener};
 use crate::postgres::db::error::Result;
@@ -48,7 +50,8 @@ impl ChangeWatcher {
         let poll_requested = Arc::<Notify>::default();
         let watcher =
             Self { cursor, poll_requested: poll_requested.clone(), polled_at: parking_lot::Mutex::new(Instant::now()) };
-        (watcher, Changes { sender, poll_requested, own: Arc::default(), is_dirty: Cell::default() })
+        let (own, closed, is_dirty) = (Arc::default(), watch::Sender::default(), Cell::default());
+        (watcher, Changes { sender, poll_requested, own, closed, is_dirty })
     }
 
     /// Waits for a change after `since`. Polls for writes by other processes every `poll`.
@@ -90,6 +93,8 @@ pub(crate) struct Changes {
     poll_requested: Arc<Notify>,
     /// A write of this store.
     own: Arc<Notify>,
+    /// Whether this store has made its last write.
+    closed: watch::Sender<bool>,
     /// Whether this store has written since the last upkeep.
     is_dirty: Cell<bool>,
 }
@@ -107,11 +112,20 @@ impl Changes {
         self.is_dirty.take()
     }
 
+    /// Makes the future from [`watch`](Self::watch) send any pending notification at once, and then end.
+    pub(crate) fn close(&self) {
+        self.closed.send_replace(true);
+    }
+
+    async fn closed(&self) {
+        _ = self.closed.subscribe().wait_for(|is_closed| *is_closed).await;
+    }
+
     fn changed(&self) {
         self.sender.send_modify(|cursor| *cursor = cursor.next());
     }
 
-    /// Tells other daemons of writes, and this one of theirs, until it is dropped.
+    /// Tells other daemons of writes, and this one of theirs, until it is closed.
     pub(crate) async fn watch(
         self: Rc<Self>,
         options: PostgresOptions,
@@ -143,13 +157,16 @@ impl Changes {
             let (changes, link) = (self.clone(), link.clone());
             async move {
                 loop {
-                    changes.own.notified().await;
+                    // `select` prefers its first future.
+                    if let Either::Right(_) = select(pin!(changes.own.notified()), pin!(changes.closed())).await {
+                        return;
+                    }
                     let connection = link.lock().await.connection().await;
                     if let Ok(connection) = connection {
                         // If this fails, the others notice the write when they poll.
                         _ = connection.batch(&notify).await;
                     }
-                    sleep(PACE).await;
+                    _ = timeout(PACE, changes.closed()).await;
                 }
             }
         };
@@ -185,7 +202,7 @@ impl Changes {
             }
         };
         Ok(async move {
-            futures_util::future::join(send_notification, poll_requested).await;
+            select(pin!(send_notification), pin!(poll_requested)).await;
         })
     }
 }

@@ -142,6 +142,19 @@ async fn a_daemon_hears_of_the_jobs_that_another_one_adds() {
 }
 
 #[test]
+async fn a_store_that_closes_sends_the_notification_that_it_has_held_back() {
+    const NEVER: Duration = Duration::from_secs(3600);
+    let stores = open(&options(), 2);
+    let mut seen = stores[1].wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
+    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    seen = stores[1].wait_for_change(seen, NEVER, NEVER).await.unwrap();
+    stores[0].enqueue(vec![job("work")]).await.unwrap();
+    stores[0].close().await;
+    let change = tokio::time::timeout(Duration::from_secs(20), stores[1].wait_for_change(seen, NEVER, NEVER));
+    change.await.expect("no change was reported").unwrap();
+}
+
+#[test]
 async fn changes_are_reported_until_an_application_has_committed_its_insert() {
     const POLL: Duration = Duration::from_millis(1);
     let options = options();
