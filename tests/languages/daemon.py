@@ -1,6 +1,7 @@
 """A jobq daemon in a directory of its own, and the commands that talk to it."""
 
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -32,8 +33,10 @@ class Daemon:
 
     def start(self) -> None:
         self.log = self.dir / "daemon.log"
+        # Otherwise the daemon finds the code that `jobq plugin run` compiled, and a first load compiles nothing.
+        env = os.environ | {"XDG_CACHE_HOME": str(self.dir.resolve() / "user-cache")}
         with open(self.log, "w") as log:
-            self.process = subprocess.Popen([self.jobq, "run"], cwd=self.dir, stdout=log, stderr=log)
+            self.process = subprocess.Popen([self.jobq, "run"], cwd=self.dir, env=env, stdout=log, stderr=log)
         self.wait_for_line("jobq is ready")
 
     def stop(self) -> None:
