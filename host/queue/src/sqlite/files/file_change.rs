@@ -130,6 +130,18 @@ mod tests {
         }
     }
 
+    /// Each `jobq enqueue` does this.
+    #[test]
+    fn a_checkpoint_between_two_restarts_of_the_log_explains_a_change() {
+        let mut setup = Setup::new();
+        setup.commit_and_poll(40);
+        setup.external.execute_batch("PRAGMA wal_checkpoint(PASSIVE)").unwrap();
+        setup.poll();
+        let write = "INSERT INTO theirs VALUES (zeroblob(300000)); PRAGMA wal_checkpoint(PASSIVE)";
+        setup.external.execute_batch(write).unwrap();
+        assert!(!setup.commit_and_poll(1));
+    }
+
     #[test]
     fn a_copy_over_the_file_is_unexplained() {
         let mut setup = Setup::new();

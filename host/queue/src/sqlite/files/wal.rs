@@ -118,8 +118,9 @@ impl LogState {
     pub(crate) fn shows_a_checkpoint_since(self, before: Self) -> bool {
         let (Some(salt_before), Some(salt)) = (before.salt, self.salt) else { return before != self };
         // The header is written a moment after the log is restarted.
-        let is_restarted = salt == salt_before.wrapping_add(1) || self.size.length < before.size.length;
-        match is_restarted {
+        let is_restarted_once =
+            salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);
+        match is_restarted_once {
             // Only a complete log is restarted. If it was complete before, nothing had to be written.
             true if before.size.is_complete() => self.size.checkpointed != 0,
             true => true,
