@@ -18,7 +18,7 @@ use crate::exit::Code;
 use crate::print::log;
 use crate::{compiler, exit, help};
 
-/// Background jobs in SQLite, handled by WebAssembly components.
+/// Background jobs in SQLite or PostgreSQL, handled by WebAssembly components.
 #[derive(Debug, Parser)]
 #[command(name = "jobq", version, max_term_width = 100, after_help = format!("{HELP}\n\n{}", exit::HELP))]
 struct Cli {

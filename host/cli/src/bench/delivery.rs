@@ -35,10 +35,8 @@ impl Audit {
         if all == jobs && completed >= done && once == completed {
             return Delivery { problem: None };
         }
-        let death = death.map_or(String::new(), |error| format!("; one died: {error}"));
-        let problem = format!(
-            "of {jobs} jobs {all} are in the queue, {completed} completed, {once} of these in one attempt{death}"
-        );
+        let death = death.map_or(String::new(), |error| format!("; a dead job's error: {error}"));
+        let problem = format!("{jobs} enqueued, {all} stored, {completed} completed, {once} in one attempt{death}");
         Delivery { problem: Some(problem) }
     }
 }
@@ -122,10 +120,7 @@ mod tests {
         let failure = AttemptFailure { outcome: Outcome::Failed, error: "no paper".into(), next: Next::Dead };
         store.fail(Receipt::of(&jobs[2], Duration::ZERO), failure).await.unwrap();
         let problem = Delivery::of_all([check(3, 2).await, check(3, 3).await]).require().unwrap_err().to_string();
-        assert!(
-            problem.contains("of 3 jobs 3 are in the queue, 2 completed") && problem.contains("no paper"),
-            "{problem}"
-        );
+        assert!(problem.contains("3 enqueued, 3 stored, 2 completed") && problem.contains("no paper"), "{problem}");
 
         let sql = Connection::open(pool::database(dir.path())).unwrap();
         for (change, undo) in [

@@ -30,7 +30,7 @@ fn failure(error: &BenchError) -> Failure {
     let with = |code| Failure::new(code, error.to_string());
     match error {
         BenchError::Interrupted => with(Code::Interrupted),
-        BenchError::NoWorkspace { .. } => with(Code::Usage).hint("choose a writable directory with `--dir`"),
+        BenchError::NoWorkspace { .. } => with(Code::Usage).hint("choose an existing, writable directory with `--dir`"),
         BenchError::BrokenPlugin { .. } => with(Code::Problems),
         BenchError::FailingHandler { .. } => with(Code::Unexpected).hint("set another one with `--payload`"),
         BenchError::NotAllAtOnce { .. } => with(Code::Unexpected).hint("let each one last longer with `--hold`"),

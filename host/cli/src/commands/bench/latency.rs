@@ -14,11 +14,10 @@ use crate::print::output::Column;
 
 /// Examples for `--help`.
 pub(super) const HELP: &str = "\
-The clock starts before the job is enqueued and stops at the first log line of its handler. In
-between are two commits, of the enqueue and of the claim, or one if the pool of the same process
-has a parked claim. At half load, no-op jobs are enqueued at half of the rate that the same pool
-reached just before; at full load, as soon as others have ended. The other process inserts by
-plain SQL, with a busy timeout of 5 s.
+The clock starts before the job is enqueued, and stops at its handler's first log line. That spans
+two commits, for the enqueue and the claim, or one if an idle daemon enqueues the job itself. Half
+load is half the rate of no-op jobs that the pool reached just before. The other process inserts
+with plain SQL, and a busy timeout of 5 s.
 
 Examples:
   jobq bench latency
@@ -84,7 +83,8 @@ fn text(report: &Report) -> String {
     ];
     format!(
         "{}\n\nfrom enqueue to the first instruction of the handler, {} samples of each kind, durability {}\n\
-         at most {} commits in between, of {:.2} ms each on this disk; half load {:.0} jobs/s of {:.0}, {:.0} while samples are enqueued\n\
+         each sample includes up to {} commits, which take {:.2} ms each on this disk\n\
+         half load is {:.0} jobs/s; full load is {:.0} jobs/s, and {:.0} during sampling\n\
          {}\n{}",
         output::table(columns, rows),
         report.settings.samples,

@@ -13,10 +13,13 @@ use crate::print::output::Column;
 
 /// Examples for `--help`.
 pub(super) const HELP: &str = "\
-Limits, grants and concurrency come from jobq.toml, if there is one. Three floors are measured for
-comparison: bare SQLite (a minimal queue table, without jobq), the store (the same queue and pool,
-with a native no-op handler) and the sandbox (the handler without a queue). The exit code is 1 if a
-job was not done exactly once.
+Limits, grants and concurrency come from jobq.toml, if there is one. Jobs are never retried, and the
+exit code is 1 unless each one completes exactly once.
+
+Three floors are measured in turn, so on a noisy machine a result can exceed them:
+  bare SQLite    a minimal queue table, with no jobq code and no handler
+  store alone    jobq's queue and worker pool, with a native no-op handler
+  sandbox alone  the handler, without a queue
 
 Examples:
   jobq bench throughput
@@ -107,11 +110,11 @@ fn text(report: &Report) -> String {
     let percent = |ratio: f64| ratio * 100.0;
     let lines = [
         (Some(figures.jobs_per_s), "jobs/s from enqueue to completed"),
-        (figures.bare_sqlite_per_s, "jobs/s bare SQLite: a minimal queue table, without jobq"),
+        (figures.bare_sqlite_per_s, "jobs/s bare SQLite: a minimal queue table, with no handler"),
         (figures.ratio_to_bare_sqlite.map(percent), "% of bare SQLite"),
-        (figures.store_floor_per_s, "jobs/s store floor: a native no-op handler"),
-        (figures.sandbox_floor_per_s, "jobs/s sandbox floor: the handler without a queue"),
-        (figures.ratio_to_floor.map(percent), "% of the slower floor"),
+        (figures.store_floor_per_s, "jobs/s store alone: a native no-op handler"),
+        (figures.sandbox_floor_per_s, "jobs/s sandbox alone: the handler without a queue"),
+        (figures.ratio_to_floor.map(percent), "% of the slower of those two"),
         (Some(figures.fsyncs_per_s), "fsyncs/s on this disk in the same run"),
     ];
     let lines: String =
@@ -137,8 +140,8 @@ fn table(reports: &[Report]) -> String {
         Column::Whole("BATCH"),
         Column::Whole("PAYLOAD"),
         Column::Whole("JOBS/S"),
-        Column::Whole("SQLITE"),
-        Column::Whole("RATIO"),
+        Column::Whole("BARE"),
+        Column::Whole("TO BARE"),
         Column::Whole("STORE"),
         Column::Whole("SANDBOX"),
         Column::Whole("FSYNCS/S"),
@@ -162,5 +165,6 @@ fn table(reports: &[Report]) -> String {
         ]
     };
     let machine = reports.first().map_or_else(String::new, |report| report.machine.text());
-    format!("{}\n\n{machine}", output::table(columns, reports.iter().map(row)))
+    let legend = "BARE, STORE, SANDBOX: jobs/s of bare SQLite, the store alone and the sandbox alone. ONCE: no job was lost or repeated.";
+    format!("{}\n\n{legend}\n{machine}", output::table(columns, reports.iter().map(row)))
 }
