@@ -21,6 +21,16 @@ fn the_id_alone_goes_to_stdout() {
     assert_eq!(output.stdout.lines().count(), 1);
 }
 
+/// A command that exited during its last checkpoint would leave the log behind, and make a daemon check the whole database.
+#[test]
+fn a_command_closes_the_database_before_it_exits() {
+    let project = project();
+    for arguments in [&["enqueue", "echo", "{}"][..], &["list"], &["cancel", "unknown-id"]] {
+        project.jobq(arguments);
+        assert!(project.path("jobq.db").exists() && !project.path("jobq.db-wal").exists(), "{arguments:?}");
+    }
+}
+
 #[test]
 fn the_limit_of_a_wait_without_its_equals_sign_is_explained() {
     let project = project();

@@ -49,7 +49,7 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
-    /// The PostgreSQL stores that the command may have written to.
+    /// The stores that the command has opened.
     to_close: Arc<Mutex<Vec<Arc<dyn Store>>>>,
 }
 
@@ -106,27 +106,28 @@ impl Context {
 
     /// The queue of the settings.
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
-        let opened = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode);
-        let store = opened.map_err(|error| explain(error, settings))?;
-        if settings.queue.database.file().is_none() {
-            self.to_close.lock().push(store.clone());
-        }
-        Ok(store)
-    }
-
-    /// Lets the stores notify the daemons of the command's writes, which PostgreSQL's do only after the commit.
-    pub(crate) fn close(&self) {
-        for store in std::mem::take(&mut *self.to_close.lock()) {
-            // If this fails, the daemons notice the writes when they poll.
-            _ = self.block_on(async { Ok(tokio::time::timeout(CLOSE_TIMEOUT, store.close()).await?) });
-        }
+        self.try_open(settings, mode).map_err(|error| explain(error, settings))
     }
 
     /// Opens the queue for a command that only reads. Works for users who can't write it.
     pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
-        match jobq_queue::open(settings.store_options(Some(TIMEOUT)), OpenMode::Existing) {
+        match self.try_open(settings, OpenMode::Existing) {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
             opened => opened.map_err(|error| explain(error, settings)),
+        }
+    }
+
+    fn try_open(&self, settings: &Settings, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {
+        let store = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode)?;
+        self.to_close.lock().push(store.clone());
+        Ok(store)
+    }
+
+    /// Lets the stores finish what follows a commit: a checkpoint on SQLite, or a notification on PostgreSQL.
+    pub(crate) fn close(&self) {
+        for store in std::mem::take(&mut *self.to_close.lock()) {
+            // The command's writes are durable even if this times out.
+            _ = self.block_on(async { Ok(tokio::time::timeout(CLOSE_TIMEOUT, store.close()).await?) });
         }
     }
 

@@ -28,7 +28,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
     // Says what is wrong if there is no queue.
-    drop(context.open_to_read(&settings)?);
+    context.open_to_read(&settings)?;
     let Some(database) = settings.queue.database.file() else {
         anyhow::bail!(
             "the queue is in PostgreSQL\nhint: pg_dump copies it while it is in use, with the rest of the database"

@@ -48,7 +48,6 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let running = context.block_on(async {
         store.push_plugin(plugin.job_type.clone(), digest, content).await?;
         let running = daemons::running(&*store).await?;
-        store.close().await;
         Ok(running)
     })?;
     let pushed = Pushed { r#type: plugin.job_type.to_string(), digest: digest.to_string() };

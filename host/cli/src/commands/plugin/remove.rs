@@ -34,7 +34,6 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (is_removed, left) = context.block_on(async {
         let is_removed = store.remove_plugin(name.clone()).await?;
         let left = store.pushed_plugins().await?;
-        store.close().await;
         Ok((is_removed, left))
     })?;
     if !is_removed {
