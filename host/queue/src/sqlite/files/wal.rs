@@ -55,8 +55,8 @@ impl WalSize {
         Self { length, checkpointed }
     }
 
-    /// Whether the log is empty.
-    pub(crate) const fn is_empty(self) -> bool {
+    /// Whether the log has no committed pages.
+    const fn is_empty(self) -> bool {
         self.length == 0
     }
 
@@ -114,15 +114,17 @@ pub(crate) struct LogState {
 }
 
 impl LogState {
-    /// Whether a checkpoint may have written to the database between `before` and now. Never `false` if one has ended since.
+    /// Whether a checkpoint may have written to the database between `before` and now.
+    ///
+    /// It misses a finished one only if a complete log was extended, checkpointed and restarted in between.
     pub(crate) fn shows_a_checkpoint_since(self, before: Self) -> bool {
         let (Some(salt_before), Some(salt)) = (before.salt, self.salt) else { return before != self };
         // The header is written a moment after the log is restarted.
         let is_restarted_once =
             salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);
         match is_restarted_once {
-            // Only a complete log is restarted. If it was complete before, nothing had to be written.
-            true if before.size.is_complete() => self.size.checkpointed != 0,
+            // Only a complete log with pages is restarted. If it was one before, nothing had to be written.
+            true if before.size.is_complete() && !before.size.is_empty() => self.size.checkpointed != 0,
             true => true,
             false => salt != salt_before || self.size.checkpointed != before.size.checkpointed,
         }
@@ -143,6 +145,13 @@ mod tests {
         assert_eq!(advice(4000, 0), CheckpointAdvice::Checkpoint);
         assert_eq!(advice(4001, 0), CheckpointAdvice::Delegate);
         assert_eq!(advice(1_000_000, 998_000), CheckpointAdvice::Checkpoint, "the thread has done most of it");
+    }
+
+    #[test]
+    fn a_restart_implies_a_checkpoint_if_the_logs_first_transaction_was_in_progress() {
+        let state = |length, salt| LogState { size: WalSize::new(length, 0), salt: Some(salt) };
+        assert!(state(6, 8).shows_a_checkpoint_since(state(0, 7)));
+        assert!(!state(6, 7).shows_a_checkpoint_since(state(0, 7)));
     }
 
     #[test]
