@@ -202,7 +202,7 @@ impl CheckpointLoop {
         for _ in 0..TRUNCATE_TRIES {
             self.files.check()?;
             measure(connection, CHECKPOINT)?;
-            if measure(connection, TRUNCATE)?.is_empty() || self.is_closed_within(TRUNCATE_RETRY_DELAY) {
+            if try_checkpoint(connection, TRUNCATE)? || self.is_closed_within(TRUNCATE_RETRY_DELAY) {
                 break;
             }
         }
@@ -216,8 +216,7 @@ impl CheckpointLoop {
                 return Ok(());
             }
             // Only one process checkpoints at a time. If this one may, no other is at it.
-            let is_busy: bool = connection.query_row(CHECKPOINT, [], |row| row.get(0))?;
-            if !is_busy {
+            if try_checkpoint(connection, CHECKPOINT)? {
                 break;
             }
             if self.is_closed_within(TRUNCATE_RETRY_DELAY) {
@@ -253,6 +252,11 @@ impl CheckpointLoop {
     }
 }
 
+/// Returns `false` if another connection was in the way.
+fn try_checkpoint(connection: &Connection, sql: &str) -> Result<bool> {
+    connection.query_row(sql, [], |row| row.get(0).map(|is_busy: bool| !is_busy))
+}
+
 fn measure(connection: &Connection, sql: &str) -> Result<WalSize> {
     connection.prepare_cached(sql)?.query_row([], WalSize::read)
 }
@@ -260,6 +264,7 @@ fn measure(connection: &Connection, sql: &str) -> Result<WalSize> {
 #[cfg(test)]
 mod tests {
     use std::pin::Pin;
+    use std::sync::Barrier;
     use std::task::{Context, Wake, Waker};
 
     use super::*;
@@ -271,6 +276,36 @@ mod tests {
         fn wake(self: Arc<Self>) {
             panic!("on the thread that replies");
         }
+    }
+
+    #[test]
+    fn emptying_the_log_waits_for_another_connections_checkpoint() {
+        static IS_CHECKPOINTING: Barrier = Barrier::new(2);
+        let directory = tempfile::tempdir().unwrap();
+        let options = QueueOptions::new(directory.path().join("queue.db"));
+        let writer = open::writer(&options, OpenMode::Create).unwrap();
+        writer.execute_batch("BEGIN IMMEDIATE").unwrap();
+        // SQLite calls the busy handler with the checkpoint lock held.
+        let mut other = Connection::open(&options.database).unwrap();
+        let hold_the_lock = |_| {
+            IS_CHECKPOINTING.wait();
+            IS_CHECKPOINTING.wait();
+            false
+        };
+        other.busy_handler(Some(hold_the_lock)).unwrap();
+        let other = thread::spawn(move || other.execute_batch("PRAGMA wal_checkpoint(FULL)").unwrap());
+        IS_CHECKPOINTING.wait();
+
+        let (tasks, inbox) = mpsc::channel();
+        tasks.send(CheckpointTask::Truncate(oneshot::channel().0)).unwrap();
+        drop(tasks);
+        let files = Arc::new(DbFiles::of(&options.database).unwrap());
+        let (postponed, interrupt, cooldown_until) = Default::default();
+        let checkpoints = CheckpointLoop { inbox, postponed, files, interrupt, cooldown_until };
+        checkpoints.perform(CheckpointTask::Truncate(oneshot::channel().0)).unwrap();
+        IS_CHECKPOINTING.wait();
+        other.join().unwrap();
+        assert_eq!(checkpoints.postponed.borrow().len(), 1, "only a pause reads the inbox");
     }
 
     #[test]
