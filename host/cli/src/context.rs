@@ -21,7 +21,7 @@ use crate::user_cache::users_cache;
 /// How long a command waits for another process that holds the database.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a command that has ended waits for its stores to close.
+/// How long a command that has ended waits for its store to close.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Flags of every command.
@@ -49,8 +49,8 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
-    /// The stores that the command has opened.
-    to_close: Arc<Mutex<Vec<Arc<dyn Store>>>>,
+    /// The store that was opened last. Keeping an earlier one would also keep its deleted write-ahead log on the disk.
+    to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
 }
 
 impl Context {
@@ -119,16 +119,15 @@ impl Context {
 
     fn try_open(&self, settings: &Settings, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {
         let store = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode)?;
-        self.to_close.lock().push(store.clone());
+        *self.to_close.lock() = Some(store.clone());
         Ok(store)
     }
 
-    /// Lets the stores finish what follows a commit: a checkpoint on SQLite, or a notification on PostgreSQL.
+    /// Lets the store finish what follows a commit: a checkpoint on SQLite, or a notification on PostgreSQL.
     pub(crate) fn close(&self) {
-        for store in std::mem::take(&mut *self.to_close.lock()) {
-            // The command's writes are durable even if this times out.
-            _ = self.block_on(async { Ok(tokio::time::timeout(CLOSE_TIMEOUT, store.close()).await?) });
-        }
+        let Some(store) = self.to_close.lock().take() else { return };
+        // The command's writes are durable even if this times out.
+        _ = self.block_on(async { Ok(tokio::time::timeout(CLOSE_TIMEOUT, store.close()).await?) });
     }
 
     /// Runs a command's work on one thread.
