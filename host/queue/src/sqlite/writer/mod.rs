@@ -240,7 +240,10 @@ impl<'c> WriterLoop<'c> {
                 self.yield_to_other_writers(&mut batch);
                 self.write(batch);
             }
-            self.maintenance.run(&self.session);
+            // Closing has its own checkpoint, which a read-only store skips.
+            if !self.is_closing.get() {
+                self.maintenance.run(&self.session);
+            }
         }
     }
 
