@@ -106,14 +106,17 @@ impl<'c> Maintenance<'c> {
 }
 
 /// Checkpoints what no reader needs, unless the log is large, and closes the connection.
-/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones.
+///
+/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones. A connection that has
+/// only read checkpoints only if it is the last one, because a checkpoint hides foreign writes to the file from a daemon.
 pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
     let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);
-    let closed = if is_writable && files.check().is_ok() && is_small() {
-        connection.query_row(CHECKPOINT, [], |_| Ok(()))
-    } else {
-        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop)
+    let may_checkpoint = is_writable && files.check().is_ok() && is_small();
+    let closed = match may_checkpoint {
+        true if connection.total_changes() == 0 => Ok(()),
+        true => connection.query_row(CHECKPOINT, [], |_| Ok(())),
+        false => connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop),
     };
     if let Err(error) = closed.and_then(|()| connection.close().map_err(|(_, error)| error)) {
         tracing::warn!(%error, "the queue's database was not closed cleanly; nothing is lost");

@@ -196,3 +196,19 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
     assert_eq!(rows, 20);
     store.close().await;
 }
+
+/// A checkpoint would hide from a daemon that something else has written to the file.
+#[test]
+async fn a_store_that_has_only_read_leaves_the_log_to_others() {
+    let file = File::new();
+    let writer = file.store();
+    writer.enqueue(vec![job("work")]).await.unwrap();
+    let external = file.external();
+    let checkpointed = || external.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get::<_, i64>(2)).unwrap();
+    let reader = file.store();
+    reader.counts().await.unwrap();
+    reader.close().await;
+    assert_eq!(checkpointed(), 0);
+    writer.close().await;
+    assert!(checkpointed() > 0);
+}
