@@ -47,8 +47,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let store = context.open(&plugin.settings, OpenMode::Create)?;
     let running = context.block_on(async {
         store.push_plugin(plugin.job_type.clone(), digest, content).await?;
-        let running = daemons::running(&*store).await?;
-        Ok(running)
+        Ok(daemons::running(&*store).await?)
     })?;
     let pushed = Pushed { r#type: plugin.job_type.to_string(), digest: digest.to_string() };
     output::one(context.format(), &pushed, || {

@@ -107,8 +107,8 @@ impl<'c> Maintenance<'c> {
 
 /// Checkpoints what no reader needs, unless the log is large, and closes the connection.
 ///
-/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones. A connection that has
-/// only read checkpoints only if it is the last one, because a checkpoint hides foreign writes to the file from a daemon.
+/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones. A connection that hasn't
+/// written leaves it to SQLite, which checkpoints when the last one closes: a checkpoint hides foreign writes from a daemon.
 pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
     let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);
