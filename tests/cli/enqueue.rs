@@ -25,8 +25,8 @@ fn the_id_alone_goes_to_stdout() {
 #[test]
 fn a_command_closes_the_database_before_it_exits() {
     let project = project();
-    for arguments in [&["enqueue", "echo", "{}"][..], &["list"], &["cancel", "unknown-id"]] {
-        project.jobq(arguments);
+    for (arguments, code) in [(&["enqueue", "echo", "{}"][..], 0), (&["list"], 0), (&["cancel", "unknown-id"], 3)] {
+        assert_eq!(project.jobq(arguments).code, code, "{arguments:?}");
         assert!(project.path("jobq.db").exists() && !project.path("jobq.db-wal").exists(), "{arguments:?}");
     }
 }

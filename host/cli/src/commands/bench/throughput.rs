@@ -165,6 +165,8 @@ fn table(reports: &[Report]) -> String {
         ]
     };
     let machine = reports.first().map_or_else(String::new, |report| report.machine.text());
-    let legend = "BARE, STORE, SANDBOX: jobs/s of bare SQLite, the store alone and the sandbox alone. ONCE: no job was lost or repeated.";
+    let legend = "BARE, STORE, SANDBOX: jobs/s of bare SQLite, the store alone and the sandbox alone\n\
+        TO BARE: JOBS/S divided by BARE\n\
+        ONCE: every job was done exactly once";
     format!("{}\n\n{legend}\n{machine}", output::table(columns, reports.iter().map(row)))
 }

@@ -210,7 +210,7 @@ impl Description {
             "openapi": "3.1.0",
             "info": {
                 "title": "jobq",
-                "description": "Background jobs in SQLite, handled by WebAssembly components.",
+                "description": "Background jobs in SQLite or PostgreSQL, handled by WebAssembly components.",
                 "version": env!("CARGO_PKG_VERSION"),
             },
             "paths": self.paths,

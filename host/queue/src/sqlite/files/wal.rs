@@ -123,7 +123,7 @@ impl LogState {
         let is_restarted_once =
             salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);
         match is_restarted_once {
-            // Only a complete log with pages is restarted. If it was one before, nothing had to be written.
+            // A log that was already fully checkpointed can restart without another checkpoint. An empty one can't.
             true if before.size.is_complete() && !before.size.is_empty() => self.size.checkpointed != 0,
             true => true,
             false => salt != salt_before || self.size.checkpointed != before.size.checkpointed,

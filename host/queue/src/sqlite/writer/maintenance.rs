@@ -107,8 +107,10 @@ impl<'c> Maintenance<'c> {
 
 /// Checkpoints what no reader needs, unless the log is large, and closes the connection.
 ///
-/// If the files were replaced, a checkpoint would overwrite what others have written to the new ones. A connection that hasn't
-/// written leaves it to SQLite, which checkpoints when the last one closes: a checkpoint hides foreign writes from a daemon.
+/// It doesn't checkpoint replaced files, because that would overwrite what others have written to the new ones.
+///
+/// A connection that hasn't written doesn't checkpoint either, unless it is the last one. A daemon would attribute every change
+/// of the file to that checkpoint, and miss an overwrite.
 pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
     let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);
