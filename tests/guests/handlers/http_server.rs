@@ -61,7 +61,8 @@ impl wasip2::exports::http::incoming_handler::Guest for Server {
         response.set_status_code(payload.status.unwrap_or(200)).expect("a valid status");
         let body = response.body().expect("the body");
         ResponseOutparam::set(out, Ok(response));
-        let (stream, content) = (body.write().expect("the stream"), payload.body.unwrap_or_else(|| describe(&request, &text)));
+        let (stream, content) =
+            (body.write().expect("the stream"), payload.body.unwrap_or_else(|| describe(&request, &text)));
         for chunk in content.repeat(payload.times.unwrap_or(1)).as_bytes().chunks(4096) {
             stream.blocking_write_and_flush(chunk).expect("the host reads the body");
         }

@@ -2,13 +2,15 @@
 
 use std::fs::OpenOptions;
 use std::io::Write;
+use std::iter::repeat_n;
 use std::thread::sleep;
 use std::time::Duration;
 
 use guests::http::{self, Request};
 use guests::queue::{self, NewJob};
-use guests::steps::{self, StepError};
-use guests::{Job, JobError};
+use guests::steps::{self, FinalStatus, FinishedJob, StepError};
+use guests::{Job, JobError, log};
+use serde_json::{Value, json};
 
 guests::handler!(operate);
 
@@ -66,11 +68,30 @@ enum Operation {
     /// Enqueues a job and gives its id. `after` names the job that the previous operation gave.
     Enqueue {
         r#type: String,
-        payload: serde_json::Value,
+        payload: Value,
         key: Option<String>,
         owner: Option<Owner>,
         after: Option<bool>,
     },
+    /// Waits for a signal and returns its JSON text, or `timed out`.
+    Signal {
+        name: Text,
+        timeout_ms: Option<u64>,
+    },
+    /// A whole step: enqueues `count` jobs (default 1) for each payload and returns their ids, separated by spaces.
+    Spawn {
+        name: String,
+        r#type: String,
+        payloads: Vec<Value>,
+        count: Option<usize>,
+    },
+    /// Waits for jobs and returns them as a JSON array. `ids` defaults to the result of the previous operation.
+    Join {
+        name: Text,
+        ids: Option<Vec<String>>,
+    },
+    /// Logs the result of the previous operation and returns it, so that a test can compare attempts.
+    Log,
 }
 
 /// What `enqueue-in` is told: `{"step": "name"}` or `{"step": null}`. Without it, `enqueue-with` is called.
@@ -138,10 +159,13 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
             }
             _ => "awake".to_owned(),
         },
-        Operation::Step { name, ops } => step(job, name, ops, previous)?,
+        Operation::Step { name, ops } => step(name, || {
+            let mut results = vec![previous.to_owned()];
+            perform_all(job, ops, &mut results)?;
+            Ok(results.pop().unwrap_or_default())
+        })?,
         Operation::Enqueue { r#type, payload, key, owner, after } => {
-            let (job_type, payload, unique_key) = (r#type.clone(), payload.to_string(), key.clone());
-            let new = NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key };
+            let new = NewJob { unique_key: key.clone(), ..new_job(r#type, payload) };
             let options =
                 if *after == Some(true) { format!(r#"{{"after": ["{previous}"]}}"#) } else { "{}".to_owned() };
             let enqueued = match owner {
@@ -150,16 +174,44 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
             };
             enqueued.unwrap_or_else(|error| format!("{error:?}"))
         }
+        Operation::Signal { name, timeout_ms } => steps::wait_for_signal(&name.get(), *timeout_ms)
+            .map_or_else(text, |value| value.unwrap_or_else(|| "timed out".to_owned())),
+        Operation::Spawn { name, r#type, payloads, count } => step(name, || {
+            let payloads = payloads.iter().flat_map(|payload| repeat_n(payload, count.unwrap_or(1)));
+            let ids: Result<Vec<_>, _> = payloads.map(|payload| queue::enqueue(&new_job(r#type, payload))).collect();
+            Ok(ids.map_err(|error| JobError::Fatal(format!("{error:?}")))?.join(" "))
+        })?,
+        Operation::Join { name, ids } => {
+            let ids = ids.clone().unwrap_or_else(|| previous.split_whitespace().map(str::to_owned).collect());
+            steps::wait_for_jobs(&name.get(), &ids)
+                .map_or_else(text, |jobs| jobs.iter().map(describe).collect::<Value>().to_string())
+        }
+        Operation::Log => {
+            log::write(log::Level::Info, previous);
+            previous.to_owned()
+        }
     })
 }
 
-fn step(job: &Job, name: &str, operations: &[Operation], previous: &str) -> Result<String, JobError> {
+fn new_job(job_type: &str, payload: &Value) -> NewJob {
+    let (job_type, payload) = (job_type.to_owned(), payload.to_string());
+    NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None }
+}
+
+fn describe(job: &FinishedJob) -> Value {
+    let status = match job.status {
+        FinalStatus::Completed => "completed",
+        FinalStatus::Dead => "dead",
+        FinalStatus::Cancelled => "cancelled",
+    };
+    json!({ "id": job.id, "status": status, "result": job.result, "error": job.error })
+}
+
+fn step(name: &str, work: impl FnOnce() -> Result<String, JobError>) -> Result<String, JobError> {
     if let Some(value) = steps::begin(name).map_err(retry)?.value {
         return Ok(String::from_utf8_lossy(&value).into_owned());
     }
-    let mut results = vec![previous.to_owned()];
-    perform_all(job, operations, &mut results)?;
-    let value = results.pop().unwrap_or_default();
+    let value = work()?;
     steps::finish(name, value.as_bytes()).map_err(retry)?;
     Ok(value)
 }

@@ -23,12 +23,20 @@ const CHUNK: usize = 4096;
 #[serde(rename_all = "lowercase", tag = "op")]
 enum Operation {
     /// Looks the name up and connects to its first address. The operations below use the latest connection.
-    Connect { to: String },
+    Connect {
+        to: String,
+    },
     /// The addresses of a name.
-    Lookup { name: String },
-    Send { text: String },
+    Lookup {
+        name: String,
+    },
+    Send {
+        text: String,
+    },
     /// Sends this many bytes.
-    Flood { bytes: usize },
+    Flood {
+        bytes: usize,
+    },
     /// What comes next.
     Receive,
     /// The number of bytes until the peer closes.
@@ -37,11 +45,18 @@ enum Operation {
     Shutdown,
     Close,
     /// Opens this many connections and keeps them; the result is their number.
-    Connections { to: String, count: usize },
+    Connections {
+        to: String,
+        count: usize,
+    },
     /// Creates this many sockets and keeps them; the result is their number.
-    Sockets { count: usize },
+    Sockets {
+        count: usize,
+    },
     Udp,
-    Bind { to: String },
+    Bind {
+        to: String,
+    },
     Listen,
 }
 
@@ -118,7 +133,9 @@ fn connect(to: &str) -> Result<Connection, String> {
     let (host, port) = split(to)?;
     let address = match host.trim_matches(['[', ']']).parse() {
         Ok(address) => address,
-        Err(_) => *lookup(host).map_err(|error| format!("{} of the lookup", error.name()))?.first().ok_or("no address")?,
+        Err(_) => {
+            *lookup(host).map_err(|error| format!("{} of the lookup", error.name()))?.first().ok_or("no address")?
+        }
     };
     open_socket(address, port).map_err(named)
 }

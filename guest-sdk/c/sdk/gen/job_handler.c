@@ -67,6 +67,12 @@ extern void __wasm_import_jobq_handler_steps_forget(uint8_t *, size_t, uint8_t *
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("sleep")))
 extern void __wasm_import_jobq_handler_steps_sleep(uint8_t *, size_t, int64_t);
 
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-signal")))
+extern void __wasm_import_jobq_handler_steps_wait_for_signal(uint8_t *, size_t, int32_t, int64_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-jobs")))
+extern void __wasm_import_jobq_handler_steps_wait_for_jobs(uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
+
 // Exported Functions from `jobq:handler/handler@0.1.1`
 
 __attribute__((__weak__, __export_name__("cabi_post_jobq:handler/handler@0.1.1#handle")))
@@ -276,6 +282,12 @@ void jobq_handler_steps_started_free(jobq_handler_steps_started_t *ptr) {
   job_handler_option_list_u8_free(&ptr->value);
 }
 
+void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr) {
+  job_handler_string_free(&ptr->id);
+  job_handler_option_string_free(&ptr->result);
+  job_handler_option_string_free(&ptr->error);
+}
+
 void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr) {
   if (!ptr->is_err) {
     jobq_handler_steps_started_free(&ptr->val.ok);
@@ -286,6 +298,44 @@ void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result
 
 void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr) {
   if (!ptr->is_err) {
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_result_option_string_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    job_handler_option_string_free(&ptr->val.ok);
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void job_handler_list_string_free(job_handler_list_string_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    job_handler_string_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      job_handler_string_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    jobq_handler_steps_finished_job_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      jobq_handler_steps_finished_job_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    jobq_handler_steps_list_finished_job_free(&ptr->val.ok);
   } else {
     jobq_handler_steps_step_error_free(&ptr->val.err);
   }
@@ -943,6 +993,133 @@ bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_st
 
 void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms) {
   __wasm_import_jobq_handler_steps_sleep((uint8_t *) (*name).ptr, (*name).len, (int64_t) (duration_ms));
+}
+
+bool jobq_handler_steps_wait_for_signal(job_handler_string_t *name, uint64_t *maybe_timeout_ms, job_handler_option_string_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  job_handler_option_u64_t timeout_ms;
+  timeout_ms.is_some = maybe_timeout_ms != NULL;if (maybe_timeout_ms) {
+    timeout_ms.val = *maybe_timeout_ms;
+  }
+  int32_t option;
+  int64_t option1;
+  if ((timeout_ms).is_some) {
+    const uint64_t *payload0 = &(timeout_ms).val;
+    option = 1;
+    option1 = (int64_t) (*payload0);
+  } else {
+    option = 0;
+    option1 = 0;
+  }
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_wait_for_signal((uint8_t *) (*name).ptr, (*name).len, option, option1, ptr);
+  jobq_handler_steps_result_option_string_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      job_handler_option_string_t option2;
+      switch ((int32_t) *((uint8_t*) (ptr + 8))) {
+        case 0: {
+          option2.is_some = false;
+          break;
+        }
+        case 1: {
+          option2.is_some = true;
+          option2.val = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.ok = option2;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_list_string_t *ids, jobq_handler_steps_list_finished_job_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_wait_for_jobs((uint8_t *) (*name).ptr, (*name).len, (uint8_t *) (*ids).ptr, (*ids).len, ptr);
+  jobq_handler_steps_result_list_finished_job_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      result.val.ok = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + 8))), (*((size_t*) (ptr + (8+1*sizeof(void*))))) };
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
 }
 
 __attribute__((__export_name__("jobq:handler/handler@0.1.1#handle")))

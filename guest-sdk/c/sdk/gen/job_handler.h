@@ -170,8 +170,8 @@ typedef struct jobq_handler_steps_step_error_t {
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_DUPLICATE 2
 // The attempt no longer owns its job; nothing was stored.
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_LEASE_LOST 3
-// The name is empty or too long, the step was not begun, the value contains a secret, or a job of the step
-// can't be committed.
+// The name is empty or too long, the step was not begun, the value contains a secret, a job of the step
+// can't be committed, or a job can't be awaited.
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_INVALID 4
 
 typedef struct jobq_handler_steps_started_t {
@@ -180,6 +180,23 @@ typedef struct jobq_handler_steps_started_t {
   // Earlier attempts that began this step and did not finish it: its effects may have happened.
   uint32_t   interrupted;
 } jobq_handler_steps_started_t;
+
+typedef uint8_t jobq_handler_steps_final_status_t;
+
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_COMPLETED 0
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_DEAD 1
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_CANCELLED 2
+
+// How an awaited job ended.
+typedef struct jobq_handler_steps_finished_job_t {
+  job_handler_string_t   id;
+  jobq_handler_steps_final_status_t   status;
+  // JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
+  // as a JSON string.
+  job_handler_option_string_t   result;
+  // Why the job is dead or cancelled, if that is known.
+  job_handler_option_string_t   error;
+} jobq_handler_steps_finished_job_t;
 
 typedef struct {
   bool is_err;
@@ -195,6 +212,32 @@ typedef struct {
     jobq_handler_steps_step_error_t err;
   } val;
 } jobq_handler_steps_result_void_step_error_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    job_handler_option_string_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_option_string_step_error_t;
+
+typedef struct {
+  job_handler_string_t *ptr;
+  size_t len;
+} job_handler_list_string_t;
+
+typedef struct {
+  jobq_handler_steps_finished_job_t *ptr;
+  size_t len;
+} jobq_handler_steps_list_finished_job_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    jobq_handler_steps_list_finished_job_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_list_finished_job_step_error_t;
 
 // One attempt of a job.
 typedef struct jobq_handler_types_job_t {
@@ -304,6 +347,19 @@ extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_s
 // Nothing is unwound or flushed, and other open steps are interrupted. If the sleep can't be stored, the attempt
 // ends too: with a retry if the lease was lost, and otherwise with a fatal error.
 extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
+// Waits for the signal `name` and returns its value as JSON text, or none if the wait timed out. The timeout
+// counts from the first call. Without one, the job waits indefinitely.
+// 
+// The wait is a step with the same name, so later attempts get the same outcome. Until there is one, the call
+// doesn't return: the host ends the attempt, as it does for `sleep`.
+extern bool jobq_handler_steps_wait_for_signal(job_handler_string_t *name, uint64_t *maybe_timeout_ms, job_handler_option_string_t *ret, jobq_handler_steps_step_error_t *err);
+// Waits until all of these jobs have finished, and returns them in the order of `ids`. Like `wait-for-signal`,
+// this is a step, and the call doesn't return while the job has to wait.
+// 
+// Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
+// listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
+// ids are allowed. The results count towards the size limit for all steps of the job.
+extern bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_list_string_t *ids, jobq_handler_steps_list_finished_job_t *ret, jobq_handler_steps_step_error_t *err);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *job, job_handler_string_t *ret, exports_jobq_handler_handler_job_error_t *err);
@@ -344,9 +400,19 @@ void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr);
 
 void jobq_handler_steps_started_free(jobq_handler_steps_started_t *ptr);
 
+void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr);
+
 void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr);
 
 void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr);
+
+void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_result_option_string_step_error_t *ptr);
+
+void job_handler_list_string_free(job_handler_list_string_t *ptr);
+
+void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr);
+
+void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr);
 
 void jobq_handler_types_job_free(jobq_handler_types_job_t *ptr);
 

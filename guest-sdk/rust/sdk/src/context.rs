@@ -10,6 +10,7 @@ use crate::host::{Host, Job};
 use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step;
+use crate::wait::{self, FinishedJob, SignalError};
 
 /// The running attempt.
 pub struct Context {
@@ -294,6 +295,74 @@ impl Context {
     /// ```
     pub fn sleep(&self, name: &str, time: Duration) {
         self.host.sleep(name, time);
+    }
+
+    /// Waits for the signal `name` and returns its value, parsed from JSON. The timeout counts from the first attempt
+    /// that gets here. With `None`, the job waits indefinitely.
+    ///
+    /// The wait is a step with the same name, so every later attempt gets the same value or timeout. Until there is an
+    /// outcome, this function doesn't return: the attempt ends as it does in [`sleep`](Context::sleep).
+    ///
+    /// ```
+    /// # use jobq_guest::{Context, Result, SignalError, testing::Fake};
+    /// # use std::time::Duration;
+    /// fn review((): (), ctx: &Context) -> Result<bool> {
+    ///     match ctx.wait_for_signal("approved", Some(Duration::from_secs(3 * 86_400))) {
+    ///         Err(SignalError::Timeout(_)) => Ok(false),
+    ///         approved => Ok(approved?),
+    ///     }
+    /// }
+    ///
+    /// let fake = Fake::new();
+    /// assert!(fake.run(review, "null").is_err()); // snoozed
+    /// fake.send_signal("approved", true);
+    /// assert_eq!(fake.run(review, "null"), Ok("true".into()));
+    /// ```
+    ///
+    /// # Errors
+    /// [`SignalError::Timeout`], or [`SignalError::Failed`] if the host refuses the name or the value isn't a `T`. With
+    /// `?`, these are fatal.
+    pub fn wait_for_signal<T: FromJson>(
+        &self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> std::result::Result<T, SignalError> {
+        wait::signal(&self.host, name, timeout)
+    }
+
+    /// Waits until all of these jobs have finished, and returns them in the order of `ids`, with their results parsed
+    /// from JSON. Dead and cancelled jobs are returned too, so check each [`status`](FinishedJob::status).
+    ///
+    /// Each job must have been created by a finished step of this job, or be a dependency whose type is listed in
+    /// `read_results` in jobq.toml. The wait is the step `name`. While a job is unfinished, this function doesn't
+    /// return: the attempt ends as it does in [`sleep`](Context::sleep).
+    ///
+    /// ```
+    /// # use jobq_guest::{Context, JobOptions, Result, fatal, testing::Fake};
+    /// fn total(files: Vec<String>, ctx: &Context) -> Result<u32> {
+    ///     let ids: Vec<String> = ctx.step("split", || {
+    ///         files.iter().map(|file| Ok(ctx.enqueue("count", file, JobOptions::new())?)).collect()
+    ///     })?;
+    ///     let jobs = ctx.wait_for_jobs::<u32>("counted", &ids)?;
+    ///     jobs.iter().map(|job| job.result.ok_or_else(|| fatal(format!("job {} has no result", job.id)))).sum()
+    /// }
+    ///
+    /// let (fake, files) = (Fake::new(), r#"["a.csv", "b.csv"]"#);
+    /// assert!(fake.run(total, files).is_err()); // snoozed
+    /// fake.follow_up_ids().iter().for_each(|id| fake.complete_job(id, 21));
+    /// assert_eq!(fake.run(total, files), Ok("42".into()));
+    /// ```
+    ///
+    /// # Errors
+    /// Fatal if the host refuses the name or an id, if there are more than 10,000 ids, if an earlier attempt passed
+    /// different ids, or if a result isn't a `T`.
+    pub fn wait_for_jobs<T: FromJson>(
+        &self,
+        name: &str,
+        ids: impl IntoIterator<Item = impl AsRef<str>>,
+    ) -> Result<Vec<FinishedJob<T>>> {
+        let ids: Vec<String> = ids.into_iter().map(|id| id.as_ref().to_owned()).collect();
+        wait::jobs(&self.host, name, &ids)
     }
 }
 

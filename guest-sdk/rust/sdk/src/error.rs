@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::http::ErrorKind;
+use crate::wait::SignalError;
 
 /// What a handler returns.
 pub type Result<T> = std::result::Result<T, Error>;
@@ -12,8 +13,8 @@ pub type Result<T> = std::result::Result<T, Error>;
 /// The answers of a handler other than a result.
 ///
 /// `?` converts any error to a [retry](Error::Retry) whose message is the error and its sources. An
-/// [HTTP error](crate::http) may convert to another variant. Create the other variants with [`fatal`], [`retry_after`] and
-/// [`snooze`].
+/// [HTTP error](crate::http) or a [`SignalError`] may convert to another variant. Create the other variants with
+/// [`fatal`], [`retry_after`] and [`snooze`].
 ///
 /// ```
 /// # use jobq_guest::{Result, fatal, snooze};
@@ -67,14 +68,18 @@ pub fn snooze(delay: Duration) -> Error {
     Error::Snooze(delay)
 }
 
-/// Any error or string becomes a [retry](Error::Retry). If its chain contains an [HTTP error](crate::http::Error), that error
-/// decides.
+/// Any error or string becomes a [retry](Error::Retry). If its chain contains an [HTTP error](crate::http::Error) or a
+/// [`SignalError`], that error decides.
 impl<E: Into<Box<dyn StdError>>> From<E> for Error {
     fn from(error: E) -> Error {
         let error = error.into();
-        match chain(&*error).find_map(|error| error.downcast_ref::<ErrorKind>()) {
-            Some(http) => http.to_answer(message(&*error)),
-            None => Error::Retry(message(&*error)),
+        let message = message(&*error);
+        if let Some(http) = chain(&*error).find_map(|error| error.downcast_ref::<ErrorKind>()) {
+            http.to_answer(message)
+        } else if let Some(signal) = chain(&*error).find_map(|error| error.downcast_ref::<SignalError>()) {
+            signal.to_answer(message)
+        } else {
+            Error::Retry(message)
         }
     }
 }

@@ -50,7 +50,8 @@
 //! ``bad payload at `items[2].price`: invalid type: string "x", expected f64 at line 1 column 52``.
 //! The second argument is the [`Context`]: the job and its attempt, [progress](Context::progress), the
 //! [remaining time](Context::remaining), [cancellation](Context::is_cancelled), [granted directories](Context::dir),
-//! [follow-up jobs](Context::enqueue), and [steps](Context::step), whose results outlive the attempt. The module [`http`] sends
+//! [follow-up jobs](Context::enqueue), and [steps](Context::step), whose results outlive the attempt. A step can wait for a
+//! [signal](Context::wait_for_signal) or for [other jobs](Context::wait_for_jobs). The module [`http`] sends
 //! requests, streams their bodies, and sends many at once.
 //!
 //! # Return values
@@ -99,6 +100,7 @@ mod json;
 mod step;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
+mod wait;
 #[cfg(target_arch = "wasm32")]
 mod wasm;
 
@@ -109,6 +111,7 @@ pub use follow_up::{EnqueueError, FollowUp};
 pub use job_options::JobOptions;
 pub use json::{FromJson, RawJson, ToJson};
 pub use log;
+pub use wait::{FinalStatus, FinishedJob, SignalError};
 
 /// The version of the contract, `jobq:handler`, that this crate implements. Its text is in `wit/`.
 pub const CONTRACT: &str = "0.1.1";

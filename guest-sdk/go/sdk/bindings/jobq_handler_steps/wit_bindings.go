@@ -26,8 +26,8 @@ StepError_TooMany uint8 = 1
 StepError_Duplicate uint8 = 2
 // The attempt no longer owns its job; nothing was stored.
 StepError_LeaseLost uint8 = 3
-// The name is empty or too long, the step was not begun, the value contains a secret, or a job of the step
-// can't be committed.
+// The name is empty or too long, the step was not begun, the value contains a secret, a job of the step
+// can't be committed, or a job can't be awaited.
 StepError_Invalid uint8 = 4
 )
 
@@ -85,6 +85,24 @@ type Started struct {
 Value witTypes.Option[[]uint8]
 // Earlier attempts that began this step and did not finish it: its effects may have happened.
 Interrupted uint32
+}
+
+const (
+        FinalStatus_Completed uint8 = 0
+FinalStatus_Dead uint8 = 1
+FinalStatus_Cancelled uint8 = 2
+)
+type FinalStatus = uint8
+
+// How an awaited job ended.
+type FinishedJob struct {
+        Id string
+Status FinalStatus
+// JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
+// as a JSON string.
+Result witTypes.Option[string]
+// Why the job is dead or cancelled, if that is known.
+Error witTypes.Option[string]
 }
 
 //go:wasmimport jobq:handler/steps@0.1.1 begin
@@ -275,5 +293,184 @@ defer pinner.Unpin()
         utf8 := unsafe.Pointer(unsafe.StringData(name))
 pinner.Pin(utf8)
 wasm_import_sleep(uintptr(utf8), uint32(len(name)), int64(durationMs))
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 wait-for-signal
+func wasm_import_wait_for_signal(arg0 uintptr, arg1 uint32, arg2 int32, arg3 int64, arg4 uintptr) 
+
+
+func WaitForSignal(name string, timeoutMs witTypes.Option[uint64]) witTypes.Result[witTypes.Option[string], StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+var option int32
+var option0 int64
+switch timeoutMs.Tag() {
+case witTypes.OptionNone:
+        
+        option = int32(0)
+option0 = 0
+case witTypes.OptionSome:
+        payload := timeoutMs.Some()
+        
+        option = int32(1)
+option0 = int64(payload)
+default:
+        panic("unreachable")
+}
+wasm_import_wait_for_signal(uintptr(utf8), uint32(len(name)), option, option0, returnArea)
+var result witTypes.Result[witTypes.Option[string], StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        var option1 witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        option1 = witTypes.None[string]()
+case 1:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))
+
+        option1 = witTypes.Some[string](value)
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Ok[witTypes.Option[string], StepError](option1)
+case 1:
+        var variant StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant = MakeStepErrorLeaseLost()
+
+case 4:
+        value2 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant = MakeStepErrorInvalid(value2)
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Err[witTypes.Option[string], StepError](variant)
+default:
+        panic("unreachable")
+}
+result3 := result;
+return result3
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 wait-for-jobs
+func wasm_import_wait_for_jobs(arg0 uintptr, arg1 uint32, arg2 uintptr, arg3 uint32, arg4 uintptr) 
+
+
+func WaitForJobs(name string, ids []string) witTypes.Result[[]FinishedJob, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+slice := ids
+length := uint32(len(slice))
+result := witRuntime.Allocate(pinner, uintptr(length * (2*4)), 4)
+for index, element := range slice {
+        base := unsafe.Add(result, index * (2*4))
+        utf80 := unsafe.Pointer(unsafe.StringData(element))
+pinner.Pin(utf80)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len(element)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf80)))
+
+}
+
+wasm_import_wait_for_jobs(uintptr(utf8), uint32(len(name)), uintptr(result), length, returnArea)
+var result6 witTypes.Result[[]FinishedJob, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        result4 := make([]FinishedJob, 0, *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4))))
+for index := 0; index < int(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))); index++ {
+        base := unsafe.Add(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8)))), index * (9*4))
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)))
+var option witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (3*4)))) {
+case 0:
+        
+        option = witTypes.None[string]()
+case 1:
+        value1 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (4*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (5*4))))
+
+        option = witTypes.Some[string](value1)
+default:
+        panic("unreachable")
+}
+var option3 witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (6*4)))) {
+case 0:
+        
+        option3 = witTypes.None[string]()
+case 1:
+        value2 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (7*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (8*4))))
+
+        option3 = witTypes.Some[string](value2)
+default:
+        panic("unreachable")
+}
+
+        result4 = append(result4, FinishedJob{Id: value, Status: uint8(uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (2*4))))), Result: option, Error: option3})
+}
+
+
+        result6 = witTypes.Ok[[]FinishedJob, StepError](result4)
+case 1:
+        var variant StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant = MakeStepErrorLeaseLost()
+
+case 4:
+        value5 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant = MakeStepErrorInvalid(value5)
+
+default:
+        panic("unreachable")
+}
+
+        result6 = witTypes.Err[[]FinishedJob, StepError](variant)
+default:
+        panic("unreachable")
+}
+result7 := result6;
+return result7
 
 }

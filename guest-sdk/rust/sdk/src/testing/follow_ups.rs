@@ -4,29 +4,36 @@ use crate::follow_up::FollowUp;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeFollowUps {
-    committed: Vec<FollowUp>,
-    /// Each with the step that owns it; `None` if the attempt does.
-    pending: Vec<(Option<String>, FollowUp)>,
+    committed: Vec<Entry>,
+    pending: Vec<Entry>,
     last_id: u64,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub(super) id: String,
+    pub(super) job: FollowUp,
+    /// The step that owns the job; `None` if the attempt does.
+    step: Option<String>,
 }
 
 impl FakeFollowUps {
     /// Returns the id of the job.
     pub(super) fn add(&mut self, step: Option<&str>, job: FollowUp) -> String {
-        self.pending.push((step.map(str::to_owned), job));
         self.last_id += 1;
-        format!("01934f6e-7a00-7000-9000-{:012}", self.last_id)
+        let id = format!("01934f6e-7a00-7000-9000-{:012}", self.last_id);
+        self.pending.push(Entry { id: id.clone(), job, step: step.map(str::to_owned) });
+        id
     }
 
     /// Commits the jobs of a step or, with `None`, those of the attempt.
     pub(super) fn commit(&mut self, step: Option<&str>) {
-        let owned = self.pending.extract_if(.., |(owner, _)| owner.as_deref() == step);
-        self.committed.extend(owned.map(|(_, job)| job));
+        self.committed.extend(self.pending.extract_if(.., |entry| entry.step.as_deref() == step));
     }
 
     /// Drops the jobs that a step hasn't committed.
     pub(super) fn discard(&mut self, step: &str) {
-        self.pending.retain(|(owner, _)| owner.as_deref() != Some(step));
+        self.pending.retain(|entry| entry.step.as_deref() != Some(step));
     }
 
     pub(super) fn end_attempt(&mut self, is_completed: bool) {
@@ -37,8 +44,16 @@ impl FakeFollowUps {
     }
 
     /// The committed jobs, and those that the running attempt will commit if it completes.
-    pub(super) fn list(&self) -> Vec<FollowUp> {
-        let of_attempt = self.pending.iter().filter(|(owner, _)| owner.is_none()).map(|(_, job)| job);
-        self.committed.iter().chain(of_attempt).cloned().collect()
+    pub(super) fn list(&self) -> impl Iterator<Item = &Entry> {
+        self.committed.iter().chain(self.pending.iter().filter(|entry| entry.step.is_none()))
+    }
+
+    /// Whether a finished step has committed this job.
+    pub(super) fn is_child(&self, id: &str) -> bool {
+        self.committed.iter().any(|entry| entry.id == id && entry.step.is_some())
+    }
+
+    pub(super) fn is_pending(&self, id: &str) -> bool {
+        self.pending.iter().any(|entry| entry.id == id)
     }
 }

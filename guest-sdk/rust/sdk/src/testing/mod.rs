@@ -4,6 +4,7 @@ mod follow_ups;
 mod recorded;
 mod recorder;
 mod steps;
+mod waits;
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -21,6 +22,7 @@ use self::recorded::Recording;
 use self::recorder::EarlyEnd;
 pub(crate) use self::recorder::{Body, Recorder, wait_for_io};
 use self::steps::{Crash, FakeSteps};
+use self::waits::FakeWaits;
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::follow_up::{EnqueueError, FollowUp};
@@ -82,6 +84,7 @@ struct State {
     refusal: Option<EnqueueError>,
     dirs: HashMap<String, PathBuf>,
     steps: FakeSteps,
+    waits: FakeWaits,
     recording: Option<Recording>,
     http_results: VecDeque<std::result::Result<Response, ErrorKind>>,
     requests: Vec<HttpRequest>,
@@ -121,6 +124,7 @@ impl Fake {
             refusal: None,
             dirs: HashMap::new(),
             steps: FakeSteps::default(),
+            waits: FakeWaits::default(),
             recording: None,
             http_results: VecDeque::new(),
             requests: Vec::new(),
@@ -331,7 +335,8 @@ impl Fake {
     /// Runs a handler as the host does, with a payload and a result in JSON.
     ///
     /// # Errors
-    /// Any answer of the handler other than a result, or a snooze if a [sleep](Context::sleep) ended the attempt.
+    /// Any answer of the handler other than a result, or a snooze if a [sleep](Context::sleep) or a wait ended
+    /// the attempt.
     pub fn run<P: FromJson, A: ToJson>(
         &self,
         handler: impl Fn(P, &Context) -> Result<A>,
@@ -352,15 +357,17 @@ impl Fake {
         state.is_in_run = false;
         state.follow_ups.end_attempt(matches!(outcome, Ok(Ok(_))));
         let answer = outcome.unwrap_or_else(|panic| resume_unwind(panic));
-        if let Err(Error::Snooze(time)) = answer {
-            state.now += time;
+        if let (Err(Error::Snooze(time)), None) = (&answer, &state.waits.waiting_for) {
+            state.now += *time;
         }
         answer
     }
 
-    /// Creates a context, to call the handler or parts of it directly. A sleep or a crash that ends its attempt panics.
+    /// Creates a context, to call the handler or parts of it directly. A sleep, wait or crash that ends its attempt
+    /// panics.
     pub fn context(&self) -> Context {
         self.state.borrow_mut().steps.start_attempt();
+        self.state.borrow_mut().waits.waiting_for = None;
         Context::new(self.job.clone(), Recorder(Rc::clone(&self.state)))
     }
 
@@ -377,7 +384,12 @@ impl Fake {
     /// The follow-up jobs, in the order they were committed. Those of a failed step or an attempt that didn't complete
     /// are dropped, as by a real host.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
-        self.state.borrow().follow_ups.list()
+        self.state.borrow().follow_ups.list().map(|entry| entry.job.clone()).collect()
+    }
+
+    /// The ids of the [follow-up jobs](Fake::follow_ups), in the same order.
+    pub fn follow_up_ids(&self) -> Vec<String> {
+        self.state.borrow().follow_ups.list().map(|entry| entry.id.clone()).collect()
     }
 
     /// The steps that were finished, in this order, each with its value in JSON.

@@ -7,12 +7,17 @@ use std::rc::Rc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use super::steps::Crash;
+use super::waits::Outcome;
 use super::{HttpRequest, State};
 use crate::error::Error;
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::milliseconds;
 use crate::http::{ErrorKind, Outgoing, Response, Upload};
 use crate::step::{Started, StepError};
+use crate::wait::FinishedJob;
+
+/// The snooze of a wait without a timeout, which is the longest that the host allows.
+const MAX_SNOOZE: Duration = Duration::from_secs(366 * 86_400);
 
 /// The host behind the contexts of a [`Fake`](super::Fake).
 pub(crate) struct Recorder(pub(super) Rc<RefCell<State>>);
@@ -99,6 +104,37 @@ impl Recorder {
         self.crash(crash);
         if wake_up > now {
             self.end_attempt(Error::Snooze(Duration::from_millis(wake_up - now)));
+        }
+    }
+
+    pub(crate) fn wait_for_signal(&self, name: &str, timeout: Option<Duration>) -> Result<Option<String>, StepError> {
+        let outcome = self.0.borrow_mut().waits.signal(name, timeout);
+        self.wait(name, outcome, timeout.unwrap_or(MAX_SNOOZE))
+    }
+
+    pub(crate) fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<String>>, StepError> {
+        let state = self.0.borrow();
+        let outcome = state.waits.jobs(ids, &state.follow_ups)?;
+        drop(state);
+        self.wait(name, outcome, MAX_SNOOZE)
+    }
+
+    /// Stores the outcome of a wait as its step, or ends the attempt if there is none yet.
+    fn wait<T>(&self, name: &str, outcome: Option<Outcome<T>>, snooze: Duration) -> Result<T, StepError> {
+        match (self.begin_step(name)?.value, outcome) {
+            (None, None) => {
+                self.0.borrow_mut().waits.waiting_for = Some(name.into());
+                self.end_attempt(Error::Snooze(snooze))
+            }
+            (None, Some(outcome)) => {
+                let crash = self.0.borrow_mut().steps.store(name, outcome.stored.as_bytes())?;
+                self.crash(crash);
+                Ok(outcome.returned)
+            }
+            (Some(stored), Some(outcome)) if stored == outcome.stored.as_bytes() => Ok(outcome.returned),
+            (Some(_), _) => {
+                Err(StepError::Invalid("an earlier attempt used this name for a different step or wait".into()))
+            }
         }
     }
 

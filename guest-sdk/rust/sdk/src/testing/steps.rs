@@ -75,6 +75,11 @@ impl FakeSteps {
         if value.len() > MAX_VALUE {
             return Err(StepError::TooLarge(MAX_VALUE as u64));
         }
+        self.store(name, value)
+    }
+
+    /// Like `finish`, without the size limit, which doesn't apply to the outcome of a wait.
+    pub(super) fn store(&mut self, name: &str, value: &[u8]) -> Result<Option<Crash>, StepError> {
         self.check_lease()?;
         if let Some(crash) = self.crash.take_if(|crash| matches!(crash, Crash::In(step) if step == name)) {
             return Ok(Some(crash));

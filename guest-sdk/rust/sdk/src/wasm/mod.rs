@@ -20,6 +20,7 @@ use crate::http::{ErrorKind, Outgoing, Response};
 use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step::{Started, StepError};
+use crate::wait::{FinalStatus, FinishedJob};
 
 pub(crate) use self::wasi_http::{Body, wait_for_io};
 pub use bindings::export_handler;
@@ -142,6 +143,24 @@ impl Imports {
         steps::sleep(name, milliseconds(time));
     }
 
+    pub(crate) fn wait_for_signal(
+        &self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> std::result::Result<Option<String>, StepError> {
+        flush_stdout();
+        Ok(steps::wait_for_signal(name, timeout.map(milliseconds))?)
+    }
+
+    pub(crate) fn wait_for_jobs(
+        &self,
+        name: &str,
+        ids: &[String],
+    ) -> std::result::Result<Vec<FinishedJob<String>>, StepError> {
+        flush_stdout();
+        Ok(steps::wait_for_jobs(name, ids)?.into_iter().map(FinishedJob::from).collect())
+    }
+
     pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
         let Outgoing { method, url, headers, body, timeout, max_redirects } = request;
         let request = http::Request {
@@ -187,6 +206,17 @@ impl From<steps::StepError> for StepError {
             steps::StepError::LeaseLost => StepError::LeaseLost,
             steps::StepError::Invalid(why) => StepError::Invalid(why),
         }
+    }
+}
+
+impl From<steps::FinishedJob> for FinishedJob<String> {
+    fn from(steps::FinishedJob { id, status, result, error }: steps::FinishedJob) -> FinishedJob<String> {
+        let status = match status {
+            steps::FinalStatus::Completed => FinalStatus::Completed,
+            steps::FinalStatus::Dead => FinalStatus::Dead,
+            steps::FinalStatus::Cancelled => FinalStatus::Cancelled,
+        };
+        FinishedJob { id, status, result, error }
     }
 }
 

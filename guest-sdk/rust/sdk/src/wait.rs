@@ -1,0 +1,224 @@
+//! Steps that wait for a signal or for other jobs.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::error::{Error, Result};
+use crate::host::Host;
+use crate::json::FromJson;
+
+/// Why [`Context::wait_for_signal`](crate::Context::wait_for_signal) returned no value.
+///
+/// `?` converts a timeout to a [fatal](Error::Fatal) error, because a retry would see the same timeout.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SignalError {
+    /// The signal with this name didn't arrive in time.
+    Timeout(String),
+    /// The host refused the wait, or the value of the signal has the wrong type.
+    Failed(Error),
+}
+
+/// A job that [`Context::wait_for_jobs`](crate::Context::wait_for_jobs) waited for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FinishedJob<T> {
+    /// The id of the job.
+    pub id: String,
+    /// How the job ended.
+    pub status: FinalStatus,
+    /// The result, or `None` if the job didn't complete or its result is empty or `null`.
+    pub result: Option<T>,
+    /// Why the job is dead or cancelled, if that is known.
+    pub error: Option<String>,
+}
+
+/// How a job ended. It is displayed in lower case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FinalStatus {
+    /// The job succeeded.
+    Completed,
+    /// The job failed and won't be retried.
+    Dead,
+    /// The job was cancelled.
+    Cancelled,
+}
+
+pub(crate) fn signal<T: FromJson>(
+    host: &Host,
+    name: &str,
+    timeout: Option<Duration>,
+) -> std::result::Result<T, SignalError> {
+    let json = host.wait_for_signal(name, timeout).map_err(|error| SignalError::Failed(error.into_answer(name)))?;
+    let json = json.ok_or_else(|| SignalError::Timeout(name.into()))?;
+    parse(&json, format_args!("the value of signal `{name}`")).map_err(SignalError::Failed)
+}
+
+pub(crate) fn jobs<T: FromJson>(host: &Host, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<T>>> {
+    let jobs = host.wait_for_jobs(name, ids).map_err(|error| error.into_answer(name))?;
+    let parse_result = |FinishedJob { id, status, result, error }: FinishedJob<String>| {
+        let result = result.filter(|json| json.trim() != "null");
+        let result = result.map(|json| parse(&json, format_args!("the result of job {id}"))).transpose()?;
+        Ok(FinishedJob { id, status, result, error })
+    };
+    jobs.into_iter().map(parse_result).collect()
+}
+
+fn parse<T: FromJson>(json: &str, subject: fmt::Arguments<'_>) -> Result<T> {
+    T::from_json(json).map_err(|wrong| Error::Fatal(format!("{subject} isn't what this handler expects{wrong}")))
+}
+
+impl SignalError {
+    pub(crate) fn to_answer(&self, message: String) -> Error {
+        match self {
+            SignalError::Failed(Error::Retry(_)) => Error::Retry(message),
+            _ => Error::Fatal(message),
+        }
+    }
+}
+
+impl fmt::Display for SignalError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SignalError::Timeout(name) => write!(f, "timed out waiting for signal `{name}`"),
+            SignalError::Failed(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for SignalError {}
+
+impl fmt::Display for FinalStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            FinalStatus::Completed => "completed",
+            FinalStatus::Dead => "dead",
+            FinalStatus::Cancelled => "cancelled",
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+
+    use anyhow::Context as _;
+
+    use super::*;
+    use crate::testing::Fake;
+    use crate::{Context, JobOptions, RawJson, fatal};
+
+    const DAY: Duration = Duration::from_secs(86_400);
+
+    fn approve((): (), ctx: &Context) -> Result<u32> {
+        Ok(ctx.wait_for_signal("go", Some(DAY))?)
+    }
+
+    /// Enqueues four children and waits for those at these positions.
+    fn join(positions: Vec<usize>, ctx: &Context) -> Result<Vec<String>> {
+        let enqueue = |n| Ok(ctx.enqueue("child", n, JobOptions::new())?);
+        let ids: Vec<String> = ctx.step("spawn", || (0..4).map(enqueue).collect())?;
+        let jobs = ctx.wait_for_jobs::<u32>("join", positions.iter().map(|&position| &ids[position]))?;
+        Ok(jobs.iter().map(|job| format!("{} {:?} {}", job.status, job.result, job.error.is_some())).collect())
+    }
+
+    #[track_caller]
+    fn assert_fatal(answer: Result<String>, part: &str) {
+        assert!(matches!(&answer, Err(Error::Fatal(message)) if message.contains(part)), "{answer:?}");
+    }
+
+    #[test]
+    fn a_job_waits_until_the_first_signal_arrives() {
+        let fake = Fake::new();
+        let started = fake.context().started_at();
+        for _ in 0..2 {
+            assert_eq!(fake.run(approve, "null"), Err(Error::Snooze(DAY)));
+            assert_eq!(fake.waiting_for().as_deref(), Some("go"));
+        }
+        fake.send_signal("go", 1);
+        fake.send_signal("go", 2);
+        fake.time_out("go");
+        for _ in 0..2 {
+            assert_eq!((fake.run(approve, "null"), fake.waiting_for()), (Ok("1".into()), None));
+        }
+        assert_eq!(fake.steps(), [("go".into(), r#"{"signal":1}"#.into())]);
+        assert_eq!(fake.context().started_at(), started);
+    }
+
+    #[test]
+    fn an_unhandled_timeout_is_fatal_even_if_the_signal_arrives_later() {
+        let fake = Fake::new();
+        fake.time_out("go");
+        assert_eq!(fake.run(approve, "null"), Err(fatal("timed out waiting for signal `go`")));
+        fake.send_signal("go", 1);
+        let wrapped = |(): (), ctx: &Context| Ok(ctx.wait_for_signal::<u32>("go", Some(DAY)).context("no approval")?);
+        assert_eq!(fake.run(wrapped, "null"), Err(fatal("no approval: timed out waiting for signal `go`")));
+    }
+
+    #[test]
+    #[should_panic(expected = "has no timeout")]
+    fn a_wait_without_a_timeout_cannot_time_out() {
+        let fake = Fake::new();
+        fake.time_out("go");
+        _ = fake.context().wait_for_signal::<()>("go", None);
+    }
+
+    #[test]
+    fn other_failures_are_not_timeouts() {
+        let fake = Fake::new();
+        fake.send_signal("go", "text");
+        assert_fatal(fake.run(approve, "null"), "the value of signal `go` isn't what this handler expects: invalid");
+        let ctx = fake.context();
+        assert_eq!(ctx.wait_for_signal("go", None), Ok(RawJson(r#""text""#.into())));
+        let again = ctx.wait_for_signal::<String>("go", None);
+        assert!(matches!(again, Err(SignalError::Failed(Error::Fatal(message))) if message.contains("twice")));
+        assert_fatal(Fake::new().step("go", 1).run(approve, "null"), "an earlier attempt used this name");
+        assert!(matches!(Fake::new().lease_lost().run(approve, "null"), Err(Error::Retry(_))));
+    }
+
+    #[test]
+    fn a_wait_cannot_be_swallowed() {
+        let handler = |(): (), ctx: &Context| {
+            _ = catch_unwind(AssertUnwindSafe(|| ctx.wait_for_signal::<()>("go", Some(DAY))));
+            ctx.step("ship", || Ok(()))
+        };
+        let fake = Fake::new();
+        assert_eq!((fake.run(handler, "null"), fake.steps()), (Err(Error::Snooze(DAY)), vec![]));
+    }
+
+    #[test]
+    fn jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished() {
+        let (fake, order) = (Fake::new(), "[3, 2, 1, 0, 0]");
+        assert!(matches!(fake.run(join, order), Err(Error::Snooze(_))));
+        let ids = fake.follow_up_ids();
+        fake.complete_job(&ids[0], 7);
+        fake.fail_job(&ids[1], "broken");
+        fake.cancel_job(&ids[2]);
+        assert!(matches!(fake.run(join, order), Err(Error::Snooze(_))));
+        fake.complete_job(&ids[3], RawJson("null".into()));
+        let jobs = r#"["completed None false","cancelled None false","dead None true","completed Some(7) false","#;
+        assert_eq!(fake.run(join, order), Ok(format!(r#"{jobs}"completed Some(7) false"]"#)));
+        assert_fatal(fake.run(join, "[0]"), "an earlier attempt used this name");
+        assert_eq!(Fake::new().run(join, "[]"), Ok("[]".into()));
+    }
+
+    #[test]
+    fn only_children_and_parents_can_be_awaited() {
+        let wait = |id: String, ctx: &Context| Ok(ctx.wait_for_jobs::<u32>("join", [id])?[0].result);
+        let uncommitted = |(): (), ctx: &Context| wait(ctx.enqueue("child", (), JobOptions::new())?, ctx);
+        let fake = Fake::new();
+        fake.complete_job("other", 7);
+        assert_fatal(fake.run(uncommitted, "null"), "isn't committed yet");
+        assert_fatal(fake.run(wait, r#""other""#), "job other is neither a child");
+        fake.add_parent("other");
+        assert_eq!(fake.run(wait, r#""other""#), Ok("7".into()));
+    }
+
+    #[test]
+    fn a_result_of_another_type_is_fatal() {
+        let fake = Fake::new();
+        _ = fake.run(join, "[0]");
+        let id = &fake.follow_up_ids()[0];
+        fake.complete_job(id, "text");
+        assert_fatal(fake.run(join, "[0]"), &format!("the result of job {id} isn't what this handler expects"));
+    }
+}
