@@ -73,6 +73,18 @@ export interface Context {
    * running steps and requests finish and then ends the attempt as snoozed, so `catch` and `finally` don't run.
    */
   sleep(name: string, duration: Duration): Promise<void>
+  /**
+   * Waits durably for the signal `name`, and resolves to its value. Rejects with a SignalTimeout if none has arrived
+   * `timeout` after the first call; by default, there is no limit. The wait is a step with the signal's name, so later
+   * attempts get the same outcome. Until there is one, the call ends the attempt as `sleep` does.
+   */
+  waitForSignal<T = unknown>(name: string, options?: { timeout?: Duration }): Promise<T>
+  /**
+   * Waits durably until these jobs have finished, and resolves to them in the order of `ids`, even if some are dead or
+   * cancelled. Like `waitForSignal`, this is a step. Rejects with a StepError unless each job was created by a finished
+   * step of this job, or is a dependency whose type is listed in `read_results`. At most 10,000 ids are allowed.
+   */
+  waitForJobs<T = unknown>(name: string, ids: readonly string[]): Promise<FinishedJob<T>[]>
 
   /** The content of a file below a directory that jobq.toml grants. */
   readFile(path: string): Uint8Array
@@ -85,6 +97,16 @@ export interface Context {
 
 /** The work of a step. `interrupted` counts the earlier attempts that began the step and didn't finish it. */
 export type Work<T> = (interrupted: number) => T | PromiseLike<T>
+
+/** How an awaited job ended. */
+export interface FinishedJob<T = unknown> {
+  id: string
+  status: 'completed' | 'dead' | 'cancelled'
+  /** The parsed result; null if the job didn't complete or returned nothing. */
+  result: T | null
+  /** Why the job is dead or cancelled, if that is known. */
+  error: string | null
+}
 
 export type Level = 'debug' | 'info' | 'warn' | 'error'
 export type Log = Record<Level, (...values: unknown[]) => void>
@@ -140,6 +162,12 @@ export class HttpError extends Error {
   readonly status?: number
   /** What `Retry-After` asks for, in milliseconds. */
   readonly retryAfter?: number
+}
+
+/** A signal didn't arrive in time. Uncaught, it is fatal, because a retry would see the same timeout. */
+export class SignalTimeout extends Error {
+  /** The name of the signal. */
+  readonly signal: string
 }
 
 /** A step that could not begin or be stored. Uncaught, it is fatal, except for `lease-lost`. */

@@ -2,4 +2,4 @@
 
 export { fatal, retry, retryAfter, snooze } from './attempt/answers.js'
 export { ensureOk, HttpError } from './attempt/http-error.js'
-export { StepError } from './attempt/steps.js'
+export { SignalTimeout, StepError } from './attempt/steps.js'

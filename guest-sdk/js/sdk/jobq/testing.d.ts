@@ -1,6 +1,6 @@
 // A host for tests, without WebAssembly. Only tests import it.
 
-import type { Answer, Context, JobOptions } from './index.js'
+import type { Answer, Context, FinishedJob, JobOptions } from './index.js'
 
 /** A request and its response. */
 export interface Exchange {
@@ -34,8 +34,11 @@ export interface FakeRequest {
   body: string | undefined
 }
 
-/** Steps by their name; an unfinished one has no value. */
-export type FakeSteps = Record<string, { value?: unknown; interrupted: number }>
+/** Steps by their name. An unfinished one has no value, and an unfinished wait has its deadline or its job ids. */
+export type FakeSteps = Record<string, { value?: unknown; interrupted: number; until?: number; ids?: string[] }>
+
+/** How jobs have ended, by their id. The status is `completed` by default. */
+export type FakeJobs = Record<string, Partial<Omit<FinishedJob, 'id'>>>
 
 export interface FakeOptions {
   jobId?: string
@@ -46,7 +49,7 @@ export interface FakeOptions {
   isCancelled?: boolean
   enqueuedAt?: Date
   scheduledAt?: Date
-  /** Also the clock of `ctx.sleep`: to get past a sleep, give the next attempt a time after its end. */
+  /** Also the clock of sleeps and signal timeouts: to get past one, give the next attempt a time after its end. */
   startedAt?: Date
   timeoutMs?: number
   memoryLimit?: number
@@ -58,7 +61,15 @@ export interface FakeOptions {
   http?: Exchange[] | string | URL | ((request: FakeRequest) => FakeResponse | Promise<FakeResponse>)
   /** Steps of earlier attempts. */
   steps?: FakeSteps
-  /** The previous attempt of the same job: its steps and files are still there. */
+  /** The values of the signals that were sent to the job, by name. A wait without an outcome is a snooze. */
+  signals?: Record<string, unknown>
+  /** The names of signals whose timeout has passed. A wait without a timeout isn't affected. */
+  timeOut?: string[]
+  /** The children that have finished. Their ids are `follow-up 1`, `follow-up 2` and so on, across attempts. */
+  jobs?: FakeJobs
+  /** The dependencies of the job whose results it may read. */
+  parents?: FakeJobs
+  /** The previous attempt of the same job: its steps, files, signals, children and parents are still there. */
   after?: Fake
   /** The attempt ends after this step is stored. */
   crashAfter?: string
@@ -72,6 +83,8 @@ export interface Fake extends Context {
   shown: [number, string][]
   /** The jobs that are committed: those of finished steps and, unless the attempt failed, those outside steps. */
   followUps: ({ type: string; payload: any } & JobOptions)[]
+  /** The ids of `followUps`, in the same order. */
+  readonly followUpIds: string[]
   requests: FakeRequest[]
   files: Record<string, string | Uint8Array>
   steps: FakeSteps

@@ -8,7 +8,7 @@ const attempting = new AsyncLocalStorage()
 
 /** Creates a context that records what the handler does. It also replaces the global `fetch`. */
 export function fake(options = {}) {
-  const host = new FakeHost(options)
+  const host = new FakeHost(options, hosts.get(options.after))
   hosts.set(host.context, host)
   // Attempts may overlap. A handler that is called without `attempt` uses the latest fake.
   globalThis.fetch = (input, init) => (attempting.getStore() ?? host).fetch(input, init)

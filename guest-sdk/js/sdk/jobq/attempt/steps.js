@@ -21,15 +21,30 @@ export class StepError extends Error {
   }
 }
 
-/** The promise of a sleep, and those chained to it. */
-export class SleepPromise extends Promise {}
+/** A signal didn't arrive in time. Uncaught, it is fatal, because a retry would see the same timeout. */
+export class SignalTimeout extends Error {
+  name = 'SignalTimeout'
 
-/** The steps of one attempt. `host` has `begin`, `finish`, `forget` and `sleep` of wit/handler.wit. */
+  constructor(signal) {
+    super(`timed out waiting for signal \`${signal}\``)
+    this.signal = signal
+  }
+
+  answer(text) {
+    return fatal(text)
+  }
+}
+
+/** The promise of a sleep or a wait, and those chained to it. */
+export class WaitPromise extends Promise {}
+
+/** The steps of one attempt. `host` has the functions of the interface `steps` in wit/handler.wit. */
 export class Steps {
   #host
-  /** The step whose callback started the running code, as `{ name, parent, isSleeping, isStored }`. */
+  /** The step whose callback started the running code, as `{ name, parent, isBlocked, isStored }`. */
   #current = new AsyncLocalStorage()
   #running = new Set()
+  /** For each promise that hasn't been awaited, a function that creates the error to report. */
   #unawaited = new Set()
 
   /** The functions that a context offers. */
@@ -39,6 +54,8 @@ export class Steps {
     stepN: (name, index, work) => this.#start(`${name}:${index}`, work, true),
     forgetStep: (name) => void call(name, () => this.#host.forget(name)),
     sleep: (name, duration) => this.#sleep(name, duration),
+    waitForSignal: (name, options) => this.#wait(name, 'waitForSignal', () => this.#signal(name, options)),
+    waitForJobs: (name, ids) => this.#wait(name, 'waitForJobs', () => this.#jobs(name, ids)),
   }
 
   constructor(host) {
@@ -65,14 +82,14 @@ export class Steps {
   /** The step that started the running code, if any. */
   current = () => this.#current.getStore()
 
-  /** The running steps, except those that are blocked by a sleep. */
+  /** The running steps, except those that are blocked by a sleep or a wait. */
   active() {
-    return [...this.#running].filter(({ isSleeping }) => !isSleeping)
+    return [...this.#running].filter(({ isBlocked }) => !isBlocked)
   }
 
   /** Throws if a step is still running, or was never awaited: its promise may have been mistaken for its value. */
   checkSettled() {
-    if (this.#unawaited.size > 0) throw notAwaited([...this.#unawaited][0].name)
+    if (this.#unawaited.size > 0) throw [...this.#unawaited][0]()
     if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
   }
 
@@ -87,14 +104,16 @@ export class Steps {
   }
 
   #start(name, work, mayRepeat) {
-    const step = { name, parent: this.current(), isSleeping: false, isStored: false }
-    this.#unawaited.add(step)
+    const step = { name, parent: this.current(), isBlocked: false, isStored: false }
     const promise = this.#current.run(step, () => this.#run(step, work, mayRepeat))
-    return strictPromise(
-      promise,
-      () => notAwaited(name),
-      () => this.#unawaited.delete(step),
-    )
+    return this.#mustAwait(promise, name, 'step')
+  }
+
+  #mustAwait(promise, name, method) {
+    const misuse = () =>
+      invalid(name, `returns a promise: write \`await ctx.${method}(…)\`, in an \`async\` function`)
+    this.#unawaited.add(misuse)
+    return strictPromise(promise, misuse, () => this.#unawaited.delete(misuse))
   }
 
   async #run(step, work, mayRepeat) {
@@ -116,25 +135,61 @@ export class Steps {
     }
   }
 
-  // This blocks instead of returning a pending promise, so that a missing `await` can't skip the sleep.
   #sleep(name, duration) {
     const durationMs = BigInt(milliseconds(duration))
-    this.#markSleeping(true)
-    try {
-      call(name, () => this.#host.sleep(name, durationMs))
-    } finally {
-      this.#markSleeping(false)
-    }
-    return SleepPromise.resolve()
+    this.#block(name, () => this.#host.sleep(name, durationMs))
+    return WaitPromise.resolve()
   }
 
-  #markSleeping(isSleeping) {
-    for (let step = this.current(); step !== undefined; step = step.parent) step.isSleeping = isSleeping
+  /** Returns the outcome of a wait as a settled promise. Other errors, such as a malformed duration, are thrown. */
+  #wait(name, method, outcome) {
+    let promise
+    try {
+      promise = WaitPromise.resolve(outcome())
+    } catch (error) {
+      if (!(error instanceof StepError || error instanceof SignalTimeout)) throw error
+      promise = WaitPromise.reject(error)
+    }
+    return this.#mustAwait(promise, name, method)
+  }
+
+  #signal(name, options = {}) {
+    // Ignoring a misplaced timeout would make the job wait forever.
+    if (typeof options !== 'object' || options === null || Object.keys(options).some((key) => key !== 'timeout')) {
+      throw invalid(name, "has invalid options: write `ctx.waitForSignal(name, { timeout: '3d' })`")
+    }
+    const timeoutMs = options.timeout === undefined ? null : BigInt(milliseconds(options.timeout))
+    const json = this.#block(name, () => this.#host.waitForSignal(name, timeoutMs))
+    if (json === null) throw new SignalTimeout(name)
+    return parseJson(json)
+  }
+
+  #jobs(name, ids) {
+    // The copy has no holes, and other work can't change it during the wait.
+    const copy = Array.isArray(ids) ? [...ids] : undefined
+    if (!copy?.every((id) => typeof id === 'string' && id.isWellFormed())) {
+      throw invalid(name, 'needs an array of job ids: write `ctx.waitForJobs(name, [id])`')
+    }
+    const jobs = this.#block(name, () => this.#host.waitForJobs(name, copy))
+    return jobs.map(({ id, status, result, error }) => ({ id, status, result: parseJson(result ?? 'null'), error }))
+  }
+
+  // Sleeps and waits block instead of returning a pending promise, so that a missing `await` can't skip them.
+  #block(name, hostCall) {
+    this.#markBlocked(true)
+    try {
+      return call(name, hostCall)
+    } finally {
+      this.#markBlocked(false)
+    }
+  }
+
+  #markBlocked(isBlocked) {
+    for (let step = this.current(); step !== undefined; step = step.parent) step.isBlocked = isBlocked
   }
 }
 
 const invalid = (name, why) => new StepError('invalid', `step \`${name}\` ${why}`)
-const notAwaited = (name) => invalid(name, 'returns a promise: write `await ctx.step(…)`, in an `async` function')
 
 const wasInterrupted = (name) =>
   new StepError(

@@ -5,27 +5,34 @@ import { parsePayload, serializeResult, thrownAnswer } from '../attempt/answers.
 import { createContext, startContext } from '../attempt/context.js'
 import { parseJson, stringifyJson } from '../attempt/json.js'
 import { Steps } from '../attempt/steps.js'
+import { FakeEvents } from './events.js'
 import { fakeDirectory } from './files.js'
 import { FakeHttp } from './http.js'
 import { FakeStore } from './steps.js'
+
+const STORE_FUNCTIONS = ['begin', 'finish', 'forget', 'sleep', 'waitForSignal', 'waitForJobs', 'enqueueIn']
 
 /** Unwinds a handler whose attempt is over. The real host stops it instead. */
 class AttemptEnded extends Error {}
 
 export class FakeHost {
+  #events
   #http
   #store
   #steps
-  /** The outcome, once a sleep or a crash has ended the attempt. */
+  /** The outcome, once a sleep, a wait or a crash has ended the attempt. */
   #ending
-  /** The steps that were running when a sleep began. They may still finish. */
+  /** The steps that were running when a sleep or a wait began. They may still finish. */
   #survivors = []
 
-  constructor(options) {
+  /** @param earlier the host of the previous attempt, if any */
+  constructor(options, earlier) {
     const { after, attempt = (after?.attempt ?? 0) + 1 } = options
     const records = { lines: [], shown: [], files: after?.files ?? { ...options.files } }
     this.#http = new FakeHttp(options.http)
-    this.#store = new FakeStore(options, after?.steps ?? options.steps ?? {}, (outcome) => this.#end(outcome))
+    this.#events = new FakeEvents(options, earlier?.#events)
+    const earlierSteps = after?.steps ?? options.steps ?? {}
+    this.#store = new FakeStore(options, earlierSteps, this.#events, (outcome) => this.#end(outcome))
     const imports = this.#imports(options, records)
     this.#steps = new Steps(imports)
     this.context = Object.assign(createContext(imports, this.#steps), records, {
@@ -34,6 +41,7 @@ export class FakeHost {
       steps: this.#store.steps,
       unusedResponses: () => this.#http.unusedResponses(),
     })
+    Object.defineProperty(this.context, 'followUpIds', { get: () => this.#store.followUpIds() })
     const { jobId: id = '0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10', jobType = 'test', maxAttempts = 3 } = options
     startContext(this.context, { id, jobType, attempt, maxAttempts })
   }
@@ -74,9 +82,7 @@ export class FakeHost {
     const effects = {
       write: (level, message) => void lines.push(`${level}: ${message}`),
       progress: (percent, message) => void shown.push([percent, message]),
-      ...Object.fromEntries(
-        ['begin', 'finish', 'forget', 'sleep', 'enqueueIn'].map((name) => [name, store[name].bind(store)]),
-      ),
+      ...Object.fromEntries(STORE_FUNCTIONS.map((name) => [name, store[name].bind(store)])),
     }
     const root = fakeDirectory(files)
     return {

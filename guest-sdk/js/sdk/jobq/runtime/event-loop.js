@@ -70,7 +70,9 @@ function checkpoint() {
   if (unhandledRejections.size > 0 && nesting === 0) reportUnhandledRejection()
 }
 
-/** Fails the attempt if a rejected promise has no handler. */
-export function reportUnhandledRejection() {
-  for (const { reason, context } of unhandledRejections.values()) runInContext(context, () => reportError(reason))
+/** Fails the attempt if a rejected promise has no handler, unless `isExempt` returns true for its reason. */
+export function reportUnhandledRejection(isExempt) {
+  for (const { reason, context } of unhandledRejections.values()) {
+    if (!isExempt?.(reason)) runInContext(context, () => reportError(reason))
+  }
 }

@@ -4,7 +4,7 @@ import './globals.js'
 import * as context from 'jobq:handler/context@0.1.1'
 import { write } from 'jobq:handler/log@0.1.1'
 import { enqueueIn } from 'jobq:handler/queue@0.1.1'
-import { begin, finish, forget } from 'jobq:handler/steps@0.1.1'
+import { begin, finish, forget, sleep, waitForJobs, waitForSignal } from 'jobq:handler/steps@0.1.1'
 import { getEnvironment } from 'wasi:cli/environment@0.2.12'
 import { getDirectories } from 'wasi:filesystem/preopens@0.2.12'
 import { parsePayload, retry, serializeResult, thrownAnswer, toJobError } from '../attempt/answers.js'
@@ -16,7 +16,7 @@ import { compileApplication, handle, loadApplication } from './application.js'
 import { runInContext } from './async-context.js'
 import { runEventLoop } from './event-loop.js'
 import { reportError, throwIfFailed, uncaught } from './microtasks.js'
-import { sleepWhenIdle } from './sleep.js'
+import { suspendWhenIdle } from './suspend.js'
 
 const { runGc } = globalThis.__cqjs
 
@@ -29,7 +29,9 @@ const host = {
   forget,
   getEnvironment,
   getDirectories,
-  sleep: (name, duration) => sleepWhenIdle(steps, name, duration),
+  sleep: whenIdle(sleep),
+  waitForSignal: whenIdle(waitForSignal),
+  waitForJobs: whenIdle(waitForJobs),
 }
 const steps = new Steps(host)
 const ctx = createContext(host, steps)
@@ -40,6 +42,10 @@ function unlessFailed(hostFunction) {
     throwIfFailed()
     return hostFunction(...args)
   }
+}
+
+function whenIdle(hostFunction) {
+  return (...args) => suspendWhenIdle(steps, () => hostFunction(...args))
 }
 
 /** Runs the handler and all the work that it starts. Returns its result. */
