@@ -9,11 +9,13 @@ from .answers import Answer, Fatal, Retry, RetryAfter, Snooze
 from .context import Context
 from .follow_up import JobOptions, Refused
 from .http import HttpError, Request, Response, StatusError
+from .waits import FinishedJob, SignalTimeout
 
 __all__ = [
     "Answer",
     "Context",
     "Fatal",
+    "FinishedJob",
     "HttpError",
     "JobOptions",
     "Refused",
@@ -21,6 +23,7 @@ __all__ = [
     "Response",
     "Retry",
     "RetryAfter",
+    "SignalTimeout",
     "Snooze",
     "StatusError",
 ]

@@ -3,7 +3,7 @@
 import inspect
 import json
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable, Generator, Iterable
 from contextvars import ContextVar
 from datetime import datetime, timezone
 from functools import cached_property
@@ -14,6 +14,7 @@ from .answers import Fatal
 from .encoding import to_json
 from .follow_up import FollowUp, JobOptions
 from .http import Client, Request, Response
+from .waits import FinishedJob, SignalTimeout
 
 T = TypeVar("T")
 
@@ -148,6 +149,30 @@ class Context(ABC):
         self._sleep(name, duration.milliseconds(duration.seconds(time)))
         return Elapsed()
 
+    def wait_for_signal(self, name: str, *, timeout: duration.Duration | None = None) -> Any:
+        """Waits for the signal `name` without occupying a slot, and returns its value, parsed from JSON.
+
+        Raises SignalTimeout if none has arrived `timeout` after the first call; by default, there is no limit. The wait
+        is a step with the signal's name, so later attempts get the same outcome. Until there is one, the call ends the
+        attempt as `sleep` does. It returns the value itself, so don't await it in an async handler.
+        """
+        timeout_ms = None if timeout is None else duration.milliseconds(duration.seconds(timeout))
+        if (value := self._wait_for_signal(name, timeout_ms)) is None:
+            raise SignalTimeout(name)
+        return json.loads(value)
+
+    def wait_for_jobs(self, name: str, ids: Iterable[str]) -> list[FinishedJob]:
+        """Waits until these jobs have finished, and returns them in the order of `ids`, even if dead or cancelled.
+
+        Like `wait_for_signal`, this is a step, and isn't awaited. Raises `steps.StepRefused`, which is fatal, unless
+        each job was created by a finished step of this job, or is a dependency whose type is listed in `read_results`.
+        At most 10,000 ids are allowed.
+        """
+        listed = list(ids)
+        if isinstance(ids, str) or not all(isinstance(id, str) for id in listed):
+            raise steps.invalid(name, "it needs a list of job ids: write `ctx.wait_for_jobs(name, [id])`")
+        return self._wait_for_jobs(name, listed)
+
     def _step(self, name: str, work: Callable[[], Any], once: bool) -> Any:
         if inspect.iscoroutinefunction(work):
             self._unawaited.append(name)
@@ -206,6 +231,13 @@ class Context(ABC):
 
     @abstractmethod
     def _sleep(self, name: str, duration_ms: int) -> None: ...
+
+    @abstractmethod
+    def _wait_for_signal(self, name: str, timeout_ms: int | None) -> str | None:
+        """Returns JSON text, or None if the wait has timed out."""
+
+    @abstractmethod
+    def _wait_for_jobs(self, name: str, ids: list[str]) -> list[FinishedJob]: ...
 
     @abstractmethod
     def _send(self, request: Request) -> Response: ...

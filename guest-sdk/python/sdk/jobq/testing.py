@@ -1,8 +1,10 @@
 """Fakes of the host, for tests that run natively."""
 
 import asyncio
+import copy
 import inspect
 import json
+import math
 import os
 import pathlib
 import socket
@@ -17,8 +19,10 @@ from . import http, steps
 from .answers import Snooze
 from .context import Context
 from .encoding import to_json
+from .fake_steps import FakeSteps
 from .follow_up import FollowUp, Refused
 from .http import Request, Response
+from .waits import FinishedJob
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
 
@@ -26,6 +30,9 @@ NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
 MAX_NAME = 128
 MAX_VALUE = 256 * 1024
 MAX_STEPS = 1000
+
+# The snooze of a wait that has no deadline, in seconds.
+INDEFINITELY = 366 * 86_400
 
 # What sends the requests of a handler in a test.
 Send = Callable[[Request], Response]
@@ -36,25 +43,7 @@ class Crash(BaseException):
 
 
 class Asleep(BaseException):
-    """`ctx.sleep` has ended the attempt. `FakeContext.run` turns this into `Snooze`, even if the handler catches it."""
-
-
-class FakeSteps:
-    """The steps of a job. Give the same one to each attempt.
-
-    With `crash_in="charge"`, the attempt dies after the effects of that step, before its value is stored; with
-    `crash_after="charge"`, after it was stored. Each happens once.
-    """
-
-    def __init__(self, *, crash_in: str | None = None, crash_after: str | None = None) -> None:
-        # The values, parsed, by name.
-        self.values: dict[str, Any] = {}
-        self.crash_in = crash_in
-        self.crash_after = crash_after
-        self._interrupted: dict[str, int] = {}
-
-    def __repr__(self) -> str:
-        return f"FakeSteps({self.values})"
+    """A sleep or a wait has ended the attempt. `FakeContext.run` raises `Snooze`, even if the handler catches this."""
 
 
 class FakeContext(Context):
@@ -97,14 +86,14 @@ class FakeContext(Context):
         self._answer: Send = http if callable(http) else in_order(http)
         self._may_connect = network
         self._begun: set[str] = set()
-        # The jobs of each step that has begun and not finished. Those of None were enqueued outside steps.
-        self._uncommitted: dict[str | None, list[FollowUp]] = {None: []}
-        self._enqueued: list[FollowUp] = []
-        self._committed: list[FollowUp] = []
+        # The job ids of each step that has begun and not finished. Those of None were enqueued outside steps.
+        self._uncommitted: dict[str | None, list[str]] = {None: []}
+        self._enqueued: dict[str, FollowUp] = {}
+        self._committed: list[str] = []
         self._snooze: Snooze | None = None
 
     def run(self, handle: Callable[[Any, Context], Any], payload: Any) -> Any:
-        """Calls a handler, which may be async, and returns its result. Raises Snooze if it has reached a sleep."""
+        """Calls a handler, which may be async, and returns its result. Raises Snooze if it has to sleep or wait."""
         try:
             with mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)):
                 result = handle(payload, self)
@@ -119,9 +108,14 @@ class FakeContext(Context):
 
     @property
     def follow_ups(self) -> list[FollowUp]:
-        """The jobs of finished steps and, unless a sleep has ended the attempt, those enqueued outside steps."""
+        """The jobs of finished steps and, unless the attempt had to sleep or wait, those enqueued outside steps."""
+        return [self._enqueued[id] for id in self.follow_up_ids]
+
+    @property
+    def follow_up_ids(self) -> list[str]:
+        """The ids of `follow_ups`, in the same order."""
         kept = self._committed if self._snooze else self._committed + self._uncommitted[None]
-        return [job for job in self._enqueued if any(job is each for each in kept)]
+        return [id for id in self._enqueued if id in kept]
 
     @property
     def enqueued_at(self) -> datetime:
@@ -175,15 +169,40 @@ class FakeContext(Context):
         self._check_awake()
         if step not in self._uncommitted:
             raise Refused(f"step `{step}` isn't open")
-        self._uncommitted[step].append(job)
-        self._enqueued.append(job)
-        return f"follow-up {len(self._enqueued)}"
+        id = self.steps._new_job_id()
+        self._uncommitted[step].append(id)
+        self._enqueued[id] = job
+        return id
 
     def _sleep(self, name: str, duration_ms: int) -> None:
         now_ms = int(self.now.timestamp() * 1000)
         if (left_ms := self.step(name, lambda: now_ms + duration_ms) - now_ms) > 0:
-            self._snooze = Snooze(seconds=left_ms / 1000)
-            self._check_awake()
+            self._suspend(left_ms / 1000)
+
+    def _wait_for_signal(self, name: str, timeout_ms: int | None) -> str | None:
+        self._check_name(name)
+        now = self.now.timestamp()
+        outcome = self.steps._signal_outcome(name, now, math.inf if timeout_ms is None else timeout_ms / 1000)
+        if outcome is None:
+            self._suspend(min(self.steps._deadlines[name] - now, INDEFINITELY))
+        self._end_wait(name, outcome)
+        return None if outcome == "timed_out" else json.dumps(outcome["signal"])
+
+    def _wait_for_jobs(self, name: str, ids: list[str]) -> list[FinishedJob]:
+        self._check_name(name)
+        if (outcome := self.steps._jobs_outcome(name, ids)) is None:
+            self._suspend(INDEFINITELY)
+        self._end_wait(name, outcome)
+        return [FinishedJob(**copy.deepcopy(job)) for job in outcome["jobs"]]
+
+    def _end_wait(self, name: str, outcome: Any) -> None:
+        self._begun.add(name)
+        if name not in self.steps.values:
+            self._commit(name, outcome)
+
+    def _suspend(self, seconds: float) -> None:
+        self._snooze = Snooze(seconds=seconds)
+        self._check_awake()
 
     def _check_awake(self) -> None:
         if self._snooze is not None:
@@ -198,15 +217,18 @@ class FakeContext(Context):
         response.url = response.url or request.url
         return response
 
-    def _begin(self, name: str) -> steps.Started:
+    def _check_name(self, name: str) -> None:
         self._check_awake()
-        store = self.steps
         if not 0 < len(name.encode()) <= MAX_NAME:
             raise steps.invalid(name, f"a name has 1 to {MAX_NAME} bytes")
         if name in self._begun:
             raise steps.duplicate(name)
-        if len(store.values.keys() | store._interrupted.keys() | {name}) > MAX_STEPS:
+        if len(self.steps._names() | {name}) > MAX_STEPS:
             raise steps.too_many(name, MAX_STEPS)
+
+    def _begin(self, name: str) -> steps.Started:
+        self._check_name(name)
+        store = self.steps
         self._begun.add(name)
         if name in store.values:
             return steps.Started(json.dumps(store.values[name]).encode(), 0)
@@ -217,23 +239,27 @@ class FakeContext(Context):
 
     def _finish(self, name: str, value: bytes) -> None:
         self._check_awake()
+        if len(value) > MAX_VALUE:
+            raise steps.too_large(name, MAX_VALUE)
+        self._commit(name, json.loads(value))
+
+    def _commit(self, name: str, value: Any) -> None:
         store = self.steps
         if store.crash_in == name:
             store.crash_in = None
             raise Crash(f"before step `{name}` was stored")
-        if len(value) > MAX_VALUE:
-            raise steps.too_large(name, MAX_VALUE)
-        store.values[name] = json.loads(value)
-        store._interrupted.pop(name)
-        self._committed += self._uncommitted.pop(name, [])
+        store.values[name] = value
+        store._interrupted.pop(name, None)
+        children = self._uncommitted.pop(name, [])
+        self._committed += children
+        store._readable.update(children)
         if store.crash_after == name:
             store.crash_after = None
             raise Crash(f"after step `{name}` was stored")
 
     def _forget(self, name: str) -> None:
         self._check_awake()
-        self.steps.values.pop(name, None)
-        self.steps._interrupted.pop(name, None)
+        self.steps._forget(name)
         self._begun.discard(name)
 
 

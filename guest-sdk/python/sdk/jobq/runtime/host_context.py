@@ -1,6 +1,9 @@
 """The `Context` of an attempt that runs in the host."""
 
+import json
+from collections.abc import Callable
 from datetime import datetime, timezone
+from typing import Any
 
 from componentize_py_types import Err
 from wit_world.imports import context, http, queue
@@ -68,9 +71,16 @@ class HostContext(jobq.Context):
             raise jobq.Refused(error.value.value) from None
 
     def _sleep(self, name: str, duration_ms: int) -> None:
-        # The host may end the attempt without returning.
-        flush_output()
-        host_steps.sleep(unicode(name), duration_ms)
+        suspend(host_steps.sleep, name, duration_ms)
+
+    def _wait_for_signal(self, name: str, timeout_ms: int | None) -> str | None:
+        return suspend(host_steps.wait_for_signal, name, timeout_ms)
+
+    def _wait_for_jobs(self, name: str, ids: list[str]) -> list[jobq.FinishedJob]:
+        return [
+            jobq.FinishedJob(job.id, job.status.name.lower(), json.loads(job.result or "null"), job.error)
+            for job in suspend(host_steps.wait_for_jobs, name, [unicode(id) for id in ids])
+        ]
 
     def _send(self, request: jobq.Request) -> jobq.Response:
         timeout_ms = None if request.timeout is None else min(milliseconds(request.timeout), 2**32 - 1)
@@ -103,6 +113,15 @@ class HostContext(jobq.Context):
             host_steps.forget(unicode(name))
         except Err as error:
             raise step_error(name, error.value) from None
+
+
+def suspend(host_function: Callable[[str, Any], Any], name: str, argument: Any) -> Any:
+    """Calls a function with which the host may end the attempt instead of returning."""
+    flush_output()
+    try:
+        return host_function(unicode(name), argument)
+    except Err as error:
+        raise step_error(name, error.value) from None
 
 
 def http_error(request: jobq.Request, error: http.HttpError) -> jobq.HttpError:
