@@ -32,12 +32,18 @@ type Fake struct {
 	Requests []Request
 	// FollowUps are the committed jobs: those of finished steps and completed attempts.
 	FollowUps []FollowUp
+	// FollowUpIDs are their ids, in the same order.
+	FollowUpIDs []string
 	// Steps are the values of the finished steps, as JSON.
 	Steps map[string]string
+	// WaitingFor is the name of the wait that ended the last attempt, or empty. Such an attempt ends with a snooze that
+	// doesn't move the Clock. SendSignal, TimeOut and FinishJob supply the outcome.
+	WaitingFor string
 
 	mutex       sync.Mutex
 	enqueued    int
 	interrupted map[string]uint32
+	waits       fakeWaits
 }
 
 // ErrCrash is the error of an attempt that ended because of CrashAfter or CrashIn.
@@ -49,8 +55,8 @@ const unwindTimeout = time.Second
 
 // Attempt runs the next attempt of the job.
 //
-// A sleep or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the real
-// host, deferred calls still run, so that they release the locks that the next attempt needs.
+// A sleep, wait or crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the
+// real host, deferred calls still run, so that they release the locks that the next attempt needs.
 func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (R, error) {
 	type outcome struct {
 		result   R
@@ -96,7 +102,7 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 }
 
 // Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are
-// committed at once, and a sleep or a crash panics.
+// committed at once, and a sleep, wait or crash that ends the attempt panics.
 func (fake *Fake) Context() *Context {
 	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake})
 }
@@ -105,6 +111,7 @@ func (fake *Fake) nextAttempt() Job {
 	if fake.JobInfo.ID == "" {
 		fake.JobInfo.ID = "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10"
 	}
+	fake.WaitingFor = ""
 	fake.JobInfo.Attempt++
 	fake.JobInfo.MaxAttempts = max(fake.JobInfo.MaxAttempts, fake.JobInfo.Attempt)
 	return fake.JobInfo

@@ -14,12 +14,17 @@ type fakeHost struct {
 	*Fake
 	begun map[string]bool
 	// uncommitted holds the jobs of each open step, and under "" those of the attempt.
-	uncommitted map[string][]FollowUp
+	uncommitted map[string][]fakeFollowUp
 
-	// stopped is closed when a sleep or a crash ends the attempt, for stopReason. It is nil outside Attempt.
+	// stopped is closed when a sleep, wait or crash ends the attempt, for stopReason. It is nil outside Attempt.
 	stopped    chan struct{}
 	stopReason error
 	ended      bool
+}
+
+type fakeFollowUp struct {
+	FollowUp
+	id string
 }
 
 func (host *fakeHost) Remaining() time.Duration  { return cmp.Or(host.Left, host.Timeout()) }
@@ -46,12 +51,13 @@ func (host *fakeHost) RoundTrip(request Request) (Response, *HTTPError) {
 
 func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 	defer host.lock()()
-	host.uncommitted = with(host.uncommitted, step, append(host.uncommitted[step], job))
+	host.enqueued++
+	id := fmt.Sprintf("follow-up %d", host.enqueued)
+	host.uncommitted = with(host.uncommitted, step, append(host.uncommitted[step], fakeFollowUp{job, id}))
 	if host.stopped == nil {
 		host.commit("")
 	}
-	host.enqueued++
-	return fmt.Sprintf("follow-up %d", host.enqueued), nil
+	return id, nil
 }
 
 func (host *fakeHost) BeginStep(name string) (Started, *StepError) {
@@ -62,7 +68,7 @@ func (host *fakeHost) BeginStep(name string) (Started, *StepError) {
 func (host *fakeHost) FinishStep(name string, value []byte) *StepError {
 	defer host.lock()()
 	if !host.begun[name] {
-		return &StepError{Kind: StepInvalid, Why: "it was not begun"}
+		return invalid("it was not begun")
 	}
 	host.store(name, string(value))
 	return nil
@@ -109,7 +115,7 @@ func (host *fakeHost) lock() (unlock func()) {
 
 func (host *fakeHost) begin(name string) (Started, *StepError) {
 	if name == "" || len(name) > 128 {
-		return Started{}, &StepError{Kind: StepInvalid, Why: "its name must have 1 to 128 bytes"}
+		return Started{}, invalid("its name must have 1 to 128 bytes")
 	}
 	if host.begun[name] {
 		return Started{}, &StepError{Kind: StepDuplicate}
@@ -132,7 +138,11 @@ func (host *fakeHost) store(step, value string) {
 }
 
 func (host *fakeHost) commit(step string) {
-	host.FollowUps = append(host.FollowUps, host.uncommitted[step]...)
+	for _, job := range host.uncommitted[step] {
+		host.FollowUps = append(host.FollowUps, job.FollowUp)
+		host.FollowUpIDs = append(host.FollowUpIDs, job.id)
+		host.waits.awaitable = with(host.waits.awaitable, job.id, step != "")
+	}
 	delete(host.uncommitted, step)
 }
 
@@ -161,7 +171,7 @@ func (host *fakeHost) finish(returned bool, err error) (stopReason error) {
 	var answer Answer
 	if err = cmp.Or(host.stopReason, err); returned && err == nil {
 		host.commit("")
-	} else if errors.As(err, &answer) && answer.Kind == KindSnooze {
+	} else if errors.As(err, &answer) && answer.Kind == KindSnooze && host.WaitingFor == "" {
 		host.Clock = host.Now().Add(answer.After)
 	}
 	return host.stopReason

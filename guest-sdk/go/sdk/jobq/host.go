@@ -1,6 +1,9 @@
 package jobq
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // Host is what a Context calls: jobq, or a Fake in tests.
 type Host interface {
@@ -41,6 +44,11 @@ type Host interface {
 	ForgetStep(name string) *StepError
 	// SleepStep returns once the sleep is over, and ends the attempt before that. Handlers call Context.Sleep.
 	SleepStep(name string, duration time.Duration)
+	// SignalStep returns the value of a signal, or nil if the wait timed out. Until there is an outcome, it ends the
+	// attempt. Handlers call WaitForSignal.
+	SignalStep(name string, timeout time.Duration) (json.RawMessage, *StepError)
+	// JobsStep returns the jobs once all have finished, and ends the attempt before that. Handlers call WaitForJobs.
+	JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError)
 }
 
 // Started is a step that has begun.

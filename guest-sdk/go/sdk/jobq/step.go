@@ -95,7 +95,7 @@ const (
 	StepDuplicate
 	// StepLeaseLost: the attempt no longer owns its job.
 	StepLeaseLost
-	// StepInvalid: the name or the value was refused.
+	// StepInvalid: the name, the value or an awaited job was refused.
 	StepInvalid
 )
 

@@ -1,0 +1,140 @@
+package jobq
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func approve(ctx *Context, timeout time.Duration) (int, error) {
+	return WaitForSignal[int](ctx, "go", timeout)
+}
+
+// join enqueues three children and waits for those at these positions.
+func join(ctx *Context, positions []int) ([]FinishedJob[int], error) {
+	var ids, awaited []string
+	for n := range 3 {
+		id, err := StepN(ctx, "spawn", n, func() (string, error) { return ctx.Enqueue("child", n, nil) })
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	for _, position := range positions {
+		awaited = append(awaited, ids[position])
+	}
+	return WaitForJobs[int](ctx, "join", awaited)
+}
+
+func expectFatal(t *testing.T, err error, part string) {
+	t.Helper()
+	if err == nil || AnswerOf(err).Kind != KindFatal || !strings.Contains(AnswerOf(err).Message, part) {
+		t.Errorf("got %v, want a fatal error with %q", err, part)
+	}
+}
+
+func TestAJobWaitsUntilTheFirstSignalArrives(t *testing.T) {
+	fake := &Fake{}
+	if _, err := Attempt(fake, approve, time.Hour); err != Snooze(time.Hour) || fake.WaitingFor != "go" {
+		t.Fatalf("got %v, waiting for %q", err, fake.WaitingFor)
+	}
+	fake.SendSignal("go", 1)
+	fake.SendSignal("go", 2)
+	fake.TimeOut("go")
+	for range 2 {
+		if value, err := Attempt(fake, approve, time.Hour); value != 1 || err != nil || fake.WaitingFor != "" {
+			t.Errorf("got %v, %v, waiting for %q", value, err, fake.WaitingFor)
+		}
+	}
+	if fake.Steps["go"] != `{"signal":1}` || !fake.Clock.IsZero() {
+		t.Errorf("got %v at %v", fake.Steps, fake.Clock)
+	}
+}
+
+func TestAnUnhandledTimeoutIsFatalEvenIfTheSignalArrivesLater(t *testing.T) {
+	fake := &Fake{}
+	fake.TimeOut("go")
+	for range 2 {
+		_, err := Attempt(fake, approve, time.Hour)
+		expectFatal(t, err, "timed out waiting for signal `go`")
+		fake.SendSignal("go", 1)
+	}
+	if _, err := Attempt(&Fake{}, approve, -time.Second); !errors.Is(err, ErrSignalTimeout) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOtherFailuresAreNotTimeouts(t *testing.T) {
+	fake := &Fake{}
+	fake.SendSignal("go", "text")
+	ctx := fake.Context()
+	for _, part := range []string{"the value of signal `go` isn't what this handler expects", "begun twice"} {
+		_, err := approve(ctx, 0)
+		expectFatal(t, err, part)
+		if errors.Is(err, ErrSignalTimeout) {
+			t.Errorf("%v is a timeout", err)
+		}
+	}
+	_, err := Attempt(&Fake{Steps: map[string]string{"go": "null"}}, approve, 0)
+	expectFatal(t, err, "an earlier attempt used this name")
+}
+
+func TestAWaitEndsTheAttemptFromAnyGoroutine(t *testing.T) {
+	fake := &Fake{}
+	_, err := Attempt(fake, func(ctx *Context, _ any) (bool, error) {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			defer func() { _ = recover() }()
+			_, _ = approve(ctx, 0)
+		}()
+		<-done
+		return Step(ctx, "ship", func() (bool, error) { return true, nil })
+	}, nil)
+	if err != Snooze(maxSnooze) || len(fake.Steps) != 0 {
+		t.Errorf("got %v, %v", err, fake.Steps)
+	}
+}
+
+func TestJobsAreReturnedInTheOrderOfTheirIDsOnceAllHaveFinished(t *testing.T) {
+	fake, order := &Fake{}, []int{2, 1, 0, 0}
+	outcomes := []FinishedJob[any]{{Result: 7}, {Status: StatusDead, Error: "broken"}, {Status: StatusCancelled}}
+	for i, job := range outcomes {
+		if _, err := Attempt(fake, join, order); fake.WaitingFor != "join" {
+			t.Fatalf("got %v with %d finished jobs", err, i)
+		}
+		job.ID = fake.FollowUpIDs[i]
+		fake.FinishJob(job)
+	}
+	ids := fake.FollowUpIDs
+	first := FinishedJob[int]{ids[0], StatusCompleted, 7, ""}
+	want := []FinishedJob[int]{{ids[2], StatusCancelled, 0, ""}, {ids[1], StatusDead, 0, "broken"}, first, first}
+	if jobs, err := Attempt(fake, join, order); err != nil || !slices.Equal(jobs, want) {
+		t.Errorf("got %v, %v", jobs, err)
+	}
+	_, err := Attempt(fake, join, []int{0})
+	expectFatal(t, err, "an earlier attempt used this name")
+	if jobs, err := Attempt(&Fake{}, join, nil); err != nil || len(jobs) != 0 {
+		t.Errorf("got %v, %v", jobs, err)
+	}
+}
+
+func TestOnlyChildrenAndParentsCanBeAwaited(t *testing.T) {
+	wait := func(ctx *Context, id string) ([]FinishedJob[int], error) {
+		if id == "" {
+			id, _ = ctx.Enqueue("child", nil, nil)
+		}
+		return WaitForJobs[int](ctx, "join", []string{id})
+	}
+	fake := &Fake{}
+	fake.FinishJob(FinishedJob[any]{ID: "other", Result: "text"})
+	_, err := Attempt(fake, wait, "")
+	expectFatal(t, err, "isn't committed yet")
+	_, err = Attempt(fake, wait, "other")
+	expectFatal(t, err, "job other is neither a child")
+	fake.AddParent("other")
+	_, err = Attempt(fake, wait, "other")
+	expectFatal(t, err, "the result of job other isn't what this handler expects")
+}
