@@ -21,14 +21,28 @@ struct fake {
     bool cancelled;
     unsigned requests;        // the number that was sent
     unsigned follow_ups;      // the number of jobs committed by finished steps and completed attempts
+    const char *waiting_for;  // the name of the wait that ended the last attempt, or NULL
     char logged[1024];        // the last log line
 };
 extern struct fake fake;
 
-// Runs the next attempt of the job. A sleep or a crash ends it at once; after a crash, the answer is a retry that says
-// so. A snooze moves the clock on.
+// Runs the next attempt of the job. A sleep, wait or crash ends it at once; after a crash, the answer is a retry that
+// says so. A snooze moves the clock on, unless it comes from a wait.
 struct jobq_answer fake_attempt(const char *payload);
 // Starts with a new job.
 void fake_reset(void);
+
+// These supply the outcomes of waits, before or between attempts. The first outcome of a signal or job wins.
+
+// Sends a signal. `value` is JSON text; NULL is `null`.
+void fake_send_signal(const char *name, const char *value);
+// Makes the wait for this signal time out. The test aborts if that wait has no timeout.
+void fake_time_out(const char *name);
+// Ends a child or parent. `text` is the result of a completed job, as JSON, or the error of another; it may be NULL.
+void fake_finish_job(const char *id, enum jobq_final_status status, const char *text);
+// Lets the job wait for this id, like a dependency whose type is listed in `read_results`.
+void fake_add_parent(const char *id);
+// The id of a committed follow-up job, or NULL if there are too few. The one that was enqueued first has the index 0.
+const char *fake_follow_up_id(unsigned index);
 
 #endif

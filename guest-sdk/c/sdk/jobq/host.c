@@ -319,3 +319,49 @@ void jobq_sleep(const char *name, uint64_t milliseconds) {
     job_handler_string_t of_step = borrow(name);
     jobq_handler_steps_sleep(&of_step, milliseconds);
 }
+
+static char *to_optional_text(job_handler_option_string_t string) {
+    return string.is_some ? to_text(string.val) : NULL;
+}
+
+bool host_wait_for_signal(const char *name, uint64_t timeout_ms, char **value, struct jobq_answer *failure) {
+    // The call may end the attempt.
+    fflush(NULL);
+    job_handler_string_t of_step = borrow(name);
+    job_handler_option_string_t json;
+    jobq_handler_steps_step_error_t error;
+    uint64_t *timeout = timeout_ms == JOBQ_NO_TIMEOUT ? NULL : &timeout_ms;
+    if (!jobq_handler_steps_wait_for_signal(&of_step, timeout, &json, &error))
+        return step_failure(name, &error, failure);
+    *value = to_optional_text(json);
+    job_handler_option_string_free(&json);
+    return true;
+}
+
+bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
+                        struct jobq_answer *failure) {
+    // The call may end the attempt.
+    fflush(NULL);
+    job_handler_string_t of_step = borrow(name);
+    job_handler_list_string_t list = {calloc(count, sizeof *list.ptr), count};
+    if (!list.ptr && count > 0)
+        abort();
+    for (size_t i = 0; i < count; i++)
+        list.ptr[i] = borrow(ids[i]);
+    jobq_handler_steps_list_finished_job_t finished;
+    jobq_handler_steps_step_error_t error;
+    bool accepted = jobq_handler_steps_wait_for_jobs(&of_step, &list, &finished, &error);
+    free(list.ptr);
+    if (!accepted)
+        return step_failure(name, &error, failure);
+    for (size_t i = 0; i < count; i++) {
+        jobs[i] = (struct jobq_finished_job){
+            .id = to_text(finished.ptr[i].id),
+            .status = (enum jobq_final_status)finished.ptr[i].status,
+            .result = to_optional_text(finished.ptr[i].result),
+            .error = to_optional_text(finished.ptr[i].error),
+        };
+    }
+    jobq_handler_steps_list_finished_job_free(&finished);
+    return true;
+}

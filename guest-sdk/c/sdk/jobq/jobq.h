@@ -157,6 +157,43 @@ char *jobq_step_key(const struct jobq_job *job, const char *name);
 // doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
 void jobq_sleep(const char *name, uint64_t milliseconds);
 
+#define JOBQ_NO_TIMEOUT UINT64_MAX
+
+struct jobq_signal {
+    char *value;  // JSON text; free it. NULL if the wait failed
+    bool timed_out;
+};
+
+// Waits for the signal with this name. The timeout counts from the first attempt that gets here, and may be
+// JOBQ_NO_TIMEOUT. The wait is a step with the same name, so every later attempt gets the same value or timeout. Until
+// there is an outcome, the call doesn't return: the attempt ends as it does in jobq_sleep.
+//
+// If the wait times out or the host refuses it, returns false, and *failure is what the handler may return. A timeout
+// sets signal->timed_out and is fatal, because a retry would see it again.
+bool jobq_wait_for_signal(const char *name, uint64_t timeout_ms, struct jobq_signal *signal,
+                          struct jobq_answer *failure);
+
+enum jobq_final_status { JOBQ_COMPLETED, JOBQ_DEAD, JOBQ_CANCELLED };
+
+struct jobq_finished_job {
+    char *id;
+    enum jobq_final_status status;
+    char *result;  // JSON text; NULL if the job didn't complete or its result is empty
+    char *error;   // why the job is dead or cancelled; NULL if that isn't known
+};
+
+// Waits until `count` jobs have finished, at most 10,000, and describes ids[i] in jobs[i]. Dead and cancelled jobs are
+// returned too, so check each status. The wait is a step with this name. While a job is unfinished, the call doesn't
+// return: the attempt ends as it does in jobq_sleep.
+//
+// Each job must have been created by a finished step of this job, or be a dependency whose type is listed in
+// `read_results` in jobq.toml. If the host refuses the name or an id, or an earlier attempt passed different ids,
+// returns false, and *failure is what the handler may return.
+bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
+                        struct jobq_answer *failure);
+// Frees the strings of one job.
+void jobq_finished_job_free(struct jobq_finished_job *job);
+
 // Formats a string. The caller frees it.
 char *jobq_print(const char *format, ...) JOBQ_PRINTF(1, 2);
 char *jobq_format(const char *format, va_list args);

@@ -63,9 +63,49 @@ static struct jobq_answer enqueue_twice(const char *ending) {
     return jobq_done("{}");
 }
 
+static struct jobq_answer approve(void) {
+    struct jobq_answer failure;
+    struct jobq_signal signal;
+    if (!jobq_wait_for_signal("go", 1000, &signal, &failure))
+        return signal.timed_out ? failure : jobq_retry("refused");
+    return jobq_done("%s", signal.value);
+}
+
+// Enqueues two children in a step and one job outside, and waits for `awaited`. "child" stands for both children, the
+// second one first.
+static struct jobq_answer join(const char *awaited) {
+    struct jobq_answer failure;
+    struct jobq_step step;
+    char *error;
+    if (!jobq_step_begin("spawn", &step, &failure))
+        return failure;
+    if (!step.value) {
+        free(jobq_enqueue("child", "1", NULL, &error));
+        free(jobq_enqueue("child", "2", NULL, &error));
+        if (!jobq_step_finish("spawn", "", &failure))
+            return failure;
+    }
+    const char *outside = jobq_enqueue("report", NULL, NULL, &error);
+    const char *ids[] = {fake_follow_up_id(1), fake_follow_up_id(0)};
+    if (strcmp(awaited, "child") != 0)
+        ids[0] = strcmp(awaited, "outside") == 0 ? outside : awaited;
+    struct jobq_finished_job jobs[2];
+    if (!jobq_wait_for_jobs("join", ids, 2, jobs, &failure))
+        return failure;
+    struct jobq_answer answer =
+        jobq_done("%d %s, %d %s", jobs[0].status, jobs[0].error, jobs[1].status, jobs[1].result);
+    jobq_finished_job_free(&jobs[0]);
+    jobq_finished_job_free(&jobs[1]);
+    return answer;
+}
+
 static bool once;
 
 struct jobq_answer handle(const struct jobq_job *job) {
+    if (strcmp(job->payload, "approve") == 0)
+        return approve();
+    if (strncmp(job->payload, "join ", 5) == 0)
+        return join(job->payload + 5);
     return job->payload[0] == '{' ? charge(job, once) : enqueue_twice(job->payload);
 }
 
@@ -151,11 +191,57 @@ static void a_job_is_committed_with_its_owner(void) {
     }
 }
 
+// Runs an attempt. `part` must be in its result or message or, for a snooze, in the name of its wait.
+static void expect(const char *payload, enum jobq_answer_kind kind, const char *part) {
+    struct jobq_answer answer = fake_attempt(payload);
+    const char *text = answer.kind == JOBQ_SNOOZE ? fake.waiting_for : answer.text;
+    check(answer.kind == kind && text && strstr(text, part) && fake.now_ms == 0, part, &answer);
+}
+
+static void the_first_outcome_of_a_signal_wins(void) {
+    fake_reset();
+    expect("approve", JOBQ_SNOOZE, "go");
+    fake_send_signal("go", "1");
+    expect("approve", JOBQ_DONE, "1");
+    fake_send_signal("go", "2");
+    fake_time_out("go");
+    expect("approve", JOBQ_DONE, "1");
+
+    fake_reset();
+    fake_time_out("go");
+    fake_send_signal("go", "1");
+    expect("approve", JOBQ_FATAL, "timed out waiting for signal `go`");
+}
+
+static void jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished(void) {
+    fake_reset();
+    expect("join child", JOBQ_SNOOZE, "join");
+    fake_finish_job(fake_follow_up_id(0), JOBQ_COMPLETED, "7");
+    expect("join child", JOBQ_SNOOZE, "join");
+    fake_finish_job(fake_follow_up_id(1), JOBQ_DEAD, "broken");
+    expect("join child", JOBQ_DONE, "1 broken, 0 7");
+    fake_add_parent("other");
+    expect("join other", JOBQ_FATAL, "an earlier attempt used this name");
+}
+
+static void only_children_and_parents_can_be_awaited(void) {
+    fake_reset();
+    fake_finish_job("other", JOBQ_CANCELLED, "by request");
+    expect("join outside", JOBQ_FATAL, "isn't committed yet");
+    expect("join other", JOBQ_FATAL, "job other is neither a child");
+    fake_add_parent("other");
+    fake_finish_job(fake_follow_up_id(0), JOBQ_COMPLETED, "7");
+    expect("join other", JOBQ_DONE, "2 by request, 0 7");
+}
+
 int main(void) {
     a_status_decides_between_retry_and_fatal();
     a_finished_step_is_not_repeated();
     a_crash_repeats_an_interrupted_step_unless_the_handler_refuses();
     a_sleep_snoozes_until_the_time_is_over();
     a_job_is_committed_with_its_owner();
+    the_first_outcome_of_a_signal_wins();
+    jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished();
+    only_children_and_parents_can_be_awaited();
     return failures != 0;
 }

@@ -1,4 +1,5 @@
-// Tracks the open steps, because the innermost one owns the jobs that are enqueued.
+// The part of steps that is the same on every host. It tracks the open steps, because the innermost one owns the jobs
+// that are enqueued.
 
 #include "host.h"
 
@@ -72,6 +73,23 @@ bool jobq_step_forget(const char *name, struct jobq_answer *failure) {
 
 char *jobq_step_key(const struct jobq_job *job, const char *name) {
     return jobq_print("%s:%s", job->id, name);
+}
+
+bool jobq_wait_for_signal(const char *name, uint64_t timeout_ms, struct jobq_signal *signal,
+                          struct jobq_answer *failure) {
+    *signal = (struct jobq_signal){0};
+    if (!host_wait_for_signal(name, timeout_ms, &signal->value, failure))
+        return false;
+    signal->timed_out = !signal->value;
+    if (signal->timed_out)
+        *failure = jobq_fatal("timed out waiting for signal `%s`", name);
+    return !signal->timed_out;
+}
+
+void jobq_finished_job_free(struct jobq_finished_job *job) {
+    free(job->id);
+    free(job->result);
+    free(job->error);
 }
 
 char *jobq_enqueue(const char *job_type, const char *payload, const struct jobq_job_options *options, char **error) {
