@@ -32,13 +32,30 @@ const Step = struct {
     value: ?[]const u8 = null,
     interrupted: u32 = 0,
     begun: bool = false,
-    uncommitted_jobs: usize = 0,
 };
 var steps: std.StringHashMapUnmanaged(Step) = .empty;
-var enqueued: usize = 0;
-/// Enqueued outside steps in this attempt.
-var uncommitted_jobs: usize = 0;
-/// The answer of an attempt that a sleep or a crash has ended. Nothing is recorded after that.
+
+const FollowUp = struct {
+    id: []const u8,
+    /// The step that owns the job; null if the attempt does.
+    step: ?[]const u8,
+    state: State = .uncommitted,
+
+    const State = enum { uncommitted, committed, dropped };
+};
+var enqueued: std.ArrayList(FollowUp) = .empty;
+
+// Entries are never replaced, so every attempt sees the same outcome of a wait.
+var signals: std.StringHashMapUnmanaged(types.SignalOutcome) = .empty;
+var finished: std.StringHashMapUnmanaged(types.RawJob) = .empty;
+/// The ids of children and parents.
+var awaitable: std.StringHashMapUnmanaged(void) = .empty;
+
+const max_awaited_jobs = 10_000;
+/// The snooze of a wait without a timeout.
+const max_snooze_ms = 366 * std.time.ms_per_day;
+
+/// The answer of an attempt that a sleep, wait or crash has ended. Nothing is recorded after that.
 var stopped: ?types.Text = null;
 
 /// Starts with a new job.
@@ -51,7 +68,10 @@ pub fn reset() void {
     requests = 0;
     follow_ups = 0;
     steps = .empty;
-    enqueued = 0;
+    enqueued = .empty;
+    signals = .empty;
+    finished = .empty;
+    awaitable = .empty;
     nextAttempt();
 }
 
@@ -59,7 +79,9 @@ pub fn reset() void {
 pub fn nextAttempt() void {
     var all = steps.valueIterator();
     while (all.next()) |one| one.begun = false;
-    uncommitted_jobs = 0;
+    for (enqueued.items) |*job| {
+        if (job.state == .uncommitted) job.state = .dropped;
+    }
     stopped = null;
 }
 
@@ -67,8 +89,52 @@ pub fn nextAttempt() void {
 pub fn endAttempt(answer: types.Text) types.Text {
     defer nextAttempt();
     const outcome = stopped orelse answer;
-    if (outcome == .done) follow_ups += uncommitted_jobs;
+    if (outcome == .done) settle(null, .committed);
     return outcome;
+}
+
+/// Sends a signal whose value is written as JSON. The first `sendSignal` or `timeOut` of a name wins.
+pub fn sendSignal(name: []const u8, value: anytype) void {
+    putFirst(&signals, name, types.SignalOutcome{ .value = types.json(value) });
+}
+
+/// Makes the wait for this signal time out. The attempt panics if that wait has no timeout.
+pub fn timeOut(name: []const u8) void {
+    putFirst(&signals, name, .timed_out);
+}
+
+/// The id of a committed follow-up job. The one that was enqueued first has the index 0.
+pub fn followUpId(index: usize) []const u8 {
+    var seen: usize = 0;
+    for (enqueued.items) |job| if (job.state == .committed) {
+        if (seen == index) return job.id;
+        seen += 1;
+    };
+    std.debug.panic("there is no follow-up job {d}: only {d} are committed", .{ index, seen });
+}
+
+/// Lets the job wait for this id, like a dependency whose type is listed in `read_results`.
+pub fn addParent(id: []const u8) void {
+    putFirst(&awaitable, id, {});
+}
+
+/// Completes a child or parent with a result, which is written as JSON. The first outcome of a job wins.
+pub fn completeJob(id: []const u8, result: anytype) void {
+    putFirst(&finished, id, types.RawJob{ .id = id, .status = .completed, .result = types.json(result) });
+}
+
+/// Makes a child or parent dead with this error.
+pub fn failJob(id: []const u8, message: []const u8) void {
+    putFirst(&finished, id, types.RawJob{ .id = id, .status = .dead, .@"error" = message });
+}
+
+/// Cancels a child or parent.
+pub fn cancelJob(id: []const u8) void {
+    putFirst(&finished, id, types.RawJob{ .id = id, .status = .cancelled });
+}
+
+fn putFirst(map: anytype, key: []const u8, value: anytype) void {
+    _ = map.getOrPutValue(types.allocator, key, value) catch @panic("out of memory");
 }
 
 pub fn write(_: types.Level, line: []const u8) void {
@@ -115,13 +181,21 @@ pub fn progress(_: u8, _: []const u8) void {}
 
 pub fn enqueue(step: ?[]const u8, _: types.FollowUp) types.Enqueued {
     if (stopped != null) return .{ .denied = "the attempt has ended" };
-    if (step) |name| {
-        (steps.getPtr(name) orelse return .{ .invalid = "its step was forgotten" }).uncommitted_jobs += 1;
-    } else {
-        uncommitted_jobs += 1;
+    if (step) |name| if (!steps.contains(name)) return .{ .invalid = "its step was forgotten" };
+    const id = types.print("follow-up {d}", .{enqueued.items.len + 1});
+    enqueued.append(types.allocator, .{ .id = id, .step = step }) catch @panic("out of memory");
+    return .{ .id = id };
+}
+
+/// Commits or drops the uncommitted jobs of a step or, with null, those of the attempt.
+fn settle(step: ?[]const u8, state: FollowUp.State) void {
+    for (enqueued.items) |*job| {
+        if (job.state != .uncommitted or !std.mem.eql(u8, job.step orelse "", step orelse "")) continue;
+        job.state = state;
+        if (state == .dropped) continue;
+        follow_ups += 1;
+        if (step != null) putFirst(&awaitable, job.id, {});
     }
-    enqueued += 1;
-    return .{ .id = types.print("follow-up {d}", .{enqueued}) };
 }
 
 pub fn send(request: types.Request) types.Sent {
@@ -156,7 +230,6 @@ pub fn begin(name: []const u8) types.Begun {
     const step = entry.value_ptr;
     if (step.begun) return .{ .failed = .duplicate };
     step.begun = true;
-    step.uncommitted_jobs = 0;
     if (step.value == null) step.interrupted += 1;
     return .{ .started = .{ .value = step.value, .interrupted = step.interrupted -| 1 } };
 }
@@ -165,7 +238,7 @@ pub fn finish(name: []const u8, value: []const u8) ?types.StepFailure {
     crashAt(&crash_in, name);
     if (stopped != null) return .lease_lost;
     const step = steps.getPtr(name) orelse return .{ .invalid = "it was not begun" };
-    follow_ups += step.uncommitted_jobs;
+    settle(name, .committed);
     step.* = .{ .value = value, .begun = true };
     crashAt(&crash_after, name);
     return if (stopped != null) .lease_lost else null;
@@ -174,6 +247,7 @@ pub fn finish(name: []const u8, value: []const u8) ?types.StepFailure {
 pub fn forget(name: []const u8) ?types.StepFailure {
     if (stopped != null) return .lease_lost;
     _ = steps.remove(name);
+    settle(name, .dropped);
     return null;
 }
 
@@ -192,6 +266,51 @@ fn wakeTime(name: []const u8, milliseconds: u64) ?u64 {
     if (begun.started.value) |stored| return std.fmt.parseInt(u64, stored, 10) catch null;
     const until = now_ms +| milliseconds;
     return if (finish(name, types.json(until)) == null) until else null;
+}
+
+pub fn waitForSignal(name: []const u8, timeout_ms: ?u64) types.SignalOutcome {
+    if (timeout_ms == 0) timeOut(name);
+    const outcome = signals.get(name);
+    if (outcome != null and outcome.? == .timed_out and timeout_ms == null)
+        std.debug.panic("the wait for signal `{s}` has no timeout, so it can't time out", .{name});
+    const snooze_ms = if (outcome == null) timeout_ms orelse max_snooze_ms else null;
+    return if (wait(name, "signal", snooze_ms)) |failure| .{ .failed = failure } else outcome.?;
+}
+
+pub fn waitForJobs(name: []const u8, ids: []const []const u8) types.JobsOutcome {
+    if (whyNotAwaitable(ids)) |why| return .{ .failed = .{ .invalid = why } };
+    const jobs = types.alloc(types.RawJob, ids.len);
+    const snooze_ms: ?u64 = for (jobs, ids) |*job, id| {
+        job.* = finished.get(id) orelse break max_snooze_ms;
+    } else null;
+    const subject = types.print("jobs {s}", .{types.json(ids)});
+    return if (wait(name, subject, snooze_ms)) |failure| .{ .failed = failure } else .{ .finished = jobs };
+}
+
+fn whyNotAwaitable(ids: []const []const u8) ?[]const u8 {
+    if (ids.len > max_awaited_jobs)
+        return types.print("a job can wait for at most {d} jobs at once", .{max_awaited_jobs});
+    for (ids) |id| {
+        if (awaitable.contains(id)) continue;
+        for (enqueued.items) |job| if (job.state == .uncommitted and std.mem.eql(u8, job.id, id))
+            return types.print("job {s} isn't committed yet; enqueue it in a step, and wait after that step", .{id});
+        return types.print("job {s} is neither a child of this job nor a parent whose result it may read", .{id});
+    }
+    return null;
+}
+
+/// Stores what a wait is for as its step or, given a snooze, ends the attempt. Like a crash, that is reported to the
+/// handler as a lost lease.
+fn wait(name: []const u8, subject: []const u8, snooze_ms: ?u64) ?types.StepFailure {
+    const begun = begin(name);
+    if (begun == .failed) return begun.failed;
+    if (begun.started.value) |stored| {
+        if (std.mem.eql(u8, stored, subject)) return null;
+        return .{ .invalid = "an earlier attempt used this name for a different step or wait" };
+    }
+    const delay_ms = snooze_ms orelse return finish(name, subject);
+    stopped = .{ .snooze = delay_ms };
+    return .lease_lost;
 }
 
 fn stop(answer: types.Text) error{AttemptEnded} {

@@ -12,7 +12,7 @@ fn import(comptime Function: type, comptime library: []const u8, comptime name: 
 
 pub fn write(level: types.Level, line: []const u8) void {
     const Write = fn (u32, [*]const u8, usize) callconv(.c) void;
-    import(Write, "jobq:handler/log@0.1.1", "write")(@intFromEnum(level), line.ptr, line.len);
+    import(Write, "jobq:handler/log@0.1.1", "write")(@backingInt(level), line.ptr, line.len);
 }
 
 fn number(comptime name: []const u8) u64 {
@@ -248,4 +248,46 @@ pub fn forget(name: []const u8) ?types.StepFailure {
 
 pub fn sleep(name: []const u8, milliseconds: u64) void {
     import(fn ([*]const u8, usize, u64) callconv(.c) void, steps, "sleep")(name.ptr, name.len, milliseconds);
+}
+
+/// `result<T, step-error>`.
+fn StepResult(comptime T: type) type {
+    return extern struct { failed: bool, as: extern union { ok: T, err: StepError } };
+}
+
+fn optional(text: Option(String)) ?[]const u8 {
+    return if (text.is_some) text.value.slice() else null;
+}
+
+pub fn waitForSignal(name: []const u8, timeout_ms: ?u64) types.SignalOutcome {
+    var outcome: StepResult(Option(String)) = undefined;
+    const Wait = fn ([*]const u8, usize, u32, u64, *@TypeOf(outcome)) callconv(.c) void;
+    const has_timeout = @intFromBool(timeout_ms != null);
+    import(Wait, steps, "wait-for-signal")(name.ptr, name.len, has_timeout, timeout_ms orelse 0, &outcome);
+    if (outcome.failed) return .{ .failed = outcome.as.err.failure() };
+    return .{ .value = optional(outcome.as.ok) orelse return .timed_out };
+}
+
+const FinishedJob = extern struct {
+    id: String,
+    status: types.FinalStatus,
+    result: Option(String),
+    err: Option(String),
+};
+
+pub fn waitForJobs(name: []const u8, ids: []const []const u8) types.JobsOutcome {
+    const strings = types.alloc(String, ids.len);
+    for (strings, ids) |*string, id| string.* = .of(id);
+    var outcome: StepResult(extern struct { ptr: [*]const FinishedJob, len: usize }) = undefined;
+    const Wait = fn ([*]const u8, usize, [*]const String, usize, *@TypeOf(outcome)) callconv(.c) void;
+    import(Wait, steps, "wait-for-jobs")(name.ptr, name.len, strings.ptr, strings.len, &outcome);
+    if (outcome.failed) return .{ .failed = outcome.as.err.failure() };
+    const jobs = types.alloc(types.RawJob, outcome.as.ok.len);
+    for (jobs, outcome.as.ok.ptr) |*to, job| to.* = .{
+        .id = job.id.slice(),
+        .status = job.status,
+        .result = optional(job.result),
+        .@"error" = optional(job.err),
+    };
+    return .{ .finished = jobs };
 }

@@ -5,6 +5,7 @@ const types = @import("types.zig");
 const http = @import("http.zig");
 const queue = @import("queue.zig");
 const steps = @import("steps.zig");
+const waits = @import("waits.zig");
 const host = if (types.guest) @import("host.zig") else fake;
 const failure = @import("failure.zig");
 const payloads = @import("payload.zig");
@@ -18,6 +19,9 @@ pub const json = types.json;
 pub const Text = types.Text;
 pub const Level = types.Level;
 pub const JobOptions = types.JobOptions;
+pub const SignalOptions = waits.SignalOptions;
+pub const FinishedJob = types.FinishedJob;
+pub const FinalStatus = types.FinalStatus;
 pub const Header = types.Header;
 pub const Request = types.Request;
 pub const Response = http.Response;
@@ -118,6 +122,27 @@ pub const Context = struct {
     /// The fake can't stop a test's thread, so it returns an error instead. Catching that doesn't change the outcome.
     pub fn sleep(_: Context, name: []const u8, milliseconds: u64) error{AttemptEnded}!void {
         return host.sleep(name, milliseconds);
+    }
+
+    /// Waits for the signal of this name and returns its value, parsed from JSON. The wait is a step with the same
+    /// name, so every later attempt gets the same value or timeout. Until there is an outcome, the attempt ends as it
+    /// does in `sleep`.
+    ///
+    /// Fails with `error.SignalTimeout`, with `error.UnexpectedValue` if the value isn't a `T`, or with
+    /// `error.StepRefused` if the host refuses the name. If the handler returns one of these, the job is dead.
+    pub fn waitForSignal(_: Context, comptime T: type, name: []const u8, options: SignalOptions) waits.SignalError!T {
+        return waits.signal(T, name, options);
+    }
+
+    /// Waits until all of these jobs have finished, and returns them in the order of `ids`, with their results parsed
+    /// from JSON. Dead and cancelled jobs are returned too, so check each `status`. The wait is a step with this name.
+    /// While a job is unfinished, the attempt ends as it does in `sleep`.
+    ///
+    /// Each job must have been created by a finished step of this job, or be a dependency whose type is listed in
+    /// `read_results` in jobq.toml. Any other id is `error.StepRefused`, as are more than 10,000 ids and ids that
+    /// differ from an earlier attempt's. A result that isn't a `T` is `error.UnexpectedValue`.
+    pub fn waitForJobs(_: Context, comptime T: type, name: []const u8, ids: []const []const u8) ![]FinishedJob(T) {
+        return waits.jobs(T, name, ids);
     }
 };
 

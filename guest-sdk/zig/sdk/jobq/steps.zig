@@ -49,7 +49,7 @@ fn begin(name: []const u8) Error!types.Started {
     };
 }
 
-fn refused(name: []const u8, failure: types.StepFailure) Error {
+pub fn refused(name: []const u8, failure: types.StepFailure) Error {
     return switch (failure) {
         .too_large => |limit| fail(error.StepRefused, .{
             .fatal = types.print("step `{s}` would store more than {d} bytes", .{ name, limit }),

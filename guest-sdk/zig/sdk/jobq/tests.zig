@@ -173,4 +173,5 @@ test "a name twice in an attempt is refused" {
 test {
     _ = @import("http.zig");
     _ = @import("payload.zig");
+    _ = @import("wait_tests.zig");
 }

@@ -13,6 +13,10 @@ pub fn print(comptime format: []const u8, args: anytype) []const u8 {
     return std.fmt.allocPrint(allocator, format, args) catch @panic("out of memory");
 }
 
+pub fn alloc(comptime T: type, count: usize) []T {
+    return allocator.alloc(T, count) catch @panic("out of memory");
+}
+
 /// The JSON text of a value.
 pub fn json(value: anytype) []const u8 {
     return std.json.Stringify.valueAlloc(allocator, value, .{}) catch @panic("out of memory");
@@ -154,6 +158,35 @@ pub const Started = struct {
     value: ?[]const u8,
     /// Earlier attempts that began the step and didn't finish it.
     interrupted: u32,
+};
+
+pub const SignalOutcome = union(enum) {
+    /// JSON text.
+    value: []const u8,
+    timed_out,
+    failed: StepFailure,
+};
+
+pub const FinalStatus = enum(u8) { completed, dead, cancelled };
+
+/// A job that `waitForJobs` waited for.
+pub fn FinishedJob(comptime Result: type) type {
+    return struct {
+        id: []const u8,
+        status: FinalStatus,
+        /// Null if the job didn't complete or its result is empty.
+        result: ?Result = null,
+        /// Why the job is dead or cancelled, if that is known.
+        @"error": ?[]const u8 = null,
+    };
+}
+
+/// A finished job whose result is JSON text.
+pub const RawJob = FinishedJob([]const u8);
+
+pub const JobsOutcome = union(enum) {
+    finished: []const RawJob,
+    failed: StepFailure,
 };
 
 /// Why the host refused a step.
