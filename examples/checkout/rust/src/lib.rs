@@ -1,15 +1,19 @@
-//! The handler of the job type `checkout`: charges an order, waits, and asks the customer for a review.
+//! The handler of the job type `checkout`: gets a large order approved, charges it, waits, and asks for a review.
 //!
 //! Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after the
 //! last step that was recorded.
 
 use std::time::Duration;
 
-use jobq_guest::{Context, JobOptions, Result, fatal, http, log};
+use jobq_guest::{Context, JobOptions, Result, SignalError, fatal, http, log};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// How long a service may take.
 const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// An order with a higher total needs approval.
+const APPROVAL_LIMIT: u64 = 50_000;
 
 #[derive(Deserialize)]
 struct Payload {
@@ -42,8 +46,10 @@ struct Email {
 }
 
 #[derive(Serialize)]
-struct Done {
-    charged: String,
+#[serde(rename_all = "lowercase")]
+enum Done {
+    Charged(String),
+    Declined(&'static str),
 }
 
 fn checkout(job: Payload, ctx: &Context) -> Result<Done> {
@@ -54,6 +60,17 @@ jobq_guest::handler!(checkout);
 
 fn run(number: u64, settings: &Settings, ctx: &Context) -> Result<Done> {
     let order = ctx.step("fetch", || fetch(number, settings, ctx))?;
+    if order.total > APPROVAL_LIMIT {
+        // Until the signal arrives or the wait times out, this ends the attempt, like the sleep below.
+        let timeout = settings.approval_timeout.clone()?;
+        let approval: Value = match ctx.wait_for_signal("approval", Some(timeout)) {
+            Err(SignalError::Timeout(_)) => return Ok(Done::Declined("expired")),
+            approval => approval?,
+        };
+        if approval["approved"] != true {
+            return Ok(Done::Declined("rejected"));
+        }
+    }
     let charge = ctx.step("charge", || charge(number, &order, settings, ctx))?;
     log::info!("order {number} is paid by charge {}", charge.id);
 
@@ -67,7 +84,7 @@ fn run(number: u64, settings: &Settings, ctx: &Context) -> Result<Done> {
     };
     // Enqueued in the transaction that completes this job: once, or not at all.
     ctx.enqueue("send_email", email, JobOptions::new())?;
-    Ok(Done { charged: charge.id })
+    Ok(Done::Charged(charge.id))
 }
 
 fn fetch(number: u64, settings: &Settings, ctx: &Context) -> Result<Order> {
@@ -97,6 +114,8 @@ struct Settings {
     shop_url: String,
     pay_key: String,
     remind_after: Duration,
+    /// Only large orders need this, so a missing variable doesn't affect the others.
+    approval_timeout: Result<Duration>,
 }
 
 impl Settings {
@@ -109,11 +128,12 @@ impl Settings {
                 ))
             })
         };
-        let seconds = variable("REMIND_SECONDS")?;
+        let seconds = |name| Ok(Duration::from_secs(variable(name)?.parse().map_err(fatal)?));
         Ok(Settings {
             shop_url: variable("SHOP_URL")?,
             pay_key: variable("PAY_KEY")?,
-            remind_after: Duration::from_secs(seconds.parse().map_err(fatal)?),
+            remind_after: seconds("REMIND_SECONDS")?,
+            approval_timeout: seconds("APPROVAL_SECONDS"),
         })
     }
 }
@@ -124,12 +144,14 @@ mod tests {
     use jobq_guest::Error;
     use jobq_guest::http::Response;
     use jobq_guest::testing::Fake;
+    use serde_json::json;
 
     fn attempt(fake: &Fake) -> Result<String> {
         let settings = Settings {
             shop_url: "https://shop.example".into(),
             pay_key: "key".into(),
             remind_after: Duration::from_secs(86_400),
+            approval_timeout: Ok(Duration::from_secs(3_600)),
         };
         fake.run(
             |job: Payload, ctx: &Context| run(job.order, &settings, ctx),
@@ -139,6 +161,10 @@ mod tests {
 
     fn order() -> Response {
         Response::new(200).with_body(r#"{"id": 17, "total": 950, "email": "ana@example.com"}"#)
+    }
+
+    fn large_order() -> Response {
+        Response::new(200).with_body(r#"{"id": 17, "total": 50001, "email": "ana@example.com"}"#)
     }
 
     fn charge() -> Response {
@@ -170,6 +196,31 @@ mod tests {
             .collect();
         let key = "01934f6e-7a00-7000-8000-000000000001:charge";
         assert_eq!(keys, [Some(key.into()), Some(key.into())]);
+    }
+
+    #[test]
+    fn a_large_order_is_charged_only_after_its_approval() {
+        let fake = Fake::new().http(large_order()).http(charge());
+        assert!(matches!(attempt(&fake), Err(Error::Snooze(_))));
+        assert_eq!(fake.waiting_for().as_deref(), Some("approval"));
+        assert_eq!(fake.requests().len(), 1);
+
+        fake.send_signal("approval", json!({"approved": true, "by": "finance"}));
+        assert!(matches!(attempt(&fake), Err(Error::Snooze(_))));
+        assert_eq!(attempt(&fake), Ok(r#"{"charged":"ch_1"}"#.into()));
+    }
+
+    #[test]
+    fn a_large_order_without_approval_is_declined() {
+        for answer in [json!({"approved": false}), json!("yes")] {
+            let fake = Fake::new().http(large_order());
+            fake.send_signal("approval", answer);
+            assert_eq!(attempt(&fake), Ok(r#"{"declined":"rejected"}"#.into()));
+            assert!(fake.follow_ups().is_empty());
+        }
+        let fake = Fake::new().http(large_order());
+        fake.time_out("approval");
+        assert_eq!(attempt(&fake), Ok(r#"{"declined":"expired"}"#.into()));
     }
 
     #[test]
