@@ -1,8 +1,9 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
-// "type", "url"}.
+// {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
+// "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
 
 #include "jobq/jobq.h"
+#include "jobq/text.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -59,11 +60,59 @@ static struct jobq_answer failed_step(const char *job_type) {
     return followed.kind == JOBQ_DONE ? jobq_done("{\"ignored\": true}") : followed;
 }
 
+static struct jobq_answer await_signal(uint64_t timeout_ms, bool catches) {
+    struct jobq_answer failure;
+    struct jobq_signal signal;
+    if (!jobq_wait_for_signal("go", timeout_ms, &signal, &failure))
+        return signal.timed_out && catches ? jobq_done("{\"timed_out\": true}") : failure;
+    return jobq_done("{\"signal\": %s}", signal.value);
+}
+
+static char *describe(const struct jobq_finished_job *job) {
+    const char *statuses[] = {[JOBQ_COMPLETED] = "completed", [JOBQ_DEAD] = "dead", [JOBQ_CANCELLED] = "cancelled"};
+    return jobq_print("{\"id\": \"%s\", \"status\": \"%s\", \"result\": %s, \"error\": %s}", job->id,
+                      statuses[job->status], job->result ? job->result : "null",
+                      job->error ? text_quote(job->error) : "null");
+}
+
+static struct jobq_answer children(const char *job_type) {
+    struct jobq_answer failure;
+    struct jobq_step spawn;
+    if (!jobq_step_begin("spawn", &spawn, &failure))
+        return failure;
+    if (!spawn.value) {
+        char *error;
+        char *good = jobq_enqueue(job_type, "{\"n\":21}", NULL, &error);
+        char *bad = good ? jobq_enqueue(job_type, "{\"n\":-1}", NULL, &error) : NULL;
+        if (!bad)
+            return jobq_fatal("%s", error);
+        spawn.value = jobq_print("%s %s", good, bad);
+        if (!jobq_step_finish("spawn", spawn.value, &failure))
+            return failure;
+    }
+    const char *ids[2];
+    ids[0] = strtok(spawn.value, " ");
+    ids[1] = strtok(NULL, " ");
+    struct jobq_finished_job jobs[2];
+    if (!jobq_wait_for_jobs("children", ids, 2, jobs, &failure))
+        return failure;
+    return jobq_done("{\"jobs\": [%s, %s]}", describe(&jobs[0]), describe(&jobs[1]));
+}
+
+static struct jobq_answer foreign(const char *id) {
+    struct jobq_answer failure;
+    struct jobq_finished_job job;
+    if (!jobq_wait_for_jobs("foreign", &id, 1, &job, &failure))
+        return failure;
+    return jobq_done("{\"jobs\": [%s]}", describe(&job));
+}
+
 struct jobq_answer handle(const struct jobq_job *job) {
-    char what[16] = "", type[80] = "", url[200] = "";
+    char what[24] = "", type[80] = "", url[200] = "", id[40] = "";
     json_string(job->payload, "do", what, sizeof what);
     json_string(job->payload, "type", type, sizeof type);
     json_string(job->payload, "url", url, sizeof url);
+    json_string(job->payload, "id", id, sizeof id);
     if (strcmp(what, "panic") == 0)
         assert(!"hostile to the end");
     if (strcmp(what, "loop") == 0)
@@ -92,5 +141,15 @@ struct jobq_answer handle(const struct jobq_job *job) {
     }
     if (strcmp(what, "failed_step") == 0)
         return failed_step(type);
+    if (strcmp(what, "signal") == 0)
+        return await_signal(JOBQ_NO_TIMEOUT, false);
+    if (strcmp(what, "signal_timeout") == 0)
+        return await_signal(100, true);
+    if (strcmp(what, "uncaught_timeout") == 0)
+        return await_signal(100, false);
+    if (strcmp(what, "children") == 0)
+        return children(type);
+    if (strcmp(what, "foreign") == 0)
+        return foreign(id);
     return jobq_fatal("no such deed");
 }

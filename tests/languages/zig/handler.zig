@@ -1,14 +1,29 @@
 //! Does what no handler should, and what the template's does not:
-//! {"do": "panic" | "loop" | "hog" | "follow" | "fetch" | "steps" | "swallow_sleep" | "failed_step",
-//! "type", "url"}.
+//! {"do": "panic" | "loop" | "hog" | "follow" | "fetch" | "steps" | "swallow_sleep" | "failed_step" | "signal" |
+//! "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
 
 const std = @import("std");
 const jobq = @import("jobq/jobq.zig");
 
 pub const Payload = struct {
-    do: enum { panic, loop, hog, follow, fetch, steps, swallow_sleep, failed_step },
+    do: enum {
+        panic,
+        loop,
+        hog,
+        follow,
+        fetch,
+        steps,
+        swallow_sleep,
+        failed_step,
+        signal,
+        signal_timeout,
+        uncaught_timeout,
+        children,
+        foreign,
+    },
     type: []const u8 = "",
     url: []const u8 = "",
+    id: []const u8 = "",
 };
 
 pub const Result = union(enum) {
@@ -17,6 +32,9 @@ pub const Result = union(enum) {
     stepped: struct { at: u32, key: []const u8 },
     slept: struct { slept: bool = true },
     ignored: struct { ignored: bool = true },
+    signalled: struct { signal: std.json.Value },
+    timed_out: struct { timed_out: bool = true },
+    awaited: struct { jobs: []jobq.FinishedJob(std.json.Value) },
 
     pub fn jsonStringify(result: Result, writer: anytype) !void {
         switch (result) {
@@ -65,7 +83,31 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
             _ = ctx.step(u8, "doomed", doomed, .{ ctx, payload.type }) catch {};
             return .done(.{ .ignored = .{} });
         },
+        .signal => return awaitSignal(ctx, null),
+        .signal_timeout => return awaitSignal(ctx, 100) catch |err| switch (err) {
+            error.SignalTimeout => .done(.{ .timed_out = .{} }),
+            else => err,
+        },
+        .uncaught_timeout => return awaitSignal(ctx, 100),
+        .children => {
+            const ids = try ctx.step([2][]const u8, "spawn", spawn, .{ ctx, payload.type });
+            return awaitJobs(ctx, "children", &ids);
+        },
+        .foreign => return awaitJobs(ctx, "foreign", &.{payload.id}),
     }
+}
+
+fn awaitSignal(ctx: jobq.Context, timeout_ms: ?u64) !jobq.Answer(Result) {
+    const value = try ctx.waitForSignal(std.json.Value, "go", .{ .timeout_ms = timeout_ms });
+    return .done(.{ .signalled = .{ .signal = value } });
+}
+
+fn spawn(ctx: jobq.Context, job_type: []const u8) ![2][]const u8 {
+    return .{ try ctx.enqueue(job_type, .{ .n = 21 }, .{}), try ctx.enqueue(job_type, .{ .n = -1 }, .{}) };
+}
+
+fn awaitJobs(ctx: jobq.Context, name: []const u8, ids: []const []const u8) !jobq.Answer(Result) {
+    return .done(.{ .awaited = .{ .jobs = try ctx.waitForJobs(std.json.Value, name, ids) } });
 }
 
 fn follow(ctx: jobq.Context, job_type: []const u8) ![]const u8 {

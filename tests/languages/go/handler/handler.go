@@ -1,10 +1,11 @@
 // Package handler does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
-// "random", "type", "url"}.
+// "random" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
 package handler
 
 import (
 	cryptorand "crypto/rand"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -21,6 +22,7 @@ type Payload struct {
 	Do   string `json:"do"`
 	Type string `json:"type"`
 	URL  string `json:"url"`
+	ID   string `json:"id"`
 }
 
 type Result map[string]any
@@ -62,6 +64,17 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 			return id, jobq.Retry("doomed")
 		})
 		return Result{"ignored": true}, nil
+	case "signal":
+		return awaitSignal(ctx, 0)
+	case "signal_timeout":
+		_, err := awaitSignal(ctx, 100*time.Millisecond)
+		return Result{"timed_out": errors.Is(err, jobq.ErrSignalTimeout)}, nil
+	case "uncaught_timeout":
+		return awaitSignal(ctx, 100*time.Millisecond)
+	case "children":
+		return children(ctx, payload.Type)
+	case "foreign":
+		return awaitJobs(ctx, "foreign", []string{payload.ID})
 	}
 	return Result{}, jobq.Fatal("no such deed")
 }
@@ -102,6 +115,35 @@ func steps(ctx *jobq.Context, jobType string) (Result, error) {
 		return nil, jobq.RetryAfter(0, "once more")
 	}
 	return Result{"at": at, "key": ctx.StepKey("at")}, nil
+}
+
+func awaitSignal(ctx *jobq.Context, timeout time.Duration) (Result, error) {
+	value, err := jobq.WaitForSignal[any](ctx, "go", timeout)
+	return Result{"signal": value}, err
+}
+
+func children(ctx *jobq.Context, jobType string) (Result, error) {
+	ids, err := jobq.Step(ctx, "spawn", func() ([]string, error) {
+		good, goodErr := ctx.Enqueue(jobType, map[string]int{"n": 21}, nil)
+		bad, badErr := ctx.Enqueue(jobType, map[string]int{"n": -1}, nil)
+		return []string{good, bad}, errors.Join(goodErr, badErr)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return awaitJobs(ctx, "children", ids)
+}
+
+func awaitJobs(ctx *jobq.Context, name string, ids []string) (Result, error) {
+	jobs, err := jobq.WaitForJobs[any](ctx, name, ids)
+	described := make([]Result, len(jobs))
+	for i, job := range jobs {
+		described[i] = Result{"id": job.ID, "status": job.Status, "result": job.Result, "error": nil}
+		if job.Error != "" {
+			described[i]["error"] = job.Error
+		}
+	}
+	return Result{"jobs": described}, err
 }
 
 var drawnAtStart = draw()

@@ -1,13 +1,14 @@
 //! Does what no handler should, and what the template's does not:
 //! `{"do": "panic" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print" | "swallow_sleep" |
-//! "failed_step", "type", "url"}`.
+//! "failed_step" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}`.
 
 use std::hash::{BuildHasher, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use jobq_guest::{Context, JobOptions, Result, http, retry, retry_after};
+use jobq_guest::{Context, JobOptions, Result, SignalError, http, retry, retry_after};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 #[derive(Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
@@ -32,6 +33,16 @@ enum Deed {
     FailedStep {
         #[serde(rename = "type")]
         job_type: String,
+    },
+    Signal,
+    SignalTimeout,
+    UncaughtTimeout,
+    Children {
+        #[serde(rename = "type")]
+        job_type: String,
+    },
+    Foreign {
+        id: String,
     },
 }
 
@@ -70,6 +81,15 @@ enum Done {
     },
     Ignored {
         ignored: bool,
+    },
+    Signalled {
+        signal: Value,
+    },
+    TimedOut {
+        timed_out: bool,
+    },
+    Awaited {
+        jobs: Vec<Value>,
     },
 }
 
@@ -115,7 +135,27 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
             });
             Ok(Done::Ignored { ignored: true })
         }
+        Deed::Signal => Ok(Done::Signalled { signal: ctx.wait_for_signal("go", None)? }),
+        Deed::SignalTimeout => match ctx.wait_for_signal("go", Some(Duration::from_millis(100))) {
+            Err(SignalError::Timeout(_)) => Ok(Done::TimedOut { timed_out: true }),
+            signal => Ok(Done::Signalled { signal: signal? }),
+        },
+        Deed::UncaughtTimeout => {
+            Ok(Done::Signalled { signal: ctx.wait_for_signal("go", Some(Duration::from_millis(100)))? })
+        }
+        Deed::Children { job_type } => {
+            let enqueue = |n| ctx.enqueue(&job_type, Double { n }, JobOptions::new());
+            await_jobs("children", &ctx.step("spawn", || Ok([enqueue(21)?, enqueue(-1)?]))?, ctx)
+        }
+        Deed::Foreign { id } => await_jobs("foreign", &[id], ctx),
     }
+}
+
+fn await_jobs(name: &str, ids: &[String], ctx: &Context) -> Result<Done> {
+    let jobs = ctx.wait_for_jobs::<Value>(name, ids)?.into_iter();
+    let jobs = jobs
+        .map(|job| json!({"id": job.id, "status": job.status.to_string(), "result": job.result, "error": job.error}));
+    Ok(Done::Awaited { jobs: jobs.collect() })
 }
 
 fn fetch(url: String, ctx: &Context) -> Result<Done> {
