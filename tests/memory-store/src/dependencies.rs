@@ -18,6 +18,8 @@ pub(crate) struct Dependencies {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
     pub(crate) any_end: bool,
+    /// Whether the child's handler added it, for the duration of a wait.
+    pub(crate) is_awaited: bool,
     pub(crate) state: DependencyState,
 }
 
@@ -49,7 +51,8 @@ impl Dependencies {
 
     /// Makes the children of `old` wait for `new` instead.
     pub(crate) fn move_children(&mut self, old: JobRef, new: JobRef) {
-        for child in self.children_of(old).collect::<Vec<_>>() {
+        for child in self.children_of(old).filter(|child| !self.entries[&(*child, old)].is_awaited).collect::<Vec<_>>()
+        {
             self.children.remove(&(old, child));
             self.children.insert((new, child));
             let entry = self.entries.remove(&(child, old));
@@ -60,11 +63,16 @@ impl Dependencies {
 
     /// Forgets what a deleted job has waited for.
     pub(crate) fn delete(&mut self, job: JobRef) {
-        let parents: Vec<JobRef> = self.parents_of(job).map(|(parent, _)| parent).collect();
-        for parent in parents {
+        self.remove(job, |_| true);
+        self.parent_changed(job);
+    }
+
+    /// Removes those dependencies of a job that match `predicate`.
+    pub(crate) fn remove(&mut self, job: JobRef, predicate: impl Fn(&Entry) -> bool) {
+        let parents = self.parents_of(job).filter(|(_, entry)| predicate(entry)).map(|(parent, _)| parent);
+        for parent in parents.collect::<Vec<_>>() {
             self.entries.remove(&(job, parent));
             self.children.remove(&(parent, job));
         }
-        self.parent_changed(job);
     }
 }

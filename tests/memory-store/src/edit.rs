@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jobq_queue::{Edit, Edited, Event, Id, Timestamp};
 
+use crate::children::set_timing;
 use crate::table::Table;
-use crate::wait::set_timing;
 
 impl Table {
     /// Gives a pending or failed job new values.

@@ -79,7 +79,7 @@ impl Table {
         let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
-            row.job.scheduled_at = now.after(snooze_delay(delay));
+            row.job.scheduled_at = if row.is_signalled() { now } else { now.after(snooze_delay(delay)) };
             row.job.crashes = Crashes::default();
             row.job.lease_until = None;
             row.end_attempt(receipt, Outcome::Snoozed, None, now);

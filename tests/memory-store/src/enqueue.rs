@@ -1,5 +1,6 @@
 //! Enqueue.
 
+use std::collections::BTreeMap;
 use std::collections::HashMap;
 
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
@@ -173,6 +174,8 @@ impl Table {
                 self.cancel_by(old, CancelledBy::Replacement, &superseded_error(&new.id), now);
                 let added = self.add_row(new, now)?;
                 self.dependencies.move_children(old, successor);
+                let signals = self.change(old, |row| std::mem::take(&mut row.signals)).unwrap_or_default();
+                self.change(successor, |row| row.signals = signals);
                 let parents = self.dependencies.parents_of(old).filter_map(|(parent, entry)| {
                     let parent = self.rows.get(&parent).filter(|row| !row.job.status.is_terminal())?;
                     Some(Dependency { parent: parent.job.id.clone(), any_end: entry.any_end })
@@ -200,6 +203,7 @@ impl Table {
         }
         self.inserted += 1;
         let row = Row {
+            signals: BTreeMap::new(),
             exclusive_schedule: new.exclusive_schedule.clone(),
             job: new_row(new, reference, now),
             history: History::default(),

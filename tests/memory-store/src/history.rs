@@ -1,9 +1,10 @@
 //! A row: the job, its last 100 attempts, their log lines, and its steps.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::model::author::author;
-use jobq_queue::{AttemptRecord, Job, LogLine, ManualChange, Outcome, Receipt, StepRecord, Timestamp};
+use jobq_queue::{AttemptRecord, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp};
 
 /// A job with its attempts, log lines and steps.
 #[derive(Clone, Debug)]
@@ -15,6 +16,8 @@ pub(crate) struct Row {
     pub(crate) steps: Vec<Step>,
     /// Whether it has begun a step. Forgetting single steps doesn't reset this.
     pub(crate) has_steps: bool,
+    /// The signals that it has received, with their values, by name.
+    pub(crate) signals: BTreeMap<String, (SignalRecord, String)>,
 }
 
 /// A step of one job.
@@ -23,6 +26,8 @@ pub(crate) struct Step {
     pub(crate) position: u32,
     pub(crate) record: StepRecord,
     pub(crate) value: Option<Vec<u8>>,
+    /// Set to the deadline, if any, for a step that waits for a signal.
+    pub(crate) signal_deadline: Option<Option<Timestamp>>,
 }
 
 /// The attempts and log lines of one job, and its manual changes.

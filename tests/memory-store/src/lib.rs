@@ -4,6 +4,7 @@
 //! clock, randomness or I/O, so a simulation can drive it directly.
 
 mod cancel;
+mod children;
 mod claim;
 mod daemons;
 mod delete;
@@ -25,13 +26,14 @@ mod requests;
 mod rescue;
 mod retry;
 mod schedules;
+mod signals;
 mod steps;
 mod store;
 mod table;
 mod types;
 mod version_rows;
 mod versions;
-mod wait;
+mod waits;
 
 pub use self::rescue::LostAttempts;
 pub use self::store::MemoryStore;

@@ -31,6 +31,6 @@ impl Table {
                 let last = (status, Some(horizon), JobRef::from_seq(i64::MAX));
                 self.indexes.ended.range(first..=last).map(|(.., job)| *job)
             })
-            .filter(|job| !self.is_awaited(*job) && !self.is_revivable(*job))
+            .filter(|job| !self.is_awaited(*job) && !self.is_revivable(*job) && !self.is_readable(*job))
     }
 }

@@ -58,6 +58,7 @@ impl Table {
             job.start_by = None;
             job.cancelled_by = None;
         });
+        self.release_awaited(job);
         if status.is_terminal() {
             self.rejoin(job);
         }

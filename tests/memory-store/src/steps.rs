@@ -51,10 +51,20 @@ impl Table {
             Some(known) => known.record.begun + u32::from(known.record.lease != lease),
             None => 1,
         };
-        let record = StepRecord { name, begun, attempt, lease, begun_at: now, finished_at: None, digest, size: None };
+        let record = StepRecord {
+            name,
+            begun,
+            attempt,
+            lease,
+            begun_at: now,
+            finished_at: None,
+            digest,
+            size: None,
+            is_wait: false,
+        };
         match row.steps.iter_mut().find(|known| known.record.name == record.name) {
-            Some(known) => known.record = record,
-            None => row.steps.push(Step { position, record, value: None }),
+            Some(known) => (known.record, known.signal_deadline) = (record, None),
+            None => row.steps.push(Step { position, record, value: None, signal_deadline: None }),
         }
         row.steps.sort_by_key(|step| step.position);
         StepWrite::Done

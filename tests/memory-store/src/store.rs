@@ -8,13 +8,14 @@ use async_trait::async_trait;
 use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, Deleted, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired,
-    Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease,
-    LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page, ParkedClaim,
-    Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Refund,
-    Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec,
-    Scheduler, Schedules, Selected, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWrite, Store,
-    StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WorkerName,
+    Counts, CrashRecorder, Daemon, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
+    Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse,
+    Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page,
+    ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt,
+    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
+    ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish, StepRecord,
+    StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates,
+    VersionRecord, WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -149,6 +150,10 @@ impl Producer for MemoryStore {
         self.with_state(|state, _| state.requests.find(request))
     }
 
+    async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError> {
+        self.write(|state, now| state.table.signal(&recipient, &signal, now))
+    }
+
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
         self.with_state(|state, now| state.table.holder(job_type.as_str(), key, except.as_ref(), now).cloned())
     }
@@ -202,6 +207,10 @@ impl Executor for MemoryStore {
 
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
         self.write(|state, now| state.table.finish_step(step, now))?
+    }
+
+    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
+        self.write(|state, now| state.table.wait(wait, now))
     }
 
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
@@ -287,6 +296,10 @@ impl Inspector for MemoryStore {
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
         self.with_state(|state, _| state.table.row(id).map_or_else(Vec::new, |row| row.history.changes.clone()))
+    }
+
+    async fn waits(&self, id: &Id) -> Result<Waits, StoreError> {
+        self.with_state(|state, now| state.table.waits(id, now))
     }
 
     async fn relatives(&self, id: &Id) -> Result<Relatives, StoreError> {

@@ -5,12 +5,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps};
+use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps, waits};
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, NewJob, ParkedClaim,
-    Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWrite, StoreError, StoredStep, WorkerName,
+    Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
+    WorkerName,
 };
 
 #[async_trait]
@@ -67,6 +68,10 @@ impl<E: Engine> Executor for E {
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
         let order = if step.follow_ups.is_empty() { BatchOrder::Row(step.lease.job) } else { BatchOrder::First };
         self.write(order, async move |tx| steps::finish(tx, &step).await).await
+    }
+
+    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
+        self.write(BatchOrder::First, async move |tx| waits::wait(tx, &wait).await).await
     }
 
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {

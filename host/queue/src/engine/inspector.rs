@@ -7,11 +7,11 @@ use async_trait::async_trait;
 use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::obstacle;
-use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps};
+use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, waits};
 use crate::ops::query::{find, list, origins, select};
 use crate::{
     AttemptRecord, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogLine, ManualChange, Obstacle,
-    Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep,
+    Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Waits,
 };
 
 #[async_trait]
@@ -67,6 +67,11 @@ impl<E: Engine> Inspector for E {
     async fn step_values(&self, id: &Id) -> Result<Vec<StoredStep>, StoreError> {
         let id = id.clone();
         self.read(async move |tx| steps::values(tx, &id).await).await
+    }
+
+    async fn waits(&self, id: &Id) -> Result<Waits, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| waits::of_job(tx, &id).await).await
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {

@@ -3,8 +3,10 @@
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::lifecycle::{holders, requests};
-use crate::{Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Producer, RequestKey, StoreError};
+use crate::ops::lifecycle::{holders, requests, signals};
+use crate::{
+    Delivery, Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Producer, Recipient, RequestKey, Signal, StoreError,
+};
 
 #[async_trait]
 impl<E: Engine> Producer for E {
@@ -18,6 +20,10 @@ impl<E: Engine> Producer for E {
 
     async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError> {
         self.read(async move |tx| requests::find(tx, request).await).await
+    }
+
+    async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| signals::send(tx, &recipient, &signal).await).await
     }
 
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {

@@ -18,6 +18,8 @@ pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod search;
+pub(crate) mod signal;
 pub mod stats;
 pub(crate) mod step;
 pub(crate) mod value;
+pub(crate) mod wait;

@@ -23,6 +23,8 @@ pub struct StepRecord {
     pub digest: Option<Digest>,
     /// Bytes of its value.
     pub size: Option<u64>,
+    /// Whether it waits for a signal or for other jobs.
+    pub is_wait: bool,
 }
 
 impl StepRecord {

@@ -11,3 +11,4 @@ pub(crate) mod state;
 pub(crate) mod suspicion;
 pub mod trial;
 pub mod trial_comparison;
+pub mod wait;

@@ -22,11 +22,12 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// What is moved: everything but what daemons write about themselves, and what is counted anew.
-const TABLES: [&str; 19] = [
+const TABLES: [&str; 20] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
     "jobs__steps",
+    "jobs__signals",
     "jobs__changes",
     "jobs__after",
     "jobs__types",
@@ -44,13 +45,16 @@ const TABLES: [&str; 19] = [
     "jobs__set_aside",
 ];
 
-/// Moved jobs are not new: they are neither counted nor made to wait for their parents once more.
+/// Moved jobs are not new: they are neither counted nor made to wait for their parents once more, and their signals
+/// are not checked again.
 const BEGIN: &str = r#"
 BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE "jobs";
-ALTER TABLE "jobs" DISABLE TRIGGER USER; ALTER TABLE "jobs__after" DISABLE TRIGGER USER"#;
+ALTER TABLE "jobs" DISABLE TRIGGER USER; ALTER TABLE "jobs__after" DISABLE TRIGGER USER;
+ALTER TABLE "jobs__signals" DISABLE TRIGGER USER"#;
 
 const COMMIT: &str = r#"
-ALTER TABLE "jobs" ENABLE TRIGGER USER; ALTER TABLE "jobs__after" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
+ALTER TABLE "jobs" ENABLE TRIGGER USER; ALTER TABLE "jobs__after" ENABLE TRIGGER USER;
+ALTER TABLE "jobs__signals" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
 
 /// Whether the queue has or had a job. Other programs may number theirs themselves.
 const IS_USED: &str = r#"

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, Crash, Lease, LeaseState, NewJob, ParkedClaim, Progress, Receipt,
-    StaleLease, StepBegin, StepFinish, StepWrite, StoreError, StoredStep, WorkerName,
+    StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply, WorkerName,
 };
 
 /// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
@@ -78,6 +78,9 @@ pub trait Executor: Send + Sync + 'static {
     /// Stores the value of a begun step and extends the lease. An existing value is never overwritten.
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
 
+    /// Finishes a step with the outcome of a wait if that is known, and records the wait otherwise. Idempotent.
+    async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
+
     /// Deletes steps of a running job.
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
 
@@ -95,6 +98,8 @@ pub trait Executor: Send + Sync + 'static {
     async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError>;
 
     /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
+    ///
+    /// If the attempt is [waiting](Self::wait) for a signal that has arrived in the meantime, the job is due immediately.
     async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError>;
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptRecord, ChangeCursor, Filter, Id, Job, JobLink, JobSummary, LogLine, ManualChange, Obstacle, Page,
-    Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep,
+    Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Waits,
 };
 
 /// Reads jobs and their history. Never writes.
@@ -44,6 +44,9 @@ pub trait Inspector: Send + Sync + 'static {
 
     /// Returns a job's steps with their values, in the order they first began.
     async fn step_values(&self, id: &Id) -> Result<Vec<StoredStep>, StoreError>;
+
+    /// Returns what a job is waiting for, and the signals that it has received.
+    async fn waits(&self, id: &Id) -> Result<Waits, StoreError>;
 
     /// Returns a job's last 100 manual retries, cancellations and edits, oldest first.
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError>;

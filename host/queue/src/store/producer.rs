@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, RequestKey, StoreError};
+use crate::{Delivery, Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Recipient, RequestKey, Signal, StoreError};
 
 /// Adds jobs to the queue.
 #[async_trait]
@@ -20,6 +20,11 @@ pub trait Producer: Send + Sync + 'static {
 
     /// Returns the response that [`enqueue_once`](Self::enqueue_once) would give, or `None` if the key is unused.
     async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError>;
+
+    /// Sends a signal, and wakes the job if it is waiting for it.
+    ///
+    /// Returns the job's id and what became of the signal, or `None` if there is no such job.
+    async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError>;
 
     /// Returns the job of this type that holds `key`. Ignores the job leased as `except` if completing it would free the key.
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError>;

@@ -2,7 +2,8 @@
 
 use super::attempts::Interrupted;
 use super::target::Target;
-use super::{changes, dependencies};
+use super::{awaited, changes, dependencies};
+use crate::model::manual_change::cancel_detail;
 use crate::ops::set_aside;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
@@ -28,11 +29,25 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
     Ok(result)
 }
 
-/// Also ends a running attempt, whose worker then finds its lease stale.
+/// Cancels a job and, recursively, the children that it is waiting for.
 async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
-    let Some(Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. }) = target else {
-        return Ok(Cancelled::NotFound);
-    };
+    let Some(target) = target else { return Ok(Cancelled::NotFound) };
+    let cancelled = cancel_alone(tx, &target, None).await?;
+    let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some(target));
+    while let Some(waiter) = waiters.pop() {
+        for id in awaited::cancellable(tx, waiter.job).await? {
+            let Some(child) = Target::by_id(tx, &id).await? else { continue };
+            if let Cancelled::From(_) = cancel_alone(tx, &child, Some(&waiter.id)).await? {
+                waiters.push(child);
+            }
+        }
+    }
+    Ok(cancelled)
+}
+
+/// Also ends a running attempt, whose worker then finds its lease stale.
+async fn cancel_alone(tx: &dyn Tx, target: &Target, waiter: Option<&Id>) -> Result<Cancelled> {
+    let Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. } = *target;
     // Cancelling a job that its parent has cancelled keeps it from being revived.
     if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
         return Ok(Cancelled::Forbidden(status));
@@ -42,6 +57,6 @@ async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     if status == Status::Running {
         Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Cancelled, None).await?;
     }
-    changes::add(tx, job, "cancelled", &format!("was {status}")).await?;
+    changes::add(tx, job, "cancelled", &cancel_detail(status, waiter)).await?;
     Ok(Cancelled::From(status))
 }

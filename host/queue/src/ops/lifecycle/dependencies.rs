@@ -67,13 +67,14 @@ const IS_OWN_ANCESTOR: Sql = sql!(
 const PARENTS: Sql = sql!(
     r#"
     SELECT job.id, job.status, after.state FROM "jobs__after" AS after JOIN "jobs" AS job ON job.seq = after.parent
-    WHERE after.seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY after.parent LIMIT $2"#
+    WHERE after.seq = (SELECT seq FROM "jobs" WHERE id = $1) AND NOT awaited ORDER BY after.parent LIMIT $2"#
 );
 
 const CHILDREN: Sql = sql!(
     r#"
     SELECT job.id, job.status, after.state FROM "jobs__after" AS after JOIN "jobs" AS job ON job.seq = after.seq
-    WHERE after.parent = (SELECT seq FROM "jobs" WHERE id = $1) AND after.state = $2 ORDER BY after.seq LIMIT $3"#
+    WHERE after.parent = (SELECT seq FROM "jobs" WHERE id = $1) AND after.state = $2 AND NOT awaited
+    ORDER BY after.seq LIMIT $3"#
 );
 
 /// Makes a job wait for another. Returns `false` if the parent doesn't exist.

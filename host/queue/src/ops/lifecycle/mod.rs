@@ -2,6 +2,7 @@
 
 mod assignment;
 pub(crate) mod attempts;
+mod awaited;
 pub(crate) mod cancel;
 pub(crate) mod changes;
 pub(crate) mod children;
@@ -20,5 +21,7 @@ pub(crate) mod replace;
 pub(crate) mod requests;
 pub(crate) mod rescue;
 pub(crate) mod retry;
+pub(crate) mod signals;
 pub(crate) mod steps;
 mod target;
+pub(crate) mod waits;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::assignment::{Assignment, assignment};
-use super::{children, dependencies, insert};
+use super::{children, dependencies, insert, signals};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
 use crate::{CancelledBy, Id, JobRef, Key, NewJob, Timestamp};
@@ -28,7 +28,8 @@ const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1
 
 const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
 
-const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1"#);
+/// A handler that awaits the old job learns that it was superseded. The successor may belong to somebody else.
+const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1 AND NOT awaited"#);
 
 const INHERIT_PARENTS: Sql = sql!(
     r#"
@@ -64,6 +65,7 @@ pub(super) async fn replace(
             let job = insert(tx, new).await?;
             tx.execute(INHERIT_CHILDREN, &[&old, &job]).await?;
             tx.execute(INHERIT_PARENTS, &[&old, &job]).await?;
+            signals::inherit(tx, old, job).await?;
             dependencies::parents_changed(tx, &[job]).await?;
             job
         }

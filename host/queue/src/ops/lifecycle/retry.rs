@@ -1,7 +1,7 @@
 //! Manual retry: failed, dead, cancelled → pending.
 
 use super::target::Target;
-use super::{changes, dependencies, holders, steps};
+use super::{awaited, changes, dependencies, holders, steps};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::sql::{Result, Sql, Tx, sql};
@@ -62,6 +62,8 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     }
     let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
+    // The handler may no longer reach its wait. If it does, it waits again.
+    awaited::release(tx, job).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;
     }

@@ -22,7 +22,8 @@ const BEGIN: Sql = sql!(
     INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
     VALUES ($1, $2, $3, 1, $4, $5, $now, $6)
     ON CONFLICT (seq, name) DO UPDATE
-    SET begun = step.begun + CAST(step.lease <> $5 AS integer), attempt = $4, lease = $5, begun_at = $now, digest = $6
+    SET begun = step.begun + CAST(step.lease <> $5 AS integer), attempt = $4, lease = $5, begun_at = $now, digest = $6,
+        waits_for = NULL, deadline = NULL
     WHERE step.value IS NULL"#
 );
 
@@ -57,23 +58,32 @@ const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_ste
 
 const OF_JOB: Sql = sql!(
     r#"
-    SELECT position, name, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size
+    SELECT position, name, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size,
+        waits_for IS NOT NULL AS is_wait
     FROM "jobs__steps" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1)"#
 );
 
 pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
-    let Lease { job, token, worker } = &step.lease;
-    match tx.first(LOCKED_FENCE, &[job, token, worker], |row| row.get("has_steps")).await? {
+    let Lease { job, token, .. } = &step.lease;
+    match lock(tx, &step.lease).await? {
         None => return Ok(StepWrite::LeaseLost),
         Some(true) => {}
-        Some(false) => {
-            // Another program may have overwritten the row of a job that had steps.
-            tx.execute(DELETE, &[job]).await?;
-            tx.execute_on(1, MARK, &[job, &true]).await?;
-        }
+        Some(false) => mark(tx, *job).await?,
     }
     tx.execute(BEGIN, &[job, &AnyText(&step.name), &step.position, &step.attempt, token, &step.digest]).await?;
     Ok(StepWrite::Done)
+}
+
+/// Locks a running job and returns whether it has steps, or `None` if the lease is stale.
+pub(super) async fn lock(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<Option<bool>> {
+    tx.first(LOCKED_FENCE, &[job, token, worker], |row| row.get("has_steps")).await
+}
+
+/// Prepares a locked job for its first step.
+pub(super) async fn mark(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    // Another program may have overwritten the row of a job that had steps.
+    tx.execute(DELETE, &[&job]).await?;
+    tx.execute_on(1, MARK, &[&job, &true]).await
 }
 
 /// Stores the value of a step, enqueues its jobs and extends the lease.
@@ -97,11 +107,11 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
 }
 
 /// Deletes steps of a running job.
-pub(crate) async fn forget(tx: &dyn Tx, Lease { job, token, worker }: &Lease, names: &[String]) -> Result<StepWrite> {
-    if !tx.exists(LOCKED_FENCE, &[job, token, worker]).await? {
+pub(crate) async fn forget(tx: &dyn Tx, lease: &Lease, names: &[String]) -> Result<StepWrite> {
+    if lock(tx, lease).await?.is_none() {
         return Ok(StepWrite::LeaseLost);
     }
-    tx.execute(FORGET, &[job, &column(names, |name| AnyText(name))]).await?;
+    tx.execute(FORGET, &[&lease.job, &column(names, |name| AnyText(name))]).await?;
     Ok(StepWrite::Done)
 }
 
@@ -162,6 +172,7 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
             finished_at: row.get("finished_at")?,
             digest: row.get("digest")?,
             size: row.get("size")?,
+            is_wait: row.get("is_wait")?,
         };
         Ok((row.get("position")?, record))
     };

@@ -8,7 +8,7 @@ use crate::{CancelledBy, Id, JobRef, Status, Timestamp};
 macro_rules! find {
     ($condition:literal) => {
         concat!(
-            r#"SELECT seq, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+            r#"SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
                FROM "jobs" WHERE "#,
             $condition,
             " {postgres: FOR NO KEY UPDATE}"
@@ -22,6 +22,7 @@ const BY_SEQ: Sql = sql!(find!("seq = $1"));
 
 pub(crate) struct Target {
     pub(crate) job: JobRef,
+    pub(crate) id: Id,
     pub(crate) job_type: String,
     pub(crate) status: Status,
     pub(crate) token: i64,
@@ -45,6 +46,7 @@ impl Target {
     fn read(row: &dyn Row) -> Result<Self> {
         Ok(Self {
             job: row.get("seq")?,
+            id: row.get("id")?,
             job_type: row.get("type")?,
             status: row.get("status")?,
             token: row.get("lease")?,

@@ -19,16 +19,16 @@ const OF_SCHEDULE: Sql = sql!(
 
 /// Returns a job's latest follow-ups, oldest first.
 pub(crate) async fn follow_ups(tx: &dyn Tx, id: &Id) -> Result<Vec<JobLink>> {
-    let mut jobs = tx.all(FOLLOW_UPS, &[id, &Relatives::LISTED], read).await?;
+    let mut jobs = tx.all(FOLLOW_UPS, &[id, &Relatives::LISTED], link).await?;
     jobs.reverse();
     Ok(jobs)
 }
 
 /// Returns a schedule's latest jobs, newest first.
 pub(crate) async fn of_schedule(tx: &dyn Tx, schedule: &ScheduleSpec, limit: usize) -> Result<Vec<JobLink>> {
-    tx.all(OF_SCHEDULE, &[&schedule.name, &schedule.job_type, &limit], read).await
+    tx.all(OF_SCHEDULE, &[&schedule.name, &schedule.job_type, &limit], link).await
 }
 
-fn read(row: &dyn Row) -> Result<JobLink> {
+pub(crate) fn link(row: &dyn Row) -> Result<JobLink> {
     Ok(JobLink { id: row.get("id")?, job_type: row.get("type")?, status: row.get("status")? })
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::JobRef;
 use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
+use crate::policy::wait::CREATOR_REMAINS;
 use crate::sql::{Error, Result, Sql, Tx, sql};
 
 /// A child needs its parent until it has finished. One that may yet be revived needs those that haven't failed it.
@@ -22,6 +23,13 @@ const REVIVABLE: Sql = sql!(
         WHERE after.seq = job.seq AND after.state = 'broken' AND parent.seq = after.parent)"#
 );
 
+/// A job may wait for its children at any time until it completes, including after a manual retry.
+const READABLE: Sql = sql!(
+    r#"
+    SELECT job.seq FROM "jobs" AS job CROSS JOIN "jobs" AS creator
+    WHERE job.seq = ANY ($1) AND creator.id = job.enqueued_by AND creator.seq < job.seq AND creator.status <> 'completed'"#
+);
+
 const REMAINING: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1)"#);
 
 #[derive(Default)]
@@ -37,9 +45,11 @@ impl Deletion {
         self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await
     }
 
-    /// The same for retention, which also keeps a job for as long as retrying its parent would revive it.
+    /// The same for retention, which also keeps a job for as long as retrying its parent would revive it, or the job
+    /// that enqueued it could wait for it.
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
         let unneeded = self.unneeded(tx, jobs).await?;
+        let unneeded = self.keep(tx, &unneeded, READABLE, CREATOR_REMAINS).await?;
         self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
     }
 

@@ -7,7 +7,7 @@ use crate::OpenMode;
 use crate::store::upgrade_notice::UpgradeNotice;
 
 /// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 10] = [
+const MIGRATIONS: [&str; 11] = [
     include_str!("0001_queue.sql"),
     include_str!("0002_plugin_files.sql"),
     include_str!("0003_sessions.sql"),
@@ -18,6 +18,7 @@ const MIGRATIONS: [&str; 10] = [
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0008_requests.sql")),
     include_str!("0009_origins.sql"),
     include_str!("0010_type_check.sql"),
+    include_str!("0011_waits.sql"),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);

@@ -20,13 +20,14 @@ const SCHEMA: &str = include_str!("schema.sql");
 const OLDEST: i64 = 16;
 
 /// Each takes a queue one version further, starting from [`OLDEST`]. Only append to this, and change [`SCHEMA`] to match.
-const UPGRADES: [&str; 6] = [
+const UPGRADES: [&str; 7] = [
     include_str!("0017_keys_per_type.sql"),
     include_str!("0018_crashes.sql"),
     include_str!("0019_explicit_state.sql"),
     include_str!("0020_requests.sql"),
     include_str!("0021_origins.sql"),
     include_str!("0022_padding.sql"),
+    include_str!("0023_waits.sql"),
 ];
 
 const LATEST: i64 = OLDEST + UPGRADES.len() as i64;

@@ -1,5 +1,5 @@
-//! Attempts, log lines and steps whose job is gone. The delete trigger removes them with the job, but SQLite does not run it for a
-//! row that another process's `INSERT OR REPLACE` replaces.
+//! Attempts, log lines, steps and signals whose job is gone. The delete trigger removes them with the job, but SQLite does not
+//! run it for a row that another process's `INSERT OR REPLACE` replaces.
 //!
 //! [`find`] scans the tables a step at a time, on a reader; [`delete`] writes.
 
@@ -23,54 +23,47 @@ SELECT seq, EXISTS (SELECT 1 FROM "jobs" WHERE "jobs".seq = known.seq) FROM know
     };
 }
 
-const IN_ATTEMPTS: Sql = sql!(jobs_in!("jobs__attempts"));
+/// For each table, the scan of its jobs and the deletion of one job's rows.
+macro_rules! tables {
+    ($($table:literal),+) => {
+        [$((
+            sql!(jobs_in!($table)),
+            sql!(r#"DELETE FROM ""#, $table, r#"" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#),
+        )),+]
+    };
+}
 
-const IN_LOGS: Sql = sql!(jobs_in!("jobs__logs"));
-
-const IN_STEPS: Sql = sql!(jobs_in!("jobs__steps"));
-
-const DELETE_ATTEMPTS: Sql =
-    sql!(r#"DELETE FROM "jobs__attempts" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
-
-const DELETE_LOGS: Sql =
-    sql!(r#"DELETE FROM "jobs__logs" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
-
-const DELETE_STEPS: Sql =
-    sql!(r#"DELETE FROM "jobs__steps" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#);
+const TABLES: [(Sql, Sql); 4] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals");
 
 /// Jobs in one step, which takes some milliseconds.
 const STEP: usize = 2_000;
 
 /// How far the scan of each table has come. It starts over at the end.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OrphanCursor {
-    attempts: i64,
-    logs: i64,
-    steps: i64,
-}
+pub(crate) struct OrphanCursor([i64; TABLES.len()]);
 
 impl Default for OrphanCursor {
     fn default() -> Self {
-        Self { attempts: i64::MIN, logs: i64::MIN, steps: i64::MIN }
+        Self([i64::MIN; TABLES.len()])
     }
 }
 
 /// Scans one step. Returns the jobs that are gone, and where the next step starts.
-pub(crate) fn find(db: &Session<'_>, cursor: OrphanCursor) -> Result<(Vec<JobRef>, OrphanCursor)> {
+pub(crate) fn find(db: &Session<'_>, mut cursor: OrphanCursor) -> Result<(Vec<JobRef>, OrphanCursor)> {
     let mut orphans = Vec::new();
-    let attempts = step(db, IN_ATTEMPTS, cursor.attempts, &mut orphans)?;
-    let logs = step(db, IN_LOGS, cursor.logs, &mut orphans)?;
-    let steps = step(db, IN_STEPS, cursor.steps, &mut orphans)?;
+    for ((scan, _), after) in TABLES.into_iter().zip(&mut cursor.0) {
+        *after = step(db, scan, *after, &mut orphans)?;
+    }
     orphans.sort_unstable();
     orphans.dedup();
-    Ok((orphans, OrphanCursor { attempts, logs, steps }))
+    Ok((orphans, cursor))
 }
 
 pub(crate) fn delete(db: &Session<'_>, orphans: &[JobRef]) -> Result<()> {
     for job in orphans {
-        db.execute(DELETE_ATTEMPTS, [job.seq()])?;
-        db.execute(DELETE_LOGS, [job.seq()])?;
-        db.execute(DELETE_STEPS, [job.seq()])?;
+        for (_, delete) in TABLES {
+            db.execute(delete, [job.seq()])?;
+        }
     }
     Ok(())
 }

@@ -16,11 +16,15 @@ impl Table {
         let Some(parent) = self.indexes.of_id(&dependency.parent) else { return false };
         let any_end =
             dependency.any_end && self.dependencies.entries.get(&(child, parent)).is_none_or(|known| known.any_end);
-        self.dependencies.entries.insert((child, parent), Entry { any_end, state: DependencyState::Waiting });
+        self.insert_dependency(child, parent, Entry { any_end, is_awaited: false, state: DependencyState::Waiting });
+        true
+    }
+
+    pub(crate) fn insert_dependency(&mut self, child: JobRef, parent: JobRef, entry: Entry) {
+        self.dependencies.entries.insert((child, parent), entry);
         self.dependencies.children.insert((parent, child));
         self.dependencies.changed.insert(parent);
         self.update_blocked(child);
-        true
     }
 
     /// Releases, cancels or revives the children of parents that have changed.
@@ -31,7 +35,7 @@ impl Table {
             let error = broken_error(found.as_ref().map(|job| (&job.id, job.status)));
             let mut revived = Vec::new();
             for child in self.dependencies.children_of(parent).collect::<Vec<_>>() {
-                let Entry { any_end, state } = self.dependencies.entries[&(child, parent)];
+                let Entry { any_end, state, .. } = self.dependencies.entries[&(child, parent)];
                 if DependencyState::outdated(status).contains(&state) {
                     self.dependencies.set_state(child, parent, DependencyState::of(status, any_end));
                     revived.extend(self.update_child(child, &error, now).then_some(child));
@@ -109,19 +113,24 @@ impl Table {
         }
     }
 
-    fn update_blocked(&mut self, job: JobRef) {
+    pub(crate) fn update_blocked(&mut self, job: JobRef) {
         let blocked = self.dependencies.has(job, DependencyState::Waiting);
         self.change(job, |row| row.job.blocked = blocked);
     }
 
     pub(crate) fn is_in_cycle(&self, job: JobRef) -> bool {
+        self.ancestors(job).contains(&job)
+    }
+
+    /// The jobs that have to finish before `job` can start.
+    pub(crate) fn ancestors(&self, job: JobRef) -> BTreeSet<JobRef> {
         let (mut ancestors, mut next) = (BTreeSet::new(), vec![job]);
         while let Some(child) = next.pop() {
             let waiting =
                 self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Waiting);
             next.extend(waiting.map(|(parent, _)| parent).filter(|parent| ancestors.insert(*parent)));
         }
-        ancestors.contains(&job)
+        ancestors
     }
 
     /// Whether a child keeps this job from being deleted.
@@ -148,10 +157,12 @@ impl Table {
             let Job { id, status, .. } = &self.rows.get(&relative)?.job;
             Some(Relative { id: id.clone(), status: *status, dependency })
         };
-        let parents = self.dependencies.parents_of(job).filter_map(|(parent, entry)| relative(parent, entry.state));
+        let parents = self.dependencies.parents_of(job).filter(|(_, entry)| !entry.is_awaited);
+        let parents = parents.filter_map(|(parent, entry)| relative(parent, entry.state));
         let mut children: Vec<(DependencyState, JobRef)> = self
             .dependencies
             .children_of(job)
+            .filter(|child| !self.dependencies.entries[&(*child, job)].is_awaited)
             .map(|child| (self.dependencies.entries[&(child, job)].state, child))
             .collect();
         let order = DependencyState::ALL;

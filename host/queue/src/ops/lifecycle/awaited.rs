@@ -1,0 +1,133 @@
+//! The jobs that a handler waits for.
+//!
+//! Each becomes a [dependency](super::dependencies) of the waiting job until the wait is over, marked as `awaited`.
+//! The rules for dependencies then block the job, release it once, and keep the awaited jobs from being deleted.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use crate::ops::query::origins;
+use crate::policy::wait::{self, BLOCKED, Candidate};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
+
+/// Comparing `seq` excludes the children of a deleted job that had the same id.
+const CANDIDATES: Sql = sql!(
+    r#"
+    SELECT job.seq, job.id, job.type, job.status,
+        coalesce(octet_length(job.result), 0) + coalesce(octet_length(job.error), 0) AS size,
+        coalesce(job.seq > $1 AND job.enqueued_by = (SELECT id FROM "jobs" WHERE seq = $1), false) AS is_child,
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq AND NOT awaited) AS is_dependency
+    FROM "jobs" AS job WHERE job.id = ANY ($2)"#
+);
+
+/// The job itself and the nearest jobs that wait for it. A longer cycle is found later, and cancelled.
+const DEPENDENTS: Sql = sql!(
+    r#"
+    WITH RECURSIVE dependents (seq) AS (
+        SELECT $1::bigint
+        UNION
+        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq AND after.state = 'waiting'
+    )
+    SELECT seq FROM dependents LIMIT 10000"#
+);
+
+const RESULTS: Sql = sql!(r#"SELECT id, status, result, error FROM "jobs" WHERE id = ANY ($1)"#);
+
+const ADD: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__after" (seq, parent, any_end, awaited) SELECT $1, job.seq, true, true FROM "jobs" AS job
+    WHERE job.id = ANY ($2) AND NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq)"#
+);
+
+const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__after" WHERE seq = $1 AND awaited"#);
+
+const UPDATE_BLOCKED: Sql = sql!(
+    r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
+);
+
+macro_rules! of_awaited {
+    ($columns:literal, $rest:literal) => {
+        concat!(
+            "SELECT ",
+            $columns,
+            r#" FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent "#,
+            $rest
+        )
+    };
+}
+
+/// Includes jobs that retrying one of their own dependencies would revive.
+const CANCELLABLE: Sql =
+    sql!(of_awaited!("job.id", "AND (job.completed_at IS NULL OR job.cancelled_by = 'parent') ORDER BY after.parent"));
+
+const COUNT: Sql = sql!(of_awaited!("count(*) AS total, count(*) - count(job.completed_at) AS unfinished", ""));
+
+const UNFINISHED: Sql =
+    sql!(of_awaited!("job.id, job.type, job.status", "AND job.completed_at IS NULL ORDER BY after.parent LIMIT $2"));
+
+/// Decides a wait of `job`, which must be locked, and blocks the job if it has to wait.
+pub(super) async fn wait(
+    tx: &dyn Tx,
+    job: JobRef,
+    ids: &[Id],
+    readable: &BTreeSet<JobType>,
+    max_size: usize,
+) -> Result<WaitReply> {
+    let distinct: Vec<&Id> = ids.iter().collect::<BTreeSet<_>>().into_iter().collect();
+    let dependents: HashSet<JobRef> = tx.all(DEPENDENTS, &[&job], |row| row.get("seq")).await?.into_iter().collect();
+    let read = |row: &dyn Row| {
+        let candidate = Candidate {
+            job_type: row.get("type")?,
+            status: row.get("status")?,
+            size: row.get("size")?,
+            is_child: row.get("is_child")?,
+            is_dependency: row.get("is_dependency")?,
+            is_dependent: dependents.contains(&row.get("seq")?),
+        };
+        Ok((row.get("id")?, candidate))
+    };
+    let candidates = tx.all(CANDIDATES, &[&job, &distinct], read).await?.into_iter().collect();
+    let reply = match wait::for_jobs(ids, &candidates, readable, max_size) {
+        Some(reply) => reply,
+        None => results(tx, ids, &distinct).await?.map_or(BLOCKED, |outcome| wait::done(&outcome, max_size)),
+    };
+    if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
+        release(tx, job).await?;
+    }
+    if reply == BLOCKED {
+        tx.execute(ADD, &[&job, &distinct]).await?;
+    }
+    Ok(reply)
+}
+
+/// Returns `None` if a concurrent transaction has just retried or deleted one of the jobs.
+async fn results(tx: &dyn Tx, ids: &[Id], distinct: &[&Id]) -> Result<Option<WaitOutcome>> {
+    let read = |row: &dyn Row| {
+        let (id, status): (Id, Status) = (row.get("id")?, row.get("status")?);
+        let job = FinishedJob::new(&id, status, row.any_text("result")?, row.any_text("error")?);
+        Ok(status.is_terminal().then_some((id, job)))
+    };
+    let finished: HashMap<Id, FinishedJob> = tx.all(RESULTS, &[&distinct], read).await?.into_iter().flatten().collect();
+    Ok(ids.iter().map(|id| finished.get(id).cloned()).collect::<Option<_>>().map(WaitOutcome::Jobs))
+}
+
+/// Removes the dependencies that a wait has added to `job`, which must be locked.
+pub(super) async fn release(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    if tx.execute(REMOVE, &[&job]).await? > 0 {
+        tx.execute(UPDATE_BLOCKED, &[&job]).await?;
+    }
+    Ok(())
+}
+
+/// Returns the awaited jobs that are cancelled together with `job`.
+pub(super) async fn cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Id>> {
+    tx.all(CANCELLABLE, &[&job], |row| row.get("id")).await
+}
+
+/// Returns the jobs that `job` is waiting for, or `None` if they have all finished.
+pub(super) async fn target(tx: &dyn Tx, job: JobRef) -> Result<Option<WaitTarget>> {
+    let counts = tx.first(COUNT, &[&job], |row| Ok((row.get("total")?, row.get("unfinished")?))).await?;
+    let Some((total, unfinished @ 1..)) = counts else { return Ok(None) };
+    let listed = tx.all(UNFINISHED, &[&job, &Relatives::LISTED], origins::link).await?;
+    Ok(Some(WaitTarget::Jobs { total, unfinished, listed }))
+}

@@ -1,0 +1,87 @@
+//! Sends and reads signals.
+//!
+//! A job that waits for a signal is snoozed until its deadline. Inserting the signal fires a trigger that makes the job
+//! due, so a plain `INSERT` works too. Every step of this exchange locks the job's row, so no wake-up is lost.
+
+use super::holders;
+use super::target::Target;
+use crate::policy::wait::Inbox;
+use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
+use crate::{Delivery, Id, JobRef, Lease, Recipient, Signal, SignalRecord};
+
+const INBOX: Sql = sql!(
+    r#"
+    SELECT (SELECT count(*) FROM "jobs__signals" WHERE seq = $1) AS count,
+        EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = $1 AND name = $2) AS has_name,
+        EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal'
+                AND (finished_at IS NOT NULL OR deadline <= $now)) AS is_closed"#
+);
+
+const INSERT: Sql =
+    sql!(r#"INSERT INTO "jobs__signals" (seq, name, value, sent_at, sent_by) VALUES ($1, $2, $3::json, $now, $4)"#);
+
+const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND name = $2"#);
+
+const WAKE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET scheduled_at = $now {sqlite: , deferred = 0} WHERE seq = $1 AND EXISTS (
+        SELECT 1 FROM "jobs__signals" AS signal CROSS JOIN "jobs__steps" AS step
+        WHERE signal.seq = $1 AND step.seq = $1 AND step.name = signal.name
+          AND step.lease = $2 AND step.waits_for = 'signal' AND step.finished_at IS NULL)"#
+);
+
+const INHERIT: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1"#);
+
+const OF_JOB: Sql = sql!(
+    r#"
+    SELECT name, substr(CAST(value AS text), 1, CAST($2::bigint AS integer)) AS preview,
+        octet_length(CAST(value AS text)) AS size, sent_at, sent_by
+    FROM "jobs__signals" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY sent_at, name"#
+);
+
+/// Returns `None` if there is no such job.
+pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
+    let id = match recipient {
+        Recipient::Id(id) => Some(id.clone()),
+        Recipient::Key(job_type, key) => holders::of_key(tx, job_type, key.as_str(), None).await?,
+    };
+    let Some(id) = id else { return Ok(None) };
+    let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
+    let name = AnyText(signal.name());
+    let read = |row: &dyn Row| {
+        Ok(Inbox { status, count: row.get("count")?, has_name: row.get("has_name")?, is_closed: row.get("is_closed")? })
+    };
+    let delivery = tx.first(INBOX, &[&job, &name], read).await?.map(Inbox::accept);
+    if delivery == Some(Delivery::Delivered) {
+        tx.execute_on(1, INSERT, &[&job, &name, &signal.value(), &tx.author()]).await?;
+    }
+    Ok(delivery.map(|delivery| (id, delivery)))
+}
+
+/// Returns the value of a signal, if the job has received it.
+pub(super) async fn value(tx: &dyn Tx, job: JobRef, name: &str) -> Result<Option<String>> {
+    tx.first(VALUE, &[&job, &AnyText(name)], |row| row.get("value")).await
+}
+
+/// Makes a job that was just snoozed due now, if the signal that it waits for arrived while its attempt was ending.
+pub(super) async fn wake_if_received(tx: &dyn Tx, lease: &Lease) -> Result<()> {
+    tx.execute(WAKE, &[&lease.job, &lease.token]).await.map(drop)
+}
+
+/// Moves the signals of a superseded job to its successor.
+pub(super) async fn inherit(tx: &dyn Tx, old: JobRef, new: JobRef) -> Result<()> {
+    tx.execute(INHERIT, &[&old, &new]).await.map(drop)
+}
+
+pub(super) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<SignalRecord>> {
+    tx.all(OF_JOB, &[id, &SignalRecord::MAX_PREVIEW], |row| {
+        Ok(SignalRecord {
+            name: row.any_text("name")?.unwrap_or_default(),
+            preview: row.get("preview")?,
+            size: row.get("size")?,
+            sent_at: row.get("sent_at")?,
+            sent_by: row.get("sent_by")?,
+        })
+    })
+    .await
+}

@@ -1,0 +1,79 @@
+//! Waits for [signals] and for [other jobs](awaited). A wait is a step that the queue finishes, not the handler.
+
+use super::{awaited, signals, steps};
+use crate::policy::wait;
+use crate::sql::{AnyText, Blob, Params, Result, Row, Sql, Tx, sql};
+use crate::{Id, JobRef, StepBegin, StepWait, Timestamp, Wait, WaitCondition, WaitReply, WaitTarget, Waits};
+
+const STORED: Sql = sql!(r#"SELECT waits_for, deadline, value FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
+
+/// `begun` stays 0: a wait has no effects, so it never counts as interrupted.
+const STORE: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, finished_at, value)
+    VALUES ($1, $2, $3, 0, $4, $5, $now, $6, $7, $8, $9, $10)
+    ON CONFLICT (seq, name) DO UPDATE
+    SET attempt = $4, lease = $5, digest = $6, waits_for = $7, deadline = $8, finished_at = $9, value = $10"#
+);
+
+/// The wait that ended the job's latest attempt.
+const CURRENT: Sql = sql!(
+    r#"
+    SELECT job.seq, step.name, step.begun_at, step.waits_for, step.deadline FROM "jobs" AS job CROSS JOIN "jobs__steps" AS step
+    WHERE job.id = $1 AND job.status IN ('pending', 'failed')
+      AND step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL"#
+);
+
+/// The values of the `waits_for` column.
+const SIGNAL: &str = "signal";
+const JOBS: &str = "jobs";
+
+/// Ends a wait if its outcome is known, and records it otherwise. Idempotent.
+pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &StepWait) -> Result<WaitReply> {
+    let StepBegin { lease, attempt, digest, name, position } = step;
+    let Some(has_steps) = steps::lock(tx, lease).await? else { return Ok(WaitReply::LeaseLost) };
+    let (job, now) = (lease.job, tx.now());
+    let read = |row: &dyn Row| Ok((row.get::<Option<String>>("waits_for")?, row.get("deadline")?, row.get("value")?));
+    let stored = if has_steps { tx.first(STORED, &[&job, &AnyText(name)], read).await? } else { None };
+    let first_deadline: Option<Option<Timestamp>> = match stored {
+        Some((.., Some(value))) => return Ok(WaitReply::Done(value)),
+        Some((Some(kind), deadline, None)) if kind == SIGNAL => Some(deadline),
+        _ => None,
+    };
+    let (kind, deadline, reply) = match condition {
+        WaitCondition::Signal { timeout } => {
+            let deadline = first_deadline.unwrap_or_else(|| wait::deadline(*timeout, now));
+            (SIGNAL, deadline, wait::for_signal(signals::value(tx, job, name).await?, deadline, now, *max_size))
+        }
+        WaitCondition::Jobs { ids, readable } => (JOBS, None, awaited::wait(tx, job, ids, readable, *max_size).await?),
+    };
+    let value = match &reply {
+        WaitReply::Done(value) => Some(Blob(value)),
+        WaitReply::Suspend(_) => None,
+        _ => return Ok(reply),
+    };
+    if !has_steps {
+        steps::mark(tx, job).await?;
+    }
+    let finished_at = value.map(|_| now);
+    let row: Params<'_> =
+        &[&job, &AnyText(name), position, attempt, &lease.token, digest, &kind, &deadline, &finished_at, &value];
+    tx.execute(STORE, row).await?;
+    Ok(reply)
+}
+
+pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {
+    let read = |row: &dyn Row| {
+        let (job, is_signal): (JobRef, _) = (row.get("seq")?, row.get::<String>("waits_for")? == SIGNAL);
+        Ok((job, row.any_text("name")?.unwrap_or_default(), row.get("begun_at")?, is_signal, row.get("deadline")?))
+    };
+    let signals = signals::of_job(tx, id).await?;
+    let Some((job, name, since, is_signal, deadline)) = tx.first(CURRENT, &[id], read).await? else {
+        return Ok(Waits { current: None, signals });
+    };
+    let target = match is_signal {
+        true => WaitTarget::signal(&name, deadline, &signals, tx.now()),
+        false => awaited::target(tx, job).await?,
+    };
+    Ok(Waits { current: target.map(|target| Wait { name, since, target }), signals })
+}

@@ -1,0 +1,114 @@
+//! Pure rules for waits: when a signal is accepted, when a wait is over, and which jobs a handler may read.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use crate::{Delivery, Id, JobType, Signal, Status, Timestamp, WaitOutcome, WaitReply};
+
+/// Why retention keeps a job that its creator could still wait for.
+pub const CREATOR_REMAINS: &str = "the jobs that enqueued them haven't completed, and may still read their results";
+
+/// What a job has stored about one signal name.
+#[derive(Clone, Copy, Debug)]
+pub struct Inbox {
+    /// The job's status.
+    pub status: Status,
+    /// The number of signals that it has, of any name.
+    pub count: usize,
+    /// Whether one of them has this name.
+    pub has_name: bool,
+    /// Whether a wait for this name has ended or is past its deadline.
+    pub is_closed: bool,
+}
+
+impl Inbox {
+    /// Decides what happens to a new signal. A trigger enforces the same rules for plain `INSERT`s.
+    ///
+    /// The deadline decides the race with a timeout, no matter when the job next runs.
+    pub const fn accept(self) -> Delivery {
+        match self {
+            Self { status, .. } if status.is_terminal() => Delivery::Finished(status),
+            Self { has_name: true, .. } => Delivery::Duplicate,
+            Self { is_closed: true, .. } => Delivery::TimedOut,
+            Self { count: Signal::MAX_PER_JOB.., .. } => Delivery::TooMany,
+            _ => Delivery::Delivered,
+        }
+    }
+}
+
+/// Returns when a wait that begins `now` times out.
+pub fn deadline(timeout: Option<Duration>, now: Timestamp) -> Option<Timestamp> {
+    timeout.map(|timeout| now.after(timeout).min(Timestamp::LATEST_DUE))
+}
+
+/// Decides a wait for a signal. `signal` is its value, if it has arrived.
+pub fn for_signal(signal: Option<String>, deadline: Option<Timestamp>, now: Timestamp, max_size: usize) -> WaitReply {
+    match (signal, deadline) {
+        (Some(value), _) => done(&WaitOutcome::Signal(value), max_size),
+        (None, Some(deadline)) if deadline <= now => done(&WaitOutcome::TimedOut, max_size),
+        (None, deadline) => WaitReply::Suspend(deadline.map_or(Duration::MAX, |deadline| deadline.since(now))),
+    }
+}
+
+/// Ends a wait with `outcome`, if that fits into `max_size` bytes.
+pub fn done(outcome: &WaitOutcome, max_size: usize) -> WaitReply {
+    let value = outcome.to_value();
+    if value.len() > max_size { WaitReply::TooLarge } else { WaitReply::Done(value) }
+}
+
+/// The reply while jobs are unfinished. Its dependencies on them block the job, so it needs no delay.
+pub const BLOCKED: WaitReply = WaitReply::Suspend(Duration::ZERO);
+
+/// An existing job that a handler asks to wait for.
+#[derive(Clone, Debug)]
+pub struct Candidate {
+    /// Its type.
+    pub job_type: String,
+    /// Its status.
+    pub status: Status,
+    /// The combined size of its result and error, in bytes.
+    pub size: usize,
+    /// Whether the waiting job created it.
+    pub is_child: bool,
+    /// Whether the waiting job was enqueued to run after it.
+    pub is_dependency: bool,
+    /// Whether it can't finish before the waiting job does.
+    pub is_dependent: bool,
+}
+
+/// Decides a wait for jobs without reading their results. Returns `None` if the wait is over and they should be read.
+pub fn for_jobs(
+    ids: &[Id],
+    candidates: &HashMap<Id, Candidate>,
+    readable: &BTreeSet<JobType>,
+    max_size: usize,
+) -> Option<WaitReply> {
+    if let Some(reason) = ids.iter().find_map(|id| refusal(id, candidates.get(id), readable)) {
+        return Some(WaitReply::Refused(reason));
+    }
+    if candidates.values().any(|job| !job.status.is_terminal()) {
+        return Some(BLOCKED);
+    }
+    let size: usize = ids.iter().filter_map(|id| candidates.get(id)).map(|job| job.size).sum();
+    (size > max_size).then_some(WaitReply::TooLarge)
+}
+
+fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Option<String> {
+    // One message for foreign and unknown ids, so that a handler can't probe for jobs.
+    let Some(job) = job.filter(|job| job.is_child || job.is_dependency) else {
+        return Some(format!(
+            "job `{id}` is not a child or a dependency of this job, or has been deleted; a job can wait only for the \
+             jobs that it created in a step, which excludes the existing holder of a unique key"
+        ));
+    };
+    let job_type = &job.job_type;
+    if !job.is_child && !readable.iter().any(|readable| readable.as_str() == job_type) {
+        return Some(format!(
+            "this job may not read the result of its dependency `{id}`; add \"{job_type}\" to `read_results` in the \
+             settings of this job's type in jobq.toml"
+        ));
+    }
+    (job.is_dependent && !job.status.is_terminal()).then(|| {
+        format!("job `{id}` can't start until this job has finished, so waiting for it would form a cycle; remove one of the two waits")
+    })
+}

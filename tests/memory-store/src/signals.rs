@@ -1,0 +1,53 @@
+//! Sends signals.
+
+use jobq_queue::model::author::author;
+use jobq_queue::policy::wait::Inbox;
+use jobq_queue::{Delivery, Id, Recipient, Signal, SignalRecord, Status, Timestamp};
+
+use crate::history::Row;
+use crate::table::Table;
+
+impl Table {
+    /// Sends a signal, and wakes the job if it is waiting for it. Returns `None` if there is no such job.
+    pub fn signal(&mut self, recipient: &Recipient, signal: &Signal, now: Timestamp) -> Option<(Id, Delivery)> {
+        let id = match recipient {
+            Recipient::Id(id) => id,
+            Recipient::Key(job_type, key) => self.holder(job_type.as_str(), key.as_str(), None, now)?,
+        };
+        let (row, name, value) = (self.row(id)?, signal.name(), signal.value());
+        let wait = row.steps.iter().find(|step| step.record.name == name && step.signal_deadline.is_some());
+        let inbox = Inbox {
+            status: row.job.status,
+            count: row.signals.len(),
+            has_name: row.signals.contains_key(name),
+            is_closed: wait.is_some_and(|step| {
+                step.value.is_some() || step.signal_deadline.flatten().is_some_and(|deadline| deadline <= now)
+            }),
+        };
+        let (id, delivery) = (id.clone(), inbox.accept());
+        if delivery == Delivery::Delivered {
+            let record = SignalRecord {
+                name: name.to_owned(),
+                preview: value.chars().take(SignalRecord::MAX_PREVIEW).collect(),
+                size: value.len() as u64,
+                sent_at: now,
+                sent_by: Some(author().to_string()),
+            };
+            self.change(row.job.reference, |row| {
+                let was_signalled = row.is_signalled();
+                row.signals.insert(name.to_owned(), (record, value.to_owned()));
+                if row.job.status == Status::Pending && !was_signalled && row.is_signalled() {
+                    row.job.scheduled_at = row.job.scheduled_at.min(now);
+                }
+            });
+        }
+        Some((id, delivery))
+    }
+}
+
+impl Row {
+    /// Whether the latest attempt waits for a signal that has arrived.
+    pub(crate) fn is_signalled(&self) -> bool {
+        self.open_waits().any(|step| step.signal_deadline.is_some() && self.signals.contains_key(&step.record.name))
+    }
+}

@@ -1,0 +1,130 @@
+//! Waits for signals and for other jobs.
+
+use std::collections::BTreeSet;
+
+use jobq_queue::policy::wait::{self, BLOCKED, Candidate};
+use jobq_queue::{
+    DependencyState, FinishedJob, Id, Job, JobLink, JobRef, JobType, Relatives, Status, StepBegin, StepRecord,
+    StepWait, Timestamp, Wait, WaitCondition, WaitOutcome, WaitReply, WaitTarget, Waits,
+};
+
+use crate::dependencies::Entry;
+use crate::history::{Row, Step};
+use crate::table::Table;
+
+impl Table {
+    /// Ends a wait if its outcome is known, and records it otherwise.
+    pub fn wait(&mut self, StepWait { step, condition, max_size }: StepWait, now: Timestamp) -> WaitReply {
+        let StepBegin { lease, attempt, digest, name, position } = step;
+        let Some(row) = self.held(&lease) else { return WaitReply::LeaseLost };
+        let stored = row.steps.iter().find(|step| step.record.name == name).cloned();
+        if let Some(value) = stored.as_ref().and_then(|step| step.value.clone()) {
+            return WaitReply::Done(value);
+        }
+        let (signal_deadline, reply) = match condition {
+            WaitCondition::Signal { timeout } => {
+                let deadline = stored.as_ref().and_then(|step| step.signal_deadline);
+                let deadline = deadline.unwrap_or_else(|| wait::deadline(timeout, now));
+                let signal = row.signals.get(&name).map(|(_, value)| value.clone());
+                (Some(deadline), wait::for_signal(signal, deadline, now, max_size))
+            }
+            WaitCondition::Jobs { ids, readable } => (None, self.wait_for_jobs(lease.job, &ids, &readable, max_size)),
+        };
+        let value = match &reply {
+            WaitReply::Done(value) => Some(value.clone()),
+            WaitReply::Suspend(_) => None,
+            _ => return reply,
+        };
+        let (position, begun, begun_at) =
+            stored.map_or((position, 0, now), |step| (step.position, step.record.begun, step.record.begun_at));
+        let (finished_at, size) = value.as_ref().map(|value| (now, value.len() as u64)).unzip();
+        let record =
+            StepRecord { name, begun, attempt, lease: lease.token, begun_at, finished_at, digest, size, is_wait: true };
+        self.change(lease.job, |row| {
+            row.has_steps = true;
+            row.steps.retain(|step| step.record.name != record.name);
+            row.steps.push(Step { position, record, value, signal_deadline });
+            row.steps.sort_by_key(|step| step.position);
+        });
+        reply
+    }
+
+    fn wait_for_jobs(&mut self, waiter: JobRef, ids: &[Id], readable: &BTreeSet<JobType>, max: usize) -> WaitReply {
+        let jobs: Vec<Job> = ids.iter().filter_map(|id| self.find(id).cloned()).collect();
+        let candidate = |job: &Job| Candidate {
+            job_type: job.job_type.clone(),
+            status: job.status,
+            size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
+            is_child: self.creator(job).is_some_and(|creator| creator.reference == waiter),
+            is_dependency: self.dependencies.entries.get(&(waiter, job.reference)).is_some_and(|it| !it.is_awaited),
+            is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
+        };
+        let candidates = jobs.iter().map(|job| (job.id.clone(), candidate(job))).collect();
+        let reply = wait::for_jobs(ids, &candidates, readable, max).unwrap_or_else(|| {
+            let finished = |job: &Job| FinishedJob::new(&job.id, job.status, job.result.clone(), job.error.clone());
+            wait::done(&WaitOutcome::Jobs(jobs.iter().map(finished).collect()), max)
+        });
+        if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
+            self.release_awaited(waiter);
+        }
+        for job in jobs.iter().filter(|_| reply == BLOCKED) {
+            if !self.dependencies.entries.contains_key(&(waiter, job.reference)) {
+                let entry = Entry { any_end: true, is_awaited: true, state: DependencyState::Waiting };
+                self.insert_dependency(waiter, job.reference, entry);
+            }
+        }
+        reply
+    }
+
+    /// Removes the dependencies that a wait has added.
+    pub(crate) fn release_awaited(&mut self, job: JobRef) {
+        self.dependencies.remove(job, |entry| entry.is_awaited);
+        self.update_blocked(job);
+    }
+
+    /// The jobs that a handler is waiting for, oldest first.
+    pub(crate) fn awaited(&self, job: JobRef) -> impl Iterator<Item = &Job> {
+        let awaited = self.dependencies.parents_of(job).filter(|(_, entry)| entry.is_awaited);
+        awaited.filter_map(|(job, _)| Some(&self.rows.get(&job)?.job))
+    }
+
+    /// Whether the job that enqueued this one could still wait for it.
+    pub(crate) fn is_readable(&self, job: JobRef) -> bool {
+        self.creator(&self.rows[&job].job).is_some_and(|creator| creator.status != Status::Completed)
+    }
+
+    fn creator(&self, job: &Job) -> Option<&Job> {
+        self.find(job.enqueued_by.as_ref()?).filter(|creator| creator.reference < job.reference)
+    }
+
+    /// What a job is waiting for, and the signals that it has received.
+    pub fn waits(&self, id: &Id, now: Timestamp) -> Waits {
+        let Some(row) = self.row(id) else { return Waits::default() };
+        let mut signals: Vec<_> = row.signals.values().map(|(record, _)| record.clone()).collect();
+        signals.sort_by_key(|signal| signal.sent_at);
+        let current = row.open_waits().next().filter(|_| row.job.status.is_waiting()).and_then(|step| {
+            let target = match step.signal_deadline {
+                Some(deadline) => WaitTarget::signal(&step.record.name, deadline, &signals, now),
+                None => self.awaited_target(row.job.reference),
+            };
+            Some(Wait { name: step.record.name.clone(), since: step.record.begun_at, target: target? })
+        });
+        Waits { current, signals }
+    }
+
+    fn awaited_target(&self, job: JobRef) -> Option<WaitTarget> {
+        let link = |job: &Job| JobLink { id: job.id.clone(), job_type: job.job_type.clone(), status: job.status };
+        let mut listed: Vec<_> = self.awaited(job).filter(|job| !job.status.is_terminal()).map(link).collect();
+        let unfinished = listed.len();
+        listed.truncate(Relatives::LISTED);
+        (unfinished > 0).then(|| WaitTarget::Jobs { total: self.awaited(job).count(), unfinished, listed })
+    }
+}
+
+impl Row {
+    /// The unfinished waits of the latest attempt. A handler stops at the first.
+    pub(crate) fn open_waits(&self) -> impl Iterator<Item = &Step> {
+        let is_open = |step: &&Step| step.record.is_wait && step.value.is_none() && step.record.lease == self.job.lease;
+        self.steps.iter().filter(is_open)
+    }
+}
