@@ -201,6 +201,8 @@ pub struct JobTypeOptions {
     pub hold_group_on_retry_after: bool,
     /// Whether the steps of a job are kept when it completes. Default: no.
     pub keep_steps: bool,
+    /// The job types whose results its jobs may read, if they were enqueued to run after such a job. Default: none.
+    pub read_results: BTreeSet<JobType>,
     /// Which stored steps a new version of the handler may use. Default: all.
     pub step_reuse: StepReuse,
     /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
@@ -228,6 +230,7 @@ impl Default for JobTypeOptions {
             max_retry_after: Duration::from_secs(86_400),
             hold_group_on_retry_after: false,
             keep_steps: false,
+            read_results: BTreeSet::new(),
             step_reuse: StepReuse::AnyVersion,
             start_within: None,
             trial: Some(TrialRules::default()),

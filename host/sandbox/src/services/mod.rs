@@ -2,6 +2,7 @@
 
 pub(crate) mod follow_ups;
 pub(crate) mod steps;
+pub(crate) mod waits;
 
 use std::sync::Arc;
 

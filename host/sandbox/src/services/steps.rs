@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 
+use super::waits::{AwaitedJob, WaitFor, Waited};
 use crate::grants::secrets::Secrets;
 
 /// Limits of the steps of one job.
@@ -22,6 +23,8 @@ impl StepLimits {
     pub const STEPS: usize = 1_000;
     /// Bytes of all values of one job.
     pub const TOTAL: usize = 16 << 20;
+    /// Jobs that one step can wait for.
+    pub const AWAITED: usize = 10_000;
 
     /// Checks the length of a step's name.
     ///
@@ -37,6 +40,21 @@ impl StepLimits {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Checks the number of jobs that a step waits for.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::Invalid`] if it exceeds [`AWAITED`](Self::AWAITED).
+    pub fn check_awaited(ids: &[String]) -> Result<(), StepError> {
+        let (len, limit) = (ids.len(), Self::AWAITED);
+        if len > limit {
+            return Err(StepError::Invalid(format!(
+                "can't wait for {len} jobs at once; split them into waits of {limit}"
+            )));
+        }
+        Ok(())
     }
 
     /// Checks the size of a step's value.
@@ -99,6 +117,15 @@ pub trait Steps: Send + Sync {
     /// When the lease is lost.
     async fn forget(&self, name: &str) -> Result<(), StepError>;
 
+    /// Finishes the step `name` with the outcome of a wait and returns its value, unless the job has to keep waiting.
+    ///
+    /// The value is JSON: `{"signal": VALUE}`, `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of [`AwaitedJob`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. The step isn't begun in that case.
+    async fn wait(&self, name: &str, condition: &WaitFor) -> Result<Waited, StepError>;
+
     /// Whether a sleep returns at once instead of snoozing the job. For debugging; the default is `false`.
     fn skips_sleeps(&self) -> bool {
         false
@@ -152,6 +179,22 @@ impl Steps for MemorySteps {
         self.0.lock().remove(name);
         Ok(())
     }
+
+    /// There is no queue to end a wait, so only a stored outcome does.
+    async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
+        let stored = self.0.lock().get(name).and_then(|step| step.value.clone());
+        Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))
+    }
+}
+
+/// Decodes the value of a sleep: its wake-up time, in milliseconds since the Unix epoch.
+///
+/// # Errors
+///
+/// Returns [`StepError::Invalid`] if the value belongs to another kind of step.
+pub fn wake_up_time(value: &[u8]) -> Result<u64, StepError> {
+    serde_json::from_slice(value)
+        .map_err(|_| StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned()))
 }
 
 /// Checks the steps of one attempt before its [`Steps`] get them.
@@ -175,11 +218,7 @@ impl StepGate {
     /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
     /// underlying [`Steps`] fails.
     pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
-        StepLimits::check_name(&name)?;
-        self.check_text("name", name.as_bytes())?;
-        if self.begun.contains(&name) {
-            return Err(StepError::Duplicate);
-        }
+        self.check_new(&name)?;
         let started = self.steps.begin(&name).await?;
         self.begun.insert(name);
         Ok(started)
@@ -205,9 +244,7 @@ impl StepGate {
     pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64, now: SystemTime) -> Result<Duration, StepError> {
         let now_ms = now.duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
         let wake_up_ms: u64 = match self.begin(name.to_owned()).await?.value {
-            Some(value) => serde_json::from_slice(&value).map_err(|_| {
-                StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned())
-            })?,
+            Some(value) => wake_up_time(&value)?,
             None => {
                 let wake_up_ms = now_ms.saturating_add(duration_ms);
                 // The time isn't checked for secrets: its digits could match a numeric one by chance.
@@ -216,6 +253,36 @@ impl StepGate {
             }
         };
         Ok(Duration::from_millis(wake_up_ms.saturating_sub(now_ms)))
+    }
+
+    /// Waits for the signal `name`. The outcome is its value as JSON text, or `None` if the wait timed out.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`begin`](Self::begin), or if an earlier attempt used the name for another kind of step.
+    pub async fn wait_for_signal(
+        &mut self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> Result<Waited<Option<String>>, StepError> {
+        self.wait(name, &WaitFor::Signal { timeout }).await?.into_signal()
+    }
+
+    /// Waits for other jobs. The outcome lists them in the order of `ids`.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`wait_for_signal`](Self::wait_for_signal), or if one of the jobs can't be awaited.
+    pub async fn wait_for_jobs(&mut self, name: &str, ids: &[String]) -> Result<Waited<Vec<AwaitedJob>>, StepError> {
+        StepLimits::check_awaited(ids)?;
+        self.wait(name, &WaitFor::Jobs(ids.to_vec())).await?.into_jobs(ids)
+    }
+
+    async fn wait(&mut self, name: &str, condition: &WaitFor) -> Result<Waited, StepError> {
+        self.check_new(name)?;
+        let waited = self.steps.wait(name, condition).await?;
+        self.begun.insert(name.to_owned());
+        Ok(waited)
     }
 
     pub(crate) fn skips_sleeps(&self) -> bool {
@@ -227,6 +294,12 @@ impl StepGate {
         self.steps.forget(name).await?;
         self.begun.remove(name);
         Ok(())
+    }
+
+    fn check_new(&self, name: &str) -> Result<(), StepError> {
+        StepLimits::check_name(name)?;
+        self.check_text("name", name.as_bytes())?;
+        if self.begun.contains(name) { Err(StepError::Duplicate) } else { Ok(()) }
     }
 
     /// Steps are stored, and secrets must not be.

@@ -5,3 +5,4 @@ pub(crate) mod outbox;
 pub(crate) mod record;
 pub(crate) mod run;
 pub(crate) mod steps;
+pub(crate) mod wait;

@@ -75,7 +75,7 @@ async fn run_and_record(
     // Before the guest starts: its version may be quarantined while it runs.
     let trial = pool.counted_versions.attempt(job, handler.digest(), type_options);
     let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, handler.digest().is_some()));
-    let steps = JobSteps::new(pool.clone(), outbox.clone(), job, handler.digest(), lease, type_options.step_reuse);
+    let steps = JobSteps::new(pool.clone(), outbox.clone(), job, handler.digest(), lease, type_options);
     let steps = Arc::new(steps);
     let services = Services { follow_ups: outbox.clone(), steps: steps.clone() };
     let (outcome, mut receipt) = run(job, &*handler, type_options, handle.clone(), services).await;

@@ -1,15 +1,20 @@
 //! The steps of a running job: loaded at the first call, written before the guest goes on.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Digest, Id, Lease, StepBegin, StepFinish, StepWrite, StoreError};
-use jobq_sandbox::{StartedStep, StepError, Steps};
+use jobq_queue::{
+    Claimed, Digest, Id, JobType, Lease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
+};
+use jobq_sandbox::{StartedStep, StepError, Steps, WaitFor, Waited};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::outbox::Outbox;
 use super::record::{RetryPause, with_follow_ups};
+use super::wait;
+use crate::JobTypeOptions;
 use crate::machine::steps::{Begin, StepCache, StepReuse};
 use crate::state::PoolState;
 
@@ -24,6 +29,8 @@ pub(crate) struct JobSteps {
     /// How long the lease holds after a step.
     hold: Duration,
     reuse: StepReuse,
+    /// The types of the dependencies whose results the job may read.
+    readable: BTreeSet<JobType>,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
     /// `None` until the first call.
@@ -37,10 +44,11 @@ impl JobSteps {
         job: &Claimed,
         digest: Option<Digest>,
         hold: Duration,
-        reuse: StepReuse,
+        options: &JobTypeOptions,
     ) -> Self {
+        let (reuse, readable) = (options.step_reuse, options.read_results.clone());
         let (id, lease, attempt, has_stored) = (job.id.clone(), job.lease.clone(), job.attempt, job.has_steps);
-        Self { pool, outbox, id, lease, attempt, digest, hold, reuse, has_stored, cache: Mutex::default() }
+        Self { pool, outbox, id, lease, attempt, digest, hold, reuse, readable, has_stored, cache: Mutex::default() }
     }
 
     /// Whether the job has steps now.
@@ -76,6 +84,11 @@ impl JobSteps {
             self.forget_all(&dropped).await?;
         }
         Ok(cache)
+    }
+
+    fn step(&self, name: &str, position: u32) -> StepBegin {
+        let (lease, attempt, digest) = (self.lease.clone(), self.attempt, self.digest);
+        StepBegin { lease, attempt, digest, name: name.to_owned(), position }
     }
 
     async fn forget_all(&self, names: &[String]) -> Result<(), StepError> {
@@ -114,10 +127,7 @@ impl Steps for JobSteps {
             Begin::Replay(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
             Begin::Write { position, started } => (position, started),
         };
-        let begin = || {
-            let (lease, attempt, digest) = (self.lease.clone(), self.attempt, self.digest);
-            self.pool.store.begin_step(StepBegin { lease, attempt, digest, name: name.to_owned(), position })
-        };
+        let begin = || self.pool.store.begin_step(self.step(name, position));
         written(self.retried("begin a step", begin).await?)?;
         cache.begun(name, position);
         self.outbox.jobs().begun(name);
@@ -149,9 +159,28 @@ impl Steps for JobSteps {
         self.outbox.jobs().forgotten(name);
         Ok(())
     }
+
+    async fn wait(&self, name: &str, wait_for: &WaitFor) -> Result<Waited, StepError> {
+        let condition = wait::condition(wait_for, &self.readable)?;
+        if let WaitCondition::Jobs { ids, .. } = &condition {
+            self.outbox.jobs().check_committed(ids)?;
+        }
+        let mut cache = self.cache().await?;
+        let position = match cache.begin(name)? {
+            Begin::Replay(value) => return Ok(Waited::Done(value)),
+            Begin::Write { position, .. } => position,
+        };
+        let request = StepWait { step: self.step(name, position), condition, max_size: cache.room() };
+        let waited = wait::waited(self.retried("store a wait", || self.pool.store.wait(request.clone())).await?)?;
+        cache.begun(name, position);
+        if let Waited::Done(value) = &waited {
+            cache.finished(name, value.len());
+        }
+        Ok(waited)
+    }
 }
 
-fn written(write: StepWrite) -> Result<(), StepError> {
+pub(crate) fn written(write: StepWrite) -> Result<(), StepError> {
     match write {
         StepWrite::Done => Ok(()),
         StepWrite::LeaseLost => Err(StepError::LeaseLost),

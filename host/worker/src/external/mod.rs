@@ -4,4 +4,5 @@ pub(crate) mod attempts;
 pub(crate) mod claims;
 pub(crate) mod steps;
 pub(crate) mod wait_queue;
+mod waits;
 pub(crate) mod workers;

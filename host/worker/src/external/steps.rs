@@ -90,7 +90,10 @@ impl ExternalWorkers {
     }
 
     /// The job of a lease and its steps, or why the lease is over.
-    async fn steps_of(&self, lease: &Lease) -> Result<Result<(HeldJob, StepCache), LeaseEndReason>, StoreError> {
+    pub(super) async fn steps_of(
+        &self,
+        lease: &Lease,
+    ) -> Result<Result<(HeldJob, StepCache), LeaseEndReason>, StoreError> {
         let job = match self.state(lease).await? {
             LeaseState::Held(job) => *job,
             state => return Ok(Err(LeaseEndReason::from(&state))),

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant, SystemTime};
 use async_trait::async_trait;
 use jobq_queue::{Digest, PluginReport, Timestamp};
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line, Owner,
-    Services, Source, StartedStep, StepError, StepGate,
+    AttemptHandle, AttemptReport, AwaitedJob, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits,
+    Line, Owner, Services, Source, StartedStep, StepError, StepGate, Waited,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -164,6 +164,36 @@ impl NativeJob {
         }
     }
 
+    /// Waits for the signal `name` without holding a slot. Returns its value, or `None` if the wait timed out.
+    ///
+    /// `timeout` counts from the first attempt that reaches this call. Without one, the job waits indefinitely.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`JobError::Snooze`] while the job has to wait; the handler must propagate it. Otherwise fails like
+    /// [`step`](Self::step).
+    pub async fn wait_for_signal<T: DeserializeOwned>(
+        &self,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> Result<Option<T>, JobError> {
+        let value = outcome(self.steps.lock().await.wait_for_signal(name, timeout).await)?;
+        let value = value.map(|json| serde_json::from_str(&json)).transpose();
+        value.map_err(|error| JobError::Fatal(format!("the value of signal `{name}`: {error}")))
+    }
+
+    /// Waits until other jobs have finished, without holding a slot, and returns them in the order of `ids`.
+    ///
+    /// Each must have been created by a finished step of this job, or be a dependency whose type is in
+    /// [`read_results`](crate::JobTypeOptions::read_results).
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`wait_for_signal`](Self::wait_for_signal), and with [`JobError::Fatal`] if a job can't be awaited.
+    pub async fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Result<Vec<AwaitedJob>, JobError> {
+        outcome(self.steps.lock().await.wait_for_jobs(name, ids).await)
+    }
+
     async fn finish_step<T, E, F>(
         &self,
         name: &str,
@@ -188,6 +218,13 @@ impl NativeJob {
         };
         // The first attempt, too, gets what a later one would get.
         serde_json::from_slice(&json).map_err(unfit)
+    }
+}
+
+fn outcome<T>(waited: Result<Waited<T>, StepError>) -> Result<T, JobError> {
+    match waited.map_err(JobError::of_step)? {
+        Waited::Done(outcome) => Ok(outcome),
+        Waited::Suspend(delay) => Err(JobError::Snooze(delay)),
     }
 }
 

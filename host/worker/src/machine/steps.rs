@@ -115,6 +115,11 @@ impl StepCache {
         }
     }
 
+    /// The number of bytes that are left for further values.
+    pub(crate) fn room(&self) -> usize {
+        StepLimits::TOTAL.saturating_sub(self.total)
+    }
+
     /// A value was stored.
     pub(crate) fn finished(&mut self, name: &str, len: usize) {
         if let Some(step) = self.steps.get_mut(name) {

@@ -96,6 +96,21 @@ impl Uncommitted {
         self.jobs.iter().any(|entry| entry.id == *id)
     }
 
+    /// Checks that a handler may wait for these jobs, as far as its uncommitted follow-ups are concerned.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StepError::Invalid`] if one of them isn't in the queue yet.
+    pub fn check_committed(&self, ids: &[Id]) -> Result<(), StepError> {
+        let uncommitted: BTreeSet<&Id> = self.jobs.iter().map(|entry| &entry.job.id).collect();
+        match ids.iter().find(|id| uncommitted.contains(id)) {
+            Some(id) => Err(StepError::Invalid(format!(
+                "job `{id}` isn't committed yet; enqueue it inside a step, and wait for it after that step has finished"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Returns the jobs to commit with `step`, in the order in which they were enqueued.
     ///
     /// # Errors

@@ -4,9 +4,12 @@ use std::time::{Duration, SystemTime};
 
 use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
-use crate::bindings::jobq::handler::steps::{Host as StepsHost, Started, StepError as WitError};
+use crate::bindings::jobq::handler::steps::{
+    FinalStatus as WitStatus, FinishedJob, Host as StepsHost, Started, StepError as WitError,
+};
 use crate::bindings::jobq::handler::types::JobError;
 use crate::services::steps::{StartedStep, StepError, StepLimits};
+use crate::services::waits::{AwaitedJob, FinalStatus, Waited};
 
 impl StepsHost for Host {
     async fn begin(&mut self, name: String) -> wasmtime::Result<Result<Started, WitError>> {
@@ -37,6 +40,43 @@ impl StepsHost for Host {
             Err(error) => JobError::Fatal(format!("sleep `{name}` failed: {error}")),
         };
         Err(EarlyReturn(error).into())
+    }
+
+    async fn wait_for_signal(
+        &mut self,
+        name: String,
+        timeout_ms: Option<u64>,
+    ) -> wasmtime::Result<Result<Option<String>, WitError>> {
+        return_or_suspend(self.steps.wait_for_signal(&name, timeout_ms.map(Duration::from_millis)).await)
+    }
+
+    async fn wait_for_jobs(
+        &mut self,
+        name: String,
+        ids: Vec<String>,
+    ) -> wasmtime::Result<Result<Vec<FinishedJob>, WitError>> {
+        let jobs = return_or_suspend(self.steps.wait_for_jobs(&name, &ids).await)?;
+        Ok(jobs.map(|jobs| jobs.into_iter().map(FinishedJob::from).collect()))
+    }
+}
+
+/// Returns the outcome of a wait to the guest, or ends its attempt if there is none yet.
+fn return_or_suspend<T>(waited: Result<Waited<T>, StepError>) -> wasmtime::Result<Result<T, WitError>> {
+    match waited {
+        Ok(Waited::Done(outcome)) => Ok(Ok(outcome)),
+        Ok(Waited::Suspend(delay)) => Err(EarlyReturn(JobError::Snooze(super::millis(delay))).into()),
+        Err(error) => Ok(Err(error.into())),
+    }
+}
+
+impl From<AwaitedJob> for FinishedJob {
+    fn from(AwaitedJob { id, status, result, error }: AwaitedJob) -> Self {
+        let status = match status {
+            FinalStatus::Completed => WitStatus::Completed,
+            FinalStatus::Dead => WitStatus::Dead,
+            FinalStatus::Cancelled => WitStatus::Cancelled,
+        };
+        Self { id, status, result: result.map(|json| json.get().to_owned()), error }
     }
 }
 

@@ -1,0 +1,28 @@
+//! Translates between a handler's wait and the store's.
+
+use std::collections::BTreeSet;
+
+use jobq_queue::{Id, JobType, WaitCondition, WaitReply};
+use jobq_sandbox::{StepError, StepLimits, WaitFor, Waited};
+
+/// Returns the store's form of a condition. `readable` is the `read_results` of the waiting job's type.
+pub(crate) fn condition(wait_for: &WaitFor, readable: &BTreeSet<JobType>) -> Result<WaitCondition, StepError> {
+    Ok(match wait_for {
+        WaitFor::Signal { timeout } => WaitCondition::Signal { timeout: *timeout },
+        WaitFor::Jobs(ids) => {
+            let ids = ids.iter().map(|id| Id::parse(id)).collect::<Result<_, _>>();
+            let ids = ids.map_err(|error| StepError::Invalid(error.to_string()))?;
+            WaitCondition::Jobs { ids, readable: readable.clone() }
+        }
+    })
+}
+
+pub(crate) fn waited(reply: WaitReply) -> Result<Waited, StepError> {
+    match reply {
+        WaitReply::Done(value) => Ok(Waited::Done(value)),
+        WaitReply::Suspend(delay) => Ok(Waited::Suspend(delay)),
+        WaitReply::TooLarge => Err(StepError::TooLarge(StepLimits::TOTAL as u64)),
+        WaitReply::Refused(reason) => Err(StepError::Invalid(reason)),
+        WaitReply::LeaseLost => Err(StepError::LeaseLost),
+    }
+}
