@@ -20,11 +20,13 @@ class Cases:
         handler = ["retry_after", "bad_payload", "fatal", "snooze", "follow_up"]
         both = ["ok", "log", "retry", "panic", "endless_loop", "memory_hog", "still_serves"]
         thrown = ["refused_follow_up", "thrown_text"] if self.exceptions else []
+        waits = ["signal", "signal_timeout", "uncaught_timeout", "children", "foreign_job"]
         deeds = {
             "print": ["last_line_without_newline"],
             "random": ["random_differs"],
             "fetch": ["http_response", "http_retry_after", "http_fatal", "http_denied"],
-            "steps": ["steps_outlive_attempts", "sleep_cannot_be_swallowed", "failed_step_enqueues_nothing"],
+            "steps": ["steps_outlive_attempts", "sleep_cannot_be_swallowed", "failed_step_enqueues_nothing", *waits],
+            "promises": ["overlapping_waits", "unawaited_wait", "wait_in_race"],
         }
         able = [name for deed in self.deeds for name in deeds[deed]]
         return both if self.program else both[:3] + handler + thrown + able + both[3:]
@@ -150,6 +152,51 @@ class Cases:
         expect(self.payloads() == before, self.payloads())
         logs = self.daemon.logs(job["id"])
         expect(any("because their step didn't finish: 1" in line["message"] for line in logs), logs)
+
+    def signal(self):
+        job, attempt = self.daemon.first_attempt(self.daemon.enqueue(self.hostile, {"do": "signal"}))
+        expect(job["status"] == "pending" and job["attempts"] == 0 and attempt["outcome"] == "snoozed", job)
+        value = {"by": "Zoë", "n": [1, 2]}
+        self.daemon.command("signal", job["id"], "go", json.dumps(value, ensure_ascii=False))
+        job = self.daemon.ended(job["id"])
+        expect(job["status"] == "completed" and json.loads(job["result"]) == {"signal": value}, job)
+
+    def signal_timeout(self):
+        job, _, _ = self.misbehave("signal_timeout")
+        expect(job["status"] == "completed" and json.loads(job["result"]) == {"timed_out": True}, job)
+
+    def uncaught_timeout(self):
+        self.expect_fatal({"do": "uncaught_timeout"}, "`go`")
+
+    def children(self):
+        job, _, _ = self.misbehave("children", type=self.good)
+        expect(job["status"] == "completed", job)
+        jobs = json.loads(job["result"])["jobs"]
+        children = [self.daemon.show(each.pop("id")) for each in jobs]
+        expect([json.loads(child["payload"]) for child in children] == [{"n": 21}, {"n": -1}], children)
+        completed = {"status": "completed", "result": {"doubled": 42}, "error": None}
+        dead = {"status": "dead", "result": None, "error": "`n` is -1, which is not in 0 to 1000000"}
+        expect(jobs == [completed, dead], jobs)
+
+    def foreign_job(self):
+        foreign, _ = self.attempt({"n": 2})
+        self.expect_fatal({"do": "foreign", "id": foreign["id"]}, foreign["id"])
+
+    def overlapping_waits(self):
+        """A running step finishes before the attempt ends, and one wait's timeout doesn't fail the next."""
+        job, _, _ = self.misbehave("overlapping_waits")
+        expect(job["status"] == "completed" and json.loads(job["result"]) == ["done", "a", "b", "c"], job)
+
+    def unawaited_wait(self):
+        self.expect_fatal({"do": "unawaited_wait"}, "`go`")
+
+    def wait_in_race(self):
+        self.expect_fatal({"do": "wait_in_race"}, "can't be used in Promise.race")
+
+    def expect_fatal(self, payload: dict, text: str) -> None:
+        """The hostile handler's job is dead after one counted attempt, with this text in its error."""
+        job = self.daemon.ended(self.daemon.enqueue(self.hostile, payload, "--max-attempts", "2"))
+        expect(job["status"] == "dead" and job["attempts"] == 1 and text in job["error"], job)
 
     def payloads(self) -> list:
         """The payloads of all jobs of the template's type."""

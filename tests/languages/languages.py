@@ -23,7 +23,7 @@ class Language:
     program: bool = False
     # Whether an error that nobody caught is a retry, instead of a trap.
     exceptions: bool = False
-    # What its hostile handler can do beside that: "print", "random", "fetch", "steps".
+    # What its hostile handler can do beside that: "print", "random", "fetch", "steps", "promises".
     deeds: tuple = ()
     # Added to the environment of its commands.
     env: dict = dataclasses.field(default_factory=dict)
@@ -52,7 +52,7 @@ HOST_DEEDS = ("random", "fetch", "steps")
 LANGUAGES = [
     Language("rust", "rust", "cargo", deeds=(*HOST_DEEDS, "print"), version=RUST_VERSION),
     Language("python", "python", "python3", exceptions=True, deeds=(*HOST_DEEDS, "print"), version="componentize-py --version"),
-    Language("js", "js", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
+    Language("js", "js", "node", exceptions=True, deeds=(*HOST_DEEDS, "promises"), version=QJS_VERSION),
     Language("ts", "ts", "node", exceptions=True, deeds=HOST_DEEDS, version=QJS_VERSION),
     Language("go", "go", "python3", deeds=("fetch", "steps", "print", "random"), version=GO_VERSION),
     Language("c", "c", "make", deeds=("fetch", "steps", "print"), version=C_VERSION),

@@ -1,8 +1,7 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "swallow_sleep" |
-// "failed_step", "type", "url"}.
+// {"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
 
-import { ensureOk, fatal, retryAfter } from './jobq/index.js'
+import { ensureOk, fatal, retryAfter, SignalTimeout } from './jobq/index.js'
 
 export async function handle(payload, ctx) {
   switch (payload.do) {
@@ -45,6 +44,31 @@ export async function handle(payload, ctx) {
         })
       } catch {}
       return { ignored: true }
+    case 'signal':
+      return { signal: await ctx.waitForSignal('go') }
+    case 'signal_timeout':
+      return ctx
+        .waitForSignal('go', { timeout: '100ms' })
+        .catch((error) => ({ timed_out: error instanceof SignalTimeout && error.signal === 'go' }))
+    case 'uncaught_timeout':
+      return ctx.waitForSignal('go', { timeout: 100 })
+    case 'children': {
+      const ids = await ctx.step('spawn', () => Promise.all([21, -1].map((n) => ctx.enqueue(payload.type, { n }))))
+      return { jobs: await ctx.waitForJobs('children', ids) }
+    }
+    case 'foreign':
+      return ctx.waitForJobs('foreign', [payload.id])
+    case 'overlapping_waits': {
+      const slow = () => new Promise((resolve) => setTimeout(resolve, 50, 'done'))
+      const expire = async (name) => await ctx.waitForSignal(name, { timeout: 0 })
+      const parts = [ctx.stepOnce('slow', slow), expire('a'), expire('b'), ctx.waitForSignal('c', { timeout: 100 })]
+      return (await Promise.allSettled(parts)).map(({ value, reason }) => value ?? reason.signal)
+    }
+    case 'unawaited_wait':
+      ctx.waitForSignal('go', { timeout: 0 })
+      return { approved: true }
+    case 'wait_in_race':
+      return Promise.race([ctx.step('work', () => 'done'), ctx.waitForJobs('none', [])])
   }
   throw fatal('no such deed')
 }

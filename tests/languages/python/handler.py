@@ -1,5 +1,5 @@
 """Does what no handler should, and what the template's does not:
-{"do": DEED, "type", "url"}, where DEED is one of the cases in `handle`.
+{"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
 """
 
 import contextlib
@@ -10,7 +10,7 @@ import secrets
 import uuid
 from dataclasses import dataclass
 
-from jobq import Context, Fatal, RetryAfter
+from jobq import Context, Fatal, RetryAfter, SignalTimeout
 
 
 @dataclass
@@ -18,6 +18,7 @@ class Payload:
     do: str
     type: str = ""
     url: str = ""
+    id: str = ""
 
 
 def handle(payload: Payload, ctx: Context) -> dict:
@@ -64,4 +65,18 @@ def handle(payload: Payload, ctx: Context) -> dict:
             with contextlib.suppress(ValueError):
                 ctx.step("doomed", doomed)
             return {"ignored": True}
+        case "signal":
+            return {"signal": ctx.wait_for_signal("go")}
+        case "signal_timeout":
+            try:
+                return ctx.wait_for_signal("go", timeout="100ms")
+            except SignalTimeout as timeout:
+                return {"timed_out": timeout.signal == "go"}
+        case "uncaught_timeout":
+            return ctx.wait_for_signal("go", timeout=0.1)
+        case "children":
+            ids = ctx.step("spawn", lambda: [ctx.enqueue(payload.type, {"n": n}) for n in (21, -1)])
+            return {"jobs": ctx.wait_for_jobs("children", ids)}
+        case "foreign":
+            return {"jobs": ctx.wait_for_jobs("foreign", [payload.id])}
     raise Fatal("no such deed")

@@ -1,13 +1,13 @@
 // Does what no handler should, and what the template's does not:
-// {"do": "panic" | "throw" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "swallow_sleep" |
-// "failed_step", "type", "url"}.
+// {"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
 
-import { type Context, ensureOk, fatal, retryAfter } from './jobq'
+import { type Context, ensureOk, fatal, retryAfter, SignalTimeout } from './jobq'
 
 export interface Payload {
   do: string
   type: string
   url: string
+  id: string
 }
 
 // A step that isn't awaited must not type-check.
@@ -55,6 +55,20 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
         })
       } catch {}
       return { ignored: true }
+    case 'signal':
+      return { signal: await ctx.waitForSignal('go') }
+    case 'signal_timeout':
+      return ctx
+        .waitForSignal('go', { timeout: '100ms' })
+        .catch((error: unknown) => ({ timed_out: error instanceof SignalTimeout && error.signal === 'go' }))
+    case 'uncaught_timeout':
+      return ctx.waitForSignal('go', { timeout: 100 })
+    case 'children': {
+      const ids = await ctx.step('spawn', () => Promise.all([21, -1].map((n) => ctx.enqueue(payload.type, { n }))))
+      return { jobs: await ctx.waitForJobs('children', ids) }
+    }
+    case 'foreign':
+      return ctx.waitForJobs('foreign', [payload.id])
   }
   throw fatal('no such deed')
 }
