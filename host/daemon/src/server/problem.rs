@@ -11,6 +11,7 @@ use tokio::task::JoinError;
 
 use crate::api::jobs::bulk::BulkError;
 use crate::api::jobs::change::Interrupted;
+use crate::api::jobs::signal::Refusal;
 use crate::api::{Code, Failure, RequestError};
 
 /// The maximum size of `detail` in bytes. It may quote the request.
@@ -155,6 +156,12 @@ impl From<Failure> for Problem {
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "internal"),
         };
         Self { hint: failure.advice().map(Into::into), ..Self::new(status, code, failure.to_string()) }
+    }
+}
+
+impl From<Refusal> for Problem {
+    fn from(Refusal { code, failure }: Refusal) -> Self {
+        Self { code, ..failure.into() }
     }
 }
 

@@ -17,7 +17,7 @@ use axum::routing::{MethodFilter, get, on, post};
 use super::app::App;
 use super::handlers::{
     changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, metrics, plugins, schedules, session,
-    status, steps, types, work, work_batch, work_steps, workers,
+    signals, status, steps, types, work, work_batch, work_steps, work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -194,6 +194,12 @@ fn changing(routes: Routes) -> Routes {
             },
             enqueue::add_many,
         )
+        .post(
+            "/v1/signals",
+            "Send a signal to a job, addressed by its id or by its type and unique key",
+            |it| it.scoped().for_role(Role::Signal),
+            signals::send,
+        )
         .add(edit.scoped(), changes::edit)
         .add(delete.scoped(), changes::delete)
         .post("/v1/jobs/{id}/retry", "Run a failed, dead or cancelled job again, now", |it| it.scoped(), changes::retry)
@@ -276,6 +282,24 @@ fn working(routes: Routes) -> Routes {
             "Store the result of a step, and perhaps add new jobs",
             |it| it.scoped().max_body(work_steps::max_finish).for_role(Role::Work),
             work_steps::finish,
+        )
+        .post(
+            "/v1/work/step/sleep",
+            "Sleep durably: suspend the job until its wake-up time has passed",
+            |it| it.scoped().for_role(Role::Work),
+            work_waits::sleep,
+        )
+        .post(
+            "/v1/work/step/wait-for-signal",
+            "Get a signal, or suspend the job until it arrives or the wait times out",
+            |it| it.scoped().for_role(Role::Work),
+            work_waits::signal,
+        )
+        .post(
+            "/v1/work/step/wait-for-jobs",
+            "Get the outcomes of other jobs, or suspend the job until they have finished",
+            |it| it.scoped().for_role(Role::Work),
+            work_waits::jobs,
         )
         .post(
             "/v1/work/complete",

@@ -133,5 +133,7 @@ fn grants(rule: &JobTypeOptions) -> Vec<String> {
     });
     let http = grants.http.iter().map(|grant| format!("requests to {grant}"));
     let tcp = grants.tcp.iter().map(|grant| format!("connections to {grant}"));
-    env.chain(dirs).chain(http).chain(tcp).chain(grants.enqueue.iter().map(|name| format!("enqueues {name}"))).collect()
+    let enqueue = grants.enqueue.iter().map(|name| format!("enqueues {name}"));
+    let read_results = rule.read_results.iter().map(|name| format!("reads the results of {name}"));
+    env.chain(dirs).chain(http).chain(tcp).chain(enqueue).chain(read_results).collect()
 }

@@ -43,7 +43,7 @@ words! {
 }
 
 words! {
-    /// What a pending or failed job is waiting for: a worker, its time, or its parents.
+    /// What a pending or failed job is waiting for: a worker (`due`), its time or a signal (`scheduled`), or other jobs (`blocked`).
     WaitingFor(Waiting) = Waiting::ALL
 }
 

@@ -10,10 +10,8 @@ use serde::de::{self, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use thiserror::Error;
 
-use super::new_job::{JobFields, ManyJobs};
-use crate::api::fleet::known_types::KnownTypes;
+use super::new_job::ManyJobs;
 use crate::api::format::cell::cell;
-use crate::config::Settings;
 
 /// The maximum number of tags and dependencies across all jobs.
 const MAX_ENTRIES: usize = 500_000;
@@ -51,14 +49,8 @@ pub enum BulkError {
 ///
 /// # Errors
 /// If the body is malformed, a job is invalid, or there are too many jobs or over 500,000 tags and dependencies.
-pub fn parse(
-    body: &[u8],
-    format: Format,
-    max_jobs: usize,
-    settings: &Settings,
-    known: &KnownTypes,
-) -> Result<Vec<NewJob>, BulkError> {
-    let (mut many, max_len) = (ManyJobs::new(settings, known), JobFields::max_len(settings));
+pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_>) -> Result<Vec<NewJob>, BulkError> {
+    let max_len = many.max_len();
     let (mut jobs, mut errors, mut entries) = (Vec::new(), Vec::new(), 0);
     let items = split(body, format, max_jobs.saturating_add(1))?;
     for (index, item) in items.into_iter().enumerate() {

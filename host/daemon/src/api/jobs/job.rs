@@ -1,4 +1,4 @@
-//! A job as JSON, with what belongs to it: attempts, steps, manual changes, parents, children and log lines.
+//! A job as JSON, with what belongs to it: attempts, steps, signals, manual changes, parents, children and log lines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,9 @@ use jobq_queue::{Id, Inspector, Status, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::link::JobLink;
 use super::lookup::no_such_job;
+use super::waits::{Signal, Wait};
 use crate::api::RequestError;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource, WaitingFor};
@@ -153,6 +155,10 @@ pub struct JobDetails {
     pub attempts_log: Vec<Attempt>,
     /// The results that its handler has stored, in the order in which they were first begun.
     pub steps: Vec<Step>,
+    /// The signal or the jobs that its handler is waiting for; `null` if it isn't waiting for any.
+    pub wait: Option<Wait>,
+    /// The signals that it has received, oldest first.
+    pub signals: Vec<Signal>,
     /// The last 100 manual changes, oldest first.
     pub changes: Vec<Change>,
     /// The first 100 jobs that it waits for.
@@ -171,11 +177,13 @@ impl JobDetails {
     pub async fn read(store: &dyn Inspector, id: &Id) -> Result<(jobq_queue::Job, Self), RequestError> {
         let (job, attempts) = store.history(id).await?.ok_or_else(|| no_such_job(id))?;
         let (steps, relatives) = (store.steps(id).await?, store.relatives(id).await?);
-        let changes = store.manual_changes(id).await?;
+        let (changes, waits) = (store.manual_changes(id).await?, store.waits(id).await?);
         let details = Self {
             job: Job::from(&job),
             attempts_log: attempts.into_iter().map(Attempt::from).collect(),
             steps: steps.into_iter().map(|step| Step::of(&job, step)).collect(),
+            wait: waits.current.map(Wait::from),
+            signals: waits.signals.into_iter().map(Signal::from).collect(),
             changes: changes.into_iter().map(Change::from).collect(),
             parents: relatives.parents.iter().map(Relative::from).collect(),
             children: relatives.children.iter().map(Relative::from).collect(),
@@ -232,7 +240,7 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
 pub struct Step {
     /// The name that the handler gave the step, unique within the job.
     pub name: String,
-    /// `finished`, `running` or `interrupted`.
+    /// `finished`, `running`, `waiting` or `interrupted`.
     pub state: &'static str,
     /// The number of the latest attempt that began it.
     pub attempt: u32,
@@ -256,6 +264,7 @@ impl Step {
         let running = (job.status == Status::Running).then_some(job.lease);
         let state = match step.finished_at {
             Some(_) => "finished",
+            None if step.is_wait && !job.status.is_terminal() => "waiting",
             None if running == Some(step.lease) => "running",
             None => "interrupted",
         };
@@ -312,23 +321,6 @@ pub struct Relative {
 impl From<&jobq_queue::Relative> for Relative {
     fn from(job: &jobq_queue::Relative) -> Self {
         Self { id: job.id.as_str().to_owned(), status: JobStatus(job.status), dependency: Dependency(job.dependency) }
-    }
-}
-
-/// Another job.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct JobLink {
-    /// Its id.
-    pub id: String,
-    /// Its type.
-    pub r#type: String,
-    /// Its current status.
-    pub status: JobStatus,
-}
-
-impl From<jobq_queue::JobLink> for JobLink {
-    fn from(job: jobq_queue::JobLink) -> Self {
-        Self { id: job.id.to_string(), r#type: job.job_type, status: JobStatus(job.status) }
     }
 }
 

@@ -22,6 +22,8 @@ use crate::config::Settings;
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewJob")]
 pub struct JobFields {
+    /// Only for the follow-ups of an external worker: the job's id, a new UUID in lower case. Default: one is generated.
+    pub id: Option<String>,
     /// The job type.
     pub r#type: String,
     /// The input of its handler: any JSON value, kept byte for byte. Default `{}`.
@@ -96,6 +98,10 @@ impl JobFields {
 
     /// Checks the fields and makes the job, without its parents.
     pub fn job(&self, payload: String, settings: &Settings) -> Result<NewJob, Failure> {
+        if self.id.is_some() {
+            let failure = Failure::usage("`id` is only accepted for the follow-ups of an external worker");
+            return Err(failure.hint("leave it out, or use `key` to avoid duplicates"));
+        }
         let request = JobRequest {
             job_type: self.r#type.clone(),
             payload,
@@ -169,12 +175,23 @@ pub struct ManyJobs<'s> {
     known: &'s KnownTypes,
     /// The ids of earlier jobs by their `ref`.
     refs: HashMap<String, Id>,
+    accepts_ids: bool,
 }
 
 impl<'s> ManyJobs<'s> {
     /// Starts an empty batch whose jobs are validated against `settings` and the `known` types.
     pub fn new(settings: &'s Settings, known: &'s KnownTypes) -> Self {
-        Self { settings, known, refs: HashMap::new() }
+        Self { settings, known, refs: HashMap::new(), accepts_ids: false }
+    }
+
+    /// Lets jobs have an `id`. An external worker has to know the ids before it stores them as the value of a step.
+    pub(crate) fn accepting_ids(self) -> Self {
+        Self { accepts_ids: true, ..self }
+    }
+
+    /// The maximum size of one job as JSON, in bytes.
+    pub(super) fn max_len(&self) -> usize {
+        JobFields::max_len(self.settings)
     }
 
     /// The next job, from a JSON object.
@@ -183,15 +200,19 @@ impl<'s> ManyJobs<'s> {
     /// In one line, what is wrong with it.
     pub fn add(&mut self, object: &[u8]) -> Result<NewJob, String> {
         let fields = JobFields::parse(object)?;
-        self.job(&fields).map_err(|failure| failure.in_one_line())
+        self.job(fields).map_err(|failure| failure.in_one_line())
     }
 
     /// The next job.
     ///
     /// # Errors
     /// When a field is wrong.
-    fn job(&mut self, fields: &JobFields) -> Result<NewJob, Failure> {
+    fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
+        let id = fields.id.take_if(|_| self.accepts_ids);
         let mut job = fields.job(fields.payload(), self.settings)?;
+        if let Some(id) = id {
+            job.id = chosen_id(&id)?;
+        }
         // Any other name is the id of a job.
         let parent = |name: &String| self.refs.get(name).cloned().map_or_else(|| Id::parse(name).map_err(usage), Ok);
         let parents = fields.parents().map(|(name, any_end)| Ok(Dependency { parent: parent(name)?, any_end }));
@@ -204,6 +225,13 @@ impl<'s> ManyJobs<'s> {
         }
         Ok(job)
     }
+}
+
+/// Only accepts UUIDs, so that a worker can't take or probe the ids that an application assigns.
+fn chosen_id(text: &str) -> Result<Id, Failure> {
+    let is_canonical = |id: &Id| id.is_uuid() && text.len() == 36 && text == text.to_ascii_lowercase();
+    let id = Id::parse(text).ok().filter(is_canonical);
+    id.ok_or_else(|| Failure::usage("`id` is not a UUID: expected 36 characters in lower case, with hyphens"))
 }
 
 /// When a job is due; `None` if neither is given.
@@ -234,7 +262,7 @@ fn refused(error: JobOptionError) -> Failure {
 }
 
 /// Wrong input.
-pub(super) fn usage(error: impl Display) -> Failure {
+pub(crate) fn usage(error: impl Display) -> Failure {
     Failure::usage(error.to_string())
 }
 

@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::lookup::no_such_job;
+use super::waits::{Wait, WaitKind};
 use crate::api::RequestError;
 use crate::api::fleet::daemons::Service;
 use crate::api::fleet::external::{last_polled, no_worker_warning, was_polled};
@@ -65,7 +66,7 @@ impl Why {
     /// Replaces the messages that can name other job types or their jobs.
     pub(crate) fn without_other_types(self) -> Self {
         let message = match self.reason {
-            "parents" => "it waits for other jobs to end",
+            "parents" | "jobs" => "it waits for other jobs to end",
             "failing" => "the daemons that serve its type can't write to the database",
             "no_plugin" => "no running daemon serves its type",
             _ => return self,
@@ -81,6 +82,8 @@ struct Facts {
     job: Job,
     /// The jobs that it waits for.
     parents: Vec<Relative>,
+    /// What its handler is waiting for.
+    wait: Option<Wait>,
     /// A pause or a limit.
     obstacle: Option<Obstacle>,
     /// The daemons that run.
@@ -97,6 +100,7 @@ impl Facts {
     async fn read(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
         let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
         let (parents, obstacle) = (store.relatives(id).await?.parents, store.obstacle(id).await?);
+        let wait = Wait::read(store, id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
         let of_type =
             Filter { states: vec![Status::Running], job_type: Some(job.job_type.clone()), ..Filter::default() };
@@ -104,7 +108,7 @@ impl Facts {
         let latest = Filter { states: vec![Status::Running], limit: SAMPLED, ..Filter::default() };
         let latest = store.list(latest).await?.jobs;
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: Timestamp::now(), job, parents, obstacle, daemons, concurrency, running, latest })
+        Ok(Self { now: Timestamp::now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
     }
 }
 
@@ -127,7 +131,8 @@ impl Reason {
 
 /// The first thing that keeps the job from running.
 fn decide(facts: &Facts) -> Reason {
-    let obstacles = [state, set_aside, parents, due, service, pause_or_limit, failing, external, isolation, slots];
+    let obstacles =
+        [state, set_aside, wait, parents, due, service, pause_or_limit, failing, external, isolation, slots];
     obstacles.into_iter().find_map(|obstacle| obstacle(facts)).unwrap_or_else(|| next(facts))
 }
 
@@ -194,6 +199,24 @@ fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
         "it is set aside ({error}) and tried again {at}: fix the trigger or constraint that refuses it, or delete the job"
     );
     Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
+}
+
+/// Its handler is waiting for a signal or for the results of other jobs.
+fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
+    let wait = wait.as_ref()?;
+    let waits = format!("it waits for {}", wait.describe(*now));
+    Some(match wait.kind {
+        WaitKind::Signal => {
+            let (id, name) = (cell(job.id.as_str(), 255), cell(&wait.name, 128));
+            let message = format!("{waits}: `jobq signal {id} {name}` sends it");
+            Reason { until: wait.until.map(|until| until.0), ..Reason::new("signal", message) }
+        }
+        WaitKind::Jobs => {
+            let first = wait.jobs.first()?;
+            let (id, status) = (cell(&first.id, 255), first.status.0);
+            Reason::new("jobs", format!("{waits}, first for {id}, which is {status}: `jobq why {id}` says why"))
+        }
+    })
 }
 
 /// Other jobs have to end first.
@@ -363,7 +386,7 @@ mod tests {
     use std::time::Duration;
 
     use jobq_memory::Table;
-    use jobq_queue::{Id, JobType, NewJob, Pause, Payload};
+    use jobq_queue::{Id, JobLink, JobType, NewJob, Pause, Payload, WaitTarget};
 
     use super::*;
 
@@ -403,6 +426,7 @@ mod tests {
             now,
             job,
             parents: Vec::new(),
+            wait: None,
             obstacle: None,
             daemons: vec![daemon],
             concurrency: None,
@@ -411,11 +435,15 @@ mod tests {
         }
     }
 
+    fn waiting_for(target: WaitTarget) -> Option<Wait> {
+        Some(jobq_queue::Wait { name: "go".into(), since: Timestamp::now(), target }.into())
+    }
+
     type Change = fn(&mut Facts);
 
     #[test]
     fn the_first_obstacle_is_named() {
-        let changes: [(&str, Change); 28] = [
+        let changes: [(&str, Change); 30] = [
             ("next", |_| ()),
             ("completed", |facts| facts.job.status = Status::Completed),
             ("dead", |facts| facts.job.status = Status::Dead),
@@ -432,6 +460,15 @@ mod tests {
             ("parents", |facts| {
                 let dependency = DependencyState::Waiting;
                 facts.parents = vec![Relative { id: Id::stored("p"), status: Status::Failed, dependency }];
+                facts.job.blocked = true;
+            }),
+            ("signal", |facts| {
+                facts.wait = waiting_for(WaitTarget::Signal { deadline: None });
+                facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
+            }),
+            ("jobs", |facts| {
+                let listed = vec![JobLink { id: Id::stored("c"), job_type: "mail".into(), status: Status::Running }];
+                facts.wait = waiting_for(WaitTarget::Jobs { total: 2, unfinished: 1, listed });
                 facts.job.blocked = true;
             }),
             ("not_due", |facts| {

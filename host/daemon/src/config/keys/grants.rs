@@ -22,10 +22,14 @@ pub(crate) fn read(section: &mut Section<'_, '_>, name: &JobType, base: &Path) -
     section.key("dirs", dirs(base), &mut grants.dirs);
     let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
     section.key("tcp", tcp_peers(), &mut grants.tcp);
-    let follow_ups = list("a list of job types", job_type());
-    let names = follow_ups.map(|types| types.iter().map(ToString::to_string).collect());
+    let names = job_types().map(|types| types.iter().map(ToString::to_string).collect());
     section.key("enqueue", names, &mut grants.enqueue);
     (Grants { http, ..grants }, headers)
+}
+
+/// The value of `enqueue` or `read_results`.
+pub(crate) fn job_types<'k>() -> Kind<'k, BTreeSet<JobType>> {
+    list("a list of job types", job_type()).map(BTreeSet::from_iter)
 }
 
 fn env<'k>() -> Kind<'k, BTreeMap<String, String>> {

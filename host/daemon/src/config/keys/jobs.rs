@@ -97,14 +97,23 @@ impl Jobs {
         let queue_limits = limits::read(&mut section);
         let pinned = section.optional("digest", digest());
         let (grants, headers) = grants::read(&mut section, &job_type, base);
+        let read_results = section.optional("read_results", grants::job_types()).unwrap_or_default();
         let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env));
         let command = Arc::new(command::read(&mut section, &file, &grants.dirs));
         let inherited = defaults::read(&mut section, default);
         if is_external {
             section.without_effect(FOR_PLUGINS, "handler = \"external\" leaves the jobs to other programs");
         }
-        let options =
-            JobTypeOptions { is_external, concurrency, start_within, queue_limits, grants, command, ..inherited };
+        let options = JobTypeOptions {
+            is_external,
+            concurrency,
+            start_within,
+            queue_limits,
+            grants,
+            read_results,
+            command,
+            ..inherited
+        };
         self.keys = section.close();
         self.secrets.extend(secrets.into_iter().flatten().chain(headers));
         let admission = pinned.map_or_else(|| admission(&options), Admission::Pinned);

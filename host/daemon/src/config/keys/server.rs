@@ -56,6 +56,8 @@ pub enum Role {
     Read,
     /// Enqueue jobs.
     Enqueue,
+    /// Send signals to jobs.
+    Signal,
     /// Claim and handle jobs.
     Work,
     /// Everything else: retry, cancel, edit, delete, pause.
@@ -64,8 +66,13 @@ pub enum Role {
 
 impl Role {
     /// How the roles are written.
-    pub const WORDS: &[(&'static str, Self)] =
-        &[("read", Self::Read), ("enqueue", Self::Enqueue), ("work", Self::Work), ("operate", Self::Operate)];
+    pub const WORDS: &[(&'static str, Self)] = &[
+        ("read", Self::Read),
+        ("enqueue", Self::Enqueue),
+        ("signal", Self::Signal),
+        ("work", Self::Work),
+        ("operate", Self::Operate),
+    ];
 
     /// How it is written.
     pub fn as_str(self) -> &'static str {

@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::parse;
 use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{self, EnqueuedObject, JobFields};
+use crate::api::jobs::new_job::{self, EnqueuedObject, JobFields, ManyJobs};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -110,7 +110,7 @@ async fn validate_many(
     let (settings, trace) = (app.settings(), trace_of(&body.headers));
     let known = known(force, FORCE, client, &settings);
     let parse = move || -> Result<_, Problem> {
-        let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, &settings, &known)?;
+        let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, ManyJobs::new(&settings, &known))?;
         jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
         Ok(jobs)
     };

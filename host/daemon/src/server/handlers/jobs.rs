@@ -169,6 +169,9 @@ pub(crate) async fn one(
     details.parents = view.relatives(details.parents).await?;
     details.children = view.relatives(details.children).await?;
     details.follow_ups.retain(|job| client.covers(&job.r#type));
+    if let Some(wait) = &mut details.wait {
+        wait.jobs.retain(|job| client.covers(&job.r#type));
+    }
     Ok(Json(details))
 }
 

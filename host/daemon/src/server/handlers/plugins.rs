@@ -50,6 +50,8 @@ struct Grants {
     secrets: Vec<String>,
     /// The types that it may enqueue.
     enqueue: Vec<String>,
+    /// The types of parents whose results it may read.
+    read_results: Vec<String>,
 }
 
 /// What one attempt may use, and how often a job is tried.
@@ -100,7 +102,8 @@ pub(crate) async fn release(
 }
 
 fn grants(job_type: &str, settings: &Settings) -> Grants {
-    let grants = &settings.worker.job_types.of(job_type).grants;
+    let options = settings.worker.job_types.of(job_type);
+    let grants = &options.grants;
     let access = |write| if write { "" } else { " (read-only)" };
     Grants {
         http: grants.http.iter().map(ToString::to_string).collect(),
@@ -109,6 +112,7 @@ fn grants(job_type: &str, settings: &Settings) -> Grants {
         env: grants.env.keys().cloned().collect(),
         secrets: settings.secret_names(job_type).map(str::to_owned).collect(),
         enqueue: grants.enqueue.iter().cloned().collect(),
+        read_results: options.read_results.iter().map(ToString::to_string).collect(),
     }
 }
 

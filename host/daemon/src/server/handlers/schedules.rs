@@ -8,7 +8,7 @@ use jobq_queue::{Schedule, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::jobs::job::JobLink;
+use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::schedules::{ScheduleObject, find, run_now};
 use crate::server::app::App;

@@ -15,7 +15,7 @@ use crate::server::request::access::Client;
 pub(crate) struct Session {
     /// The name of the token; `null` if the daemon has no tokens.
     token: Option<String>,
-    /// Any of `read`, `enqueue`, `work` and `operate`.
+    /// Any of `read`, `enqueue`, `signal`, `work` and `operate`.
     roles: Vec<&'static str>,
     /// The job types that the roles apply to; `null` for all types.
     types: Option<Vec<String>>,

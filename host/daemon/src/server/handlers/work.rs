@@ -21,7 +21,7 @@ use crate::api::fleet::known_types::known_types;
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
 use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{JobFields, check_parents, deserialize_some};
+use crate::api::jobs::new_job::{JobFields, ManyJobs, check_parents, deserialize_some};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
 use crate::server::problem::Problem;
@@ -391,7 +391,8 @@ pub(super) async fn follow_ups(
     client.check(Role::Enqueue)?;
     let settings = app.settings();
     let known = known(false, "add it to jobq.toml", client, &settings);
-    let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, &settings, &known)?;
+    let many = ManyJobs::new(&settings, &known).accepting_ids();
+    let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, many)?;
     let checked: Result<(), Problem> = async {
         View::new(app, client).check_new(&jobs).await?;
         Ok(check_parents(&jobs, &*app.reads).await?)

@@ -87,7 +87,7 @@ pub(crate) async fn finish(
     to_response(app.external.finish_step(&lease, &name, value, follow_ups).await?).map(|()| NoContent)
 }
 
-fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {
+pub(super) fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {
     match response {
         StepResponse::Done(value) => Ok(value),
         StepResponse::LeaseEnded(reason) => Err(lease_lost(reason)),

@@ -1,0 +1,23 @@
+//! A reference to another job, as JSON.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::api::format::enums::JobStatus;
+
+/// Another job.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct JobLink {
+    /// Its id.
+    pub id: String,
+    /// Its type.
+    pub r#type: String,
+    /// Its current status.
+    pub status: JobStatus,
+}
+
+impl From<jobq_queue::JobLink> for JobLink {
+    fn from(job: jobq_queue::JobLink) -> Self {
+        Self { id: job.id.to_string(), r#type: job.job_type, status: JobStatus(job.status) }
+    }
+}

@@ -1,0 +1,83 @@
+//! Sends a signal on behalf of `jobq signal` or `POST /v1/signals`, and explains why one is refused.
+
+use jobq_queue::{Delivery, Id, Key, Producer, Recipient, Signal, Status, StoreError};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::lookup::no_such_job;
+use crate::api::format::cell::cell;
+use crate::api::{Code, Failure};
+
+/// A signal that the job has received.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SentSignal {
+    /// The id of the job.
+    pub id: String,
+    /// The name of the signal.
+    pub name: String,
+    /// Whether the job already had a signal of this name. If so, it keeps the earlier value.
+    pub duplicate: bool,
+}
+
+/// Why a signal wasn't stored.
+#[derive(Debug)]
+pub struct Refusal {
+    /// The `code` of the HTTP problem.
+    pub(crate) code: &'static str,
+    /// The message and the exit code.
+    pub failure: Failure,
+}
+
+/// Sends `signal` to a job.
+///
+/// # Errors
+/// The outer error means that the store failed. The inner one means that there is no such job, or that it can't
+/// receive the signal.
+pub async fn send(
+    store: &dyn Producer,
+    recipient: Recipient,
+    signal: Signal,
+) -> Result<Result<SentSignal, Refusal>, StoreError> {
+    let name = signal.name().to_owned();
+    Ok(match store.signal(recipient.clone(), signal).await? {
+        Some((id, delivery)) => explain(&id, name, delivery),
+        None => Err(Refusal { code: "not_found", failure: not_found(&recipient) }),
+    })
+}
+
+fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refusal> {
+    let (code, message, hint) = match delivery {
+        Delivery::Delivered | Delivery::Duplicate => {
+            return Ok(SentSignal { id: id.to_string(), name, duplicate: delivery == Delivery::Duplicate });
+        }
+        Delivery::Finished(status) => {
+            let hint = match status {
+                Status::Completed => "only pending, running and failed jobs can",
+                _ => "retry the job, and then send the signal again",
+            };
+            ("job_finished", format!("job {id} is {status} and cannot receive signals"), hint.to_owned())
+        }
+        Delivery::TimedOut => (
+            "signal_timed_out",
+            format!("the wait of job {id} for the signal `{}` has timed out", cell(&name, Signal::MAX_NAME)),
+            "the handler gets the timeout instead of this signal".to_owned(),
+        ),
+        Delivery::TooMany => (
+            "too_many_signals",
+            format!("job {id} has too many signals: the maximum is {}", Signal::MAX_PER_JOB),
+            "send only signals that its handler waits for".to_owned(),
+        ),
+    };
+    Err(Refusal { code, failure: Failure::new(Code::Conflict, message).hint(hint) })
+}
+
+fn not_found(recipient: &Recipient) -> Failure {
+    match recipient {
+        Recipient::Id(id) => no_such_job(id),
+        Recipient::Key(job_type, key) => {
+            let message =
+                format!("no unfinished job of type `{job_type}` has the key `{}`", cell(key.as_str(), Key::MAX_LEN));
+            Failure::new(Code::NotFound, message).hint("the job may have finished, or may not have been enqueued yet")
+        }
+    }
+}
