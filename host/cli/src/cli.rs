@@ -10,8 +10,8 @@ use jobq_daemon::config::{credentials, suggest};
 use crate::args::parse;
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, import, init, list,
-    logs, man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, status, token, top, types,
-    wait, why,
+    logs, man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, signal, status, token, top,
+    types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -77,6 +77,9 @@ enum Command {
     /// Cancel unfinished jobs
     #[command(after_help = cancel::HELP, override_usage = cancel::USAGE, mut_arg("status", |arg| many::states(arg, change::CANCEL.from)))]
     Cancel(cancel::Args),
+    /// Send a signal to a job, such as an approval that it waits for
+    #[command(after_help = signal::HELP, override_usage = signal::USAGE, allow_negative_numbers = true)]
+    Signal(signal::Args),
     /// Change a job that has not started, or waits for its next attempt
     #[command(after_help = edit::HELP)]
     Edit(edit::Args),
@@ -230,6 +233,7 @@ fn dispatch(
         Command::Logs(args) => logs::run(&args, context),
         Command::Retry(args) => retry::run(&args, context),
         Command::Cancel(args) => cancel::run(&args, context),
+        Command::Signal(args) => signal::run(&args, context),
         Command::Edit(args) => edit::run(&args, context),
         Command::Pause(args) => pause::run(args, context),
         Command::Resume(args) => resume::run(&args, context),

@@ -8,7 +8,7 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Get started", &["init", "demo", "run", "enqueue", "plugin"]),
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
-    ("Change jobs", &["retry", "cancel", "edit", "delete"]),
+    ("Change jobs", &["retry", "cancel", "signal", "edit", "delete"]),
     ("Operate the queue", &["pause", "resume", "schedule", "token", "check", "health", "bench"]),
     ("Manage the database", &["backup", "cleanup", "schema", "import", "move"]),
     ("Shell and manual", &["completions", "man"]),

@@ -1,14 +1,26 @@
-//! Reads payloads and files that arguments name.
+//! Reads payloads, signals and files that arguments name.
 
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use jobq_queue::Signal;
+
 use crate::exit::{Code, Failure};
 
-/// A payload from the command line: JSON text, `@FILE`, or `-` for standard input. One newline at the end of a file is dropped.
-/// A file or stream longer than `max` bytes is not read to its end.
+/// Reads a payload of at most `max` bytes: JSON text, `@FILE`, or `-` for standard input.
 pub(crate) fn read_payload(argument: &str, max: usize) -> Result<String, Failure> {
+    read_text(argument, "the payload", max, "`queue.max_payload`")
+}
+
+/// Reads and validates a signal. Its `value` is given like a payload, and defaults to `null`.
+pub(crate) fn read_signal(name: &str, value: Option<&str>) -> Result<Signal, Failure> {
+    let value = read_text(value.unwrap_or("null"), "the value", Signal::MAX_VALUE, "a signal")?;
+    Signal::new(name.to_owned(), value).map_err(|error| Failure::usage(error.to_string()))
+}
+
+/// Drops one newline at the end of a file, and stops reading after `max` bytes. `subject` and `limit` are for errors.
+fn read_text(argument: &str, subject: &str, max: usize, limit: &str) -> Result<String, Failure> {
     let from = match argument.strip_prefix('@') {
         Some(file) => Path::new(file),
         None if argument == "-" => Path::new("-"),
@@ -17,11 +29,10 @@ pub(crate) fn read_payload(argument: &str, max: usize) -> Result<String, Failure
     let with_newline = max.saturating_add(2);
     let bytes = read(from, with_newline.saturating_add(1))?;
     if bytes.len() > with_newline {
-        let message = format!("the payload has more than the {max} bytes that `queue.max_payload` allows");
-        return Err(Failure::usage(message));
+        return Err(Failure::usage(format!("{subject} has more than the {max} bytes that {limit} allows")));
     }
     let text = String::from_utf8(bytes).map_err(|error| {
-        Failure::usage(format!("the payload is not UTF-8: byte {} is not", error.utf8_error().valid_up_to()))
+        Failure::usage(format!("{subject} is not UTF-8: byte {} is not", error.utf8_error().valid_up_to()))
     })?;
     Ok(text.strip_suffix('\n').map_or_else(|| text.clone(), |line| line.strip_suffix('\r').unwrap_or(line).to_owned()))
 }

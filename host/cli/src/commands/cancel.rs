@@ -9,7 +9,8 @@ use crate::exit::Code;
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
 Filters select pending, running and failed jobs, unless `--status` is given. A running handler is
-notified within a second, and stopped 5 s later.
+notified within a second, and stopped 5 s later. If a job is waiting for the results of its
+follow-up jobs, the unfinished ones are cancelled too.
 
 Examples:
   jobq cancel 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10

@@ -7,8 +7,11 @@ use jobq_daemon::api::fleet::known_types::{unknown_type, unserved};
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
+use jobq_daemon::api::jobs::waits::Wait;
 use jobq_daemon::config::Settings;
-use jobq_queue::{Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp};
+use jobq_queue::{
+    Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
+};
 
 use crate::args::filter::FilterArgs;
 use crate::args::parse;
@@ -180,7 +183,8 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     }
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
-    output::print_coloured(&table(&jobs, ids, &running, settings))?;
+    let waits = waits(store, &jobs).await?;
+    output::print_coloured(&table(&jobs, ids, &waits, &running, settings))?;
     if more && filter.compares_each() {
         print_stderr("there may be more; `--limit` lists them");
     } else if more {
@@ -218,7 +222,23 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     Id::parse(&id.as_str()[..end]).ok().filter(|_| id.is_uuid())
 }
 
-fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &Settings) -> String {
+/// Returns what the handler of each job is waiting for. Only a job that has run and isn't due can have a wait.
+async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Wait>>> {
+    let (now, mut waits) = (Timestamp::now(), Vec::with_capacity(jobs.len()));
+    for job in jobs {
+        let may_wait = job.lease > 0 && matches!(job.waiting(now), Some(Waiting::Scheduled | Waiting::Blocked));
+        waits.push(if may_wait { Wait::read(store, &job.id).await? } else { None });
+    }
+    Ok(waits)
+}
+
+fn table(
+    jobs: &[JobSummary],
+    ids: Vec<String>,
+    waits: &[Option<Wait>],
+    running: &[Daemon],
+    settings: &Settings,
+) -> String {
     let now = Timestamp::now();
     let columns = [
         Column::Whole("ID"),
@@ -229,18 +249,25 @@ fn table(jobs: &[JobSummary], ids: Vec<String>, running: &[Daemon], settings: &S
         Column::Extra("PRIO"),
         Column::Optional("NOTE"),
     ];
-    let row = |(job, id): (&JobSummary, String)| {
+    let row = |((job, id), wait): ((&JobSummary, String), &Option<Wait>)| {
+        let (when, note) = match wait {
+            Some(wait) => {
+                let until = wait.until.map_or_else(|| "-".to_owned(), |until| when::relative(until.0, now));
+                (until, cell(&format!("waits for {}", wait.subject()), 60))
+            }
+            None => (when::of_summary(job, now), note(job, running, settings)),
+        };
         [
             Cell::new(id),
             Cell::new(cell(&job.job_type, 64)),
             Cell::new(job.status).fg(terminal::of_status(job.status)),
-            Cell::new(when::of_summary(job, now)),
+            Cell::new(when),
             Cell::new(attempts(job, settings)),
             Cell::new(job.priority),
-            Cell::new(note(job, running, settings)),
+            Cell::new(note),
         ]
     };
-    output::table(columns, jobs.iter().zip(ids).map(row))
+    output::table(columns, jobs.iter().zip(ids).zip(waits).map(row))
 }
 
 /// Attempts so far, including the running one, and their limit.

@@ -27,6 +27,7 @@ pub(crate) mod run;
 pub(crate) mod schedule;
 pub(crate) mod schema;
 pub(crate) mod show;
+pub(crate) mod signal;
 pub(crate) mod status;
 pub(crate) mod token;
 pub(crate) mod top;

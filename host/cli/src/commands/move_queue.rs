@@ -15,9 +15,10 @@ use crate::print::terminal::LiveLine;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
-Stop the daemons first. Everything is moved: jobs with their ids, attempts, logs and steps, schedules
-and pauses, or, if the command is interrupted, nothing. Nobody can enqueue into the file meanwhile,
-and it stays as it was. The role of the URL must own the tables, or be allowed to create them.
+Stop the daemons first. Everything is moved: jobs with their ids, attempts, logs, steps and signals,
+schedules and pauses, or, if the command is interrupted, nothing. Nobody can enqueue into the file
+meanwhile, and it stays as it was. The role of the URL must own the tables, or be allowed to create
+them.
 
 Examples:
   jobq move --to postgres://jobq@db.internal/app

@@ -36,6 +36,7 @@ JOBQ_LOG=jobq_worker=debug more about one crate or module.
 With `--drain`, the daemon waits until all plugins are compiled, runs every due job, and exits. This
 includes follow-up jobs, retries without a delay, and jobs that have to wait for a `rate`. Jobs due
 later, of paused types, of types that it does not serve, and jobs that another daemon runs are left.
+A job that waits for a signal counts as due later.
 
 With `--log-format json`, each line is an object with timestamp (RFC 3339), level and message. Lines
 about jobs also have those of these fields that apply: job, type, attempt, trace_id, outcome, digest

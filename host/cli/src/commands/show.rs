@@ -1,4 +1,4 @@
-//! `jobq show ID`: one job with its attempts, its steps, and its manual changes.
+//! `jobq show ID`: one job with its attempts, its steps, its signals and its manual changes.
 
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::JobDetails;
@@ -48,7 +48,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 /// `quarantine`: why the version of the latest attempt is quarantined.
 fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
-    let JobDetails { attempts_log: attempts, steps, parents, children, follow_ups, changes, .. } = details;
+    let JobDetails { attempts_log: attempts, steps, wait, signals, parents, children, follow_ups, changes, .. } =
+        details;
     let now = Timestamp::now();
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
@@ -56,6 +57,9 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     line("id", &cell(job.id.as_str(), 255));
     line("type", &cell(&job.job_type, 200));
     line("status", &terminal::paint(job.status.as_str(), job.status));
+    if let Some(wait) = wait {
+        line("waits_for", &wait.describe(now));
+    }
     if let Some((percent, message)) = job.progress.as_ref().filter(|_| job.status == Status::Running) {
         line("progress", &bar(*percent, message));
     }
@@ -67,7 +71,7 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     line("timeout", &timeout(job, settings));
     for (name, at) in [
         ("created_at", Some(job.created_at)),
-        ("scheduled_at", Some(job.scheduled_at).filter(|_| !job.waits_for_parents())),
+        ("scheduled_at", Some(job.scheduled_at).filter(|_| wait.is_none() && !job.waits_for_parents())),
         ("start_by", job.start_by.filter(|_| job.started_at.is_none() && !job.waits_for_parents())),
         ("started_at", job.started_at),
         ("completed_at", job.completed_at),
@@ -95,8 +99,10 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
         line("enqueued_by", &cell(origin.as_str(), 255));
     }
     let [parents, children] = [parents, children].map(|jobs| jobs.iter().map(|job| (&*job.id, job.status.0)).collect());
-    let follow_ups: Vec<_> = follow_ups.iter().map(|job| (&*job.id, job.status.0)).collect();
-    for (name, jobs) in [("after", parents), ("children", children), ("follow_ups", follow_ups)] {
+    let awaited = wait.as_ref().map_or(&[][..], |wait| &wait.jobs);
+    let [follow_ups, awaited] =
+        [follow_ups, awaited].map(|jobs| jobs.iter().map(|job| (&*job.id, job.status.0)).collect::<Vec<_>>());
+    for (name, jobs) in [("after", parents), ("children", children), ("follow_ups", follow_ups), ("awaited", awaited)] {
         if !jobs.is_empty() {
             line(name, &few(&jobs));
         }
@@ -120,6 +126,9 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     }
     if !steps.is_empty() {
         lines.push(format!("\n{}", render::steps(steps)));
+    }
+    if !signals.is_empty() {
+        lines.push(format!("\n{}", render::signals(signals)));
     }
     if !changes.is_empty() {
         lines.push(format!("\n{}", render::changes(changes)));

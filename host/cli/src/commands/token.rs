@@ -22,8 +22,9 @@ const NEW_HELP: &str = "\
 The token goes to stdout, and the lines for jobq.toml to stderr. Only its hash is kept there, so
 nobody can read the token from the settings. Clients send it as `Authorization: Bearer TOKEN`.
 
-The roles: `read` sees everything and changes nothing, `enqueue` adds jobs, `work` claims and
-handles jobs, `operate` does the rest: retry, cancel, edit, delete, pause. None includes another.
+The roles: `read` sees everything and changes nothing, `enqueue` adds jobs, `signal` sends signals
+to jobs, `work` claims and handles jobs, `operate` does the rest: retry, cancel, edit, delete, pause.
+None includes another.
 
 Examples:
   jobq token new shop --role enqueue --role read

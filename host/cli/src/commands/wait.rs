@@ -8,6 +8,7 @@ use jobq_daemon::api::fleet::daemons::Service;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::job_id;
+use jobq_daemon::api::jobs::waits::Wait;
 use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -89,6 +90,7 @@ pub(crate) async fn await_end(
         ended.iter().try_for_each(|(id, job)| printer.ended(id, job.as_ref()))?;
         let Some(first) = unfinished.first() else { return printer.finish() };
         if first.status == Status::Pending {
+            watch.wait = Wait::read(store, &first.id).await?;
             watch.service = Service::of(&first.job_type, &daemons::running(store).await?);
         }
         // The jobs were read again after the end of the wait, so none is reported as unfinished that ended in time.
@@ -178,6 +180,8 @@ struct Watch {
     terminal: Option<(LiveLine, Signal)>,
     /// Whether a daemon will run the first unfinished job, if it is pending.
     service: Service,
+    /// What the handler of that job is waiting for.
+    wait: Option<Wait>,
     /// The last change of the queue that was seen.
     seen: ChangeCursor,
 }
@@ -191,6 +195,7 @@ impl Watch {
             count,
             terminal: terminal.transpose().context("cannot listen to signals")?,
             service: Service::Served,
+            wait: None,
             seen: ChangeCursor::default(),
         })
     }
@@ -229,8 +234,7 @@ impl Watch {
                 StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
             };
             let is_first = unfinished.first().is_some_and(|first| first.id == *id);
-            let pending = (is_first && status == Status::Pending).then_some(&self.service);
-            let advice = pending.and_then(|service| service.advice(&job.job_type));
+            let advice = self.obstacle(job).filter(|_| is_first && status == Status::Pending);
             let advice = advice.map_or(String::new(), |advice| format!("{advice}; "));
             let hint = format!("{advice}`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
             report_error(&message, is_first.then_some(&*hint));
@@ -245,12 +249,19 @@ impl Watch {
         }
     }
 
+    /// Explains what holds up the first unfinished job, provided that it is pending.
+    fn obstacle(&self, first: &Job) -> Option<String> {
+        let wait = self.wait.as_ref().map(|wait| format!("it waits for {}", wait.describe(Timestamp::now())));
+        wait.or_else(|| self.service.advice(&first.job_type))
+    }
+
     fn draw(&mut self, unfinished: &[Job]) {
         let (waited, Some(first)) = (when::coarse(self.started.elapsed()), unfinished.first()) else { return };
+        let activity = activity(first, self.obstacle(first));
         if let Some((line, _)) = &mut self.terminal {
             let ended = self.count - unfinished.len();
             let count = if self.count > 1 { format!("{ended} of {} ended, ", self.count) } else { String::new() };
-            line.draw(&format!("{count}{} {waited}: {}", first.job_type, activity(first, &self.service)));
+            line.draw(&format!("{count}{} {waited}: {activity}", first.job_type));
         }
     }
 
@@ -273,14 +284,14 @@ async fn interrupt(terminal: &mut Option<(LiveLine, Signal)>) {
 }
 
 /// What the job is doing, in a few words.
-fn activity(job: &Job, service: &Service) -> String {
+fn activity(job: &Job, obstacle: Option<String>) -> String {
     let due = when::of_job(job, Timestamp::now());
     match (job.status, &job.progress) {
         (Status::Running, Some((percent, message))) => format!("running, {percent}% {message}"),
         (Status::Failed, _) => {
             format!("attempt {} failed, again {due}: {}", job.attempts, job.error.as_deref().unwrap_or(""))
         }
-        (Status::Pending, _) => match service.advice(&job.job_type) {
+        (Status::Pending, _) => match obstacle {
             Some(advice) => format!("pending, and {advice}"),
             None => format!("pending, {due}"),
         },

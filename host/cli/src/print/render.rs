@@ -7,6 +7,7 @@ use comfy_table::Cell;
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::{Attempt, Change, Step};
+use jobq_daemon::api::jobs::waits::Signal;
 use jobq_queue::LogLine;
 
 use super::output::{Column, cell, table};
@@ -64,6 +65,16 @@ pub(crate) fn steps(steps: &[Step]) -> String {
         ]
     };
     table(columns, steps.iter().map(row))
+}
+
+/// Formats signals for display, one line each.
+pub(crate) fn signals(signals: &[Signal]) -> String {
+    let columns = [Column::Cut("SIGNAL"), Column::Extra("SENT"), Column::Optional("BY"), Column::Cut("VALUE")];
+    let row = |signal: &Signal| {
+        let sender = cell(signal.sent_by.as_deref().unwrap_or("-"), 60);
+        [cell(&signal.name, 128), signal.sent_at.to_string(), sender, cell(&signal.preview, 200)]
+    };
+    table(columns, signals.iter().map(row))
 }
 
 /// Formats manual changes for display, one line each.

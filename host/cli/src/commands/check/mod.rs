@@ -342,12 +342,15 @@ fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes
     for Unserved { path, message, help } in unserved(settings, types) {
         findings.problems.push(written.problem(&path, message, "not served", &help));
     }
+    let is_unserved = |name: &str| types.serving(name).is_err() && !is_external(name, settings);
     for (name, rule) in &settings.worker.job_types.by_type {
-        for follow_up in
-            rule.grants.enqueue.iter().filter(|name| types.serving(name).is_err() && !is_external(name, settings))
-        {
+        for follow_up in rule.grants.enqueue.iter().filter(|name| is_unserved(name)) {
             let note = format!("type `{name}` may enqueue `{follow_up}`, which no plugin serves");
             findings.notes.push(written.note(&["jobs", name.as_str(), "enqueue"], &note));
+        }
+        for parent in rule.read_results.iter().filter(|parent| is_unserved(parent.as_str())) {
+            let note = format!("type `{name}` may read the results of `{parent}`, which no plugin serves");
+            findings.notes.push(written.note(&["jobs", name.as_str(), "read_results"], &note));
         }
     }
 }

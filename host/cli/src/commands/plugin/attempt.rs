@@ -7,13 +7,16 @@ use anyhow::Context as _;
 use bytesize::ByteSize;
 use jobq_queue::{AttemptFailure, Due, JobType, NewJob, Next, Outcome, Timestamp, Tries, snooze_delay};
 use jobq_sandbox::plugins::Version;
-use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Sandbox, Services, Source};
+use jobq_sandbox::{
+    AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Line, Sandbox, Services, Source, WaitFor,
+};
 use jobq_worker::{AttemptEnd, JobTypeOptions, JobTypes, decide};
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::follow_ups::{Collector, Fate};
 use super::local_job::LocalJob;
+use super::outcomes::Outcomes;
 use super::steps_file::StepsFile;
 use crate::exit::{Code, Failure};
 use crate::print::output::{cell, print_stderr};
@@ -34,6 +37,7 @@ pub(super) struct Setup<'a> {
     pub(super) limits: Limits,
     pub(super) grants: Grants,
     pub(super) skips_sleeps: bool,
+    pub(super) outcomes: Outcomes,
     /// The maximum number of attempts; `None` means that of the type.
     pub(super) max_attempts: Option<u32>,
 }
@@ -65,6 +69,9 @@ pub(super) struct Attempt {
     end: AttemptEnd,
     #[serde(skip)]
     limits: Limits,
+    /// The name and the condition of the wait that has ended it.
+    #[serde(skip)]
+    suspended_by: Option<(String, WaitFor)>,
 }
 
 #[derive(Debug, Serialize)]
@@ -125,7 +132,8 @@ impl Setup<'_> {
         };
         let handle = Arc::new(AttemptHandle::default());
         let (job_type, rules) = (self.job_type.clone(), Arc::clone(&self.rules));
-        let collector = Arc::new(Collector::new(job_type, rules, Arc::clone(&job.steps), self.skips_sleeps));
+        let collector =
+            Arc::new(Collector::new(job_type, rules, job, self.skips_sleeps, self.outcomes.with(&job.outcomes)));
         let (plugin, grants) = (self.version.plugin(), &self.grants);
         let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
         let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
@@ -156,7 +164,7 @@ impl Setup<'_> {
         let attempt = self.finished(number, max_attempts, report, log, progress, follow_ups);
         Ok(match steps.and_then(|steps| steps.crash_message()) {
             Some(message) => self.lost(attempt, message),
-            None => attempt,
+            None => Attempt { suspended_by: collector.suspended_by(), ..attempt },
         })
     }
 
@@ -202,6 +210,25 @@ impl Setup<'_> {
             follow_ups,
             end,
             limits: self.limits.clone(),
+            suspended_by: None,
+        }
+    }
+}
+
+/// Says what the job would wait for, and which flag ends the wait.
+fn describe_wait(name: &str, condition: &WaitFor) -> String {
+    let signal = format!("the signal `{name}`: `--signal {name}=JSON` sends it");
+    match condition {
+        WaitFor::Signal { timeout: None } => format!("it would wait for {signal}"),
+        WaitFor::Signal { timeout: Some(timeout) } => {
+            let timeout = jobq_duration::format(*timeout);
+            format!("it would wait up to {timeout} for {signal}, and `--timed-out {name}` lets it time out")
+        }
+        WaitFor::Jobs(ids) => {
+            format!(
+                "it would wait for other jobs: `--awaited {name}=JSON` supplies their outcomes ({} needed)",
+                ids.len()
+            )
         }
     }
 }
@@ -270,9 +297,10 @@ impl Attempt {
         let so_far = format!("attempt {} of {}", self.attempt, self.max_attempts);
         match &self.end {
             AttemptEnd::Complete(_) | AttemptEnd::Requeue => None,
-            AttemptEnd::Snooze(after) => {
-                Some(format!("the daemon would run it again in {}", delay(snooze_delay(*after))))
-            }
+            AttemptEnd::Snooze(after) => Some(match &self.suspended_by {
+                Some((name, condition)) => describe_wait(&cell(name, SHOWN), condition),
+                None => format!("the daemon would run it again in {}", delay(snooze_delay(*after))),
+            }),
             AttemptEnd::Fail(failure) => Some(match failure.next {
                 Next::Retry(after) => format!("the daemon would try again in {} ({so_far})", delay(after)),
                 Next::Dead if self.fatal => "the job would be dead".to_owned(),

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use jobq_daemon::config::suggest;
-use jobq_queue::Payload;
+use jobq_queue::{Payload, Signal};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use serde_json::{Number, Value};
 
 use super::attempt::Attempt;
+use super::outcomes::{JobOutcome, Outcome, Outcomes};
 use crate::exit::Failure;
 
 /// Invalid lines that are reported.
@@ -27,6 +28,7 @@ pub(super) struct Case {
     pub(super) payload: Payload,
     /// The attempt number, if the case sets one.
     pub(super) attempt: Option<u32>,
+    pub(super) outcomes: Outcomes,
     expected: Expected,
 }
 
@@ -51,6 +53,25 @@ struct CaseLine {
     expect: Value,
     attempt: Option<u32>,
     name: Option<String>,
+    #[serde(default)]
+    signals: BTreeMap<String, Box<RawValue>>,
+    #[serde(default)]
+    timed_out: Vec<String>,
+    #[serde(default)]
+    awaited: BTreeMap<String, Vec<JobOutcome>>,
+}
+
+impl CaseLine {
+    fn outcomes(&self) -> Result<Outcomes, Failure> {
+        let mut outcomes = Outcomes::default();
+        for (name, value) in &self.signals {
+            let signal = Signal::new(name.clone(), value.get().to_owned());
+            outcomes.add(name, Outcome::Signal(signal.map_err(|error| Failure::usage(error.to_string()))?))?;
+        }
+        self.timed_out.iter().try_for_each(|name| outcomes.add(name, Outcome::TimedOut))?;
+        self.awaited.iter().try_for_each(|(name, jobs)| outcomes.add(name, Outcome::Jobs(jobs.clone())))?;
+        Ok(outcomes)
+    }
 }
 
 /// `null` is a result too.
@@ -98,7 +119,8 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
     if !(keys.contains_key("payload") && keys.contains_key("expect")) {
         serde_json::from_str::<IgnoredAny>(text).map_err(|error| with_column(&error))?;
         let payload = payload(text.trim_ascii(), max_payload)?;
-        return Ok(Case { line: number, name: None, payload, attempt: None, expected: Expected::default() });
+        let (outcomes, expected) = (Outcomes::default(), Expected::default());
+        return Ok(Case { line: number, name: None, payload, attempt: None, outcomes, expected });
     }
     let line: CaseLine = serde_json::from_str(text).map_err(|error| with_column(&error))?;
     if line.attempt == Some(0) {
@@ -106,6 +128,7 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
     }
     Ok(Case {
         line: number,
+        outcomes: line.outcomes().map_err(|failure| format!(": {failure}"))?,
         name: line.name,
         payload: payload(line.payload.get(), max_payload)?,
         attempt: line.attempt,

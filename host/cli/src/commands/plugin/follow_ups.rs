@@ -1,12 +1,19 @@
-//! The follow-up jobs of an attempt without a queue. They are checked by the daemon's rules, and only listed.
+//! The follow-up jobs of an attempt without a queue, and the waits for them. The jobs are checked by the daemon's rules,
+//! and only listed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{JobType, NewJob, OnHeldKey};
-use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, Steps};
+use jobq_queue::{Id, JobType, NewJob, OnHeldKey, WaitOutcome, snooze_delay};
+use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, Steps, WaitFor, Waited};
 use jobq_worker::{JobTypes, Uncommitted};
 use parking_lot::Mutex;
+
+use super::local_job::LocalJob;
+use super::outcomes::Outcomes;
+use super::steps_file::StepsFile;
 
 /// What the daemon would do with a follow-up job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,14 +31,54 @@ pub(super) struct Collector {
     parent: JobType,
     rules: Arc<JobTypes>,
     steps: Arc<dyn Steps>,
+    steps_file: Option<Arc<StepsFile>>,
     skips_sleeps: bool,
+    outcomes: Outcomes,
+    /// The jobs that finished steps have created, in this attempt or an earlier one.
+    children: Mutex<BTreeSet<Id>>,
+    /// The name and the condition of the wait that has ended the attempt.
+    suspended_by: Mutex<Option<(String, WaitFor)>>,
     uncommitted: Mutex<Uncommitted>,
     committed: Mutex<Vec<NewJob>>,
 }
 
 impl Collector {
-    pub(super) fn new(parent: JobType, rules: Arc<JobTypes>, steps: Arc<dyn Steps>, skips_sleeps: bool) -> Self {
-        Self { parent, rules, steps, skips_sleeps, uncommitted: Mutex::default(), committed: Mutex::default() }
+    pub(super) fn new(
+        parent: JobType,
+        rules: Arc<JobTypes>,
+        job: &LocalJob,
+        skips_sleeps: bool,
+        outcomes: Outcomes,
+    ) -> Self {
+        Self {
+            parent,
+            rules,
+            steps: Arc::clone(&job.steps),
+            steps_file: job.steps_file.clone(),
+            skips_sleeps,
+            outcomes,
+            children: Mutex::new(job.children.clone()),
+            suspended_by: Mutex::default(),
+            uncommitted: Mutex::default(),
+            committed: Mutex::default(),
+        }
+    }
+
+    /// Returns the name and the condition of the wait that has ended the attempt, if one has.
+    pub(super) fn suspended_by(&self) -> Option<(String, WaitFor)> {
+        self.suspended_by.lock().clone()
+    }
+
+    fn outcome(&self, name: &str, condition: &WaitFor) -> Result<Option<WaitOutcome>, StepError> {
+        match condition {
+            WaitFor::Signal { timeout } => self.outcomes.of_signal(name, *timeout),
+            WaitFor::Jobs(ids) => {
+                let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
+                self.uncommitted.lock().check_committed(&ids)?;
+                let readable = &self.rules.of(self.parent.as_str()).read_results;
+                self.outcomes.of_jobs(name, &ids, &self.children.lock(), readable)
+            }
+        }
     }
 
     /// Returns all jobs. One that another has replaced is left out.
@@ -82,7 +129,11 @@ impl Steps for Collector {
 
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
+        let ids = || jobs.iter().map(|job| job.id.clone());
+        // Before the step is stored, because a simulated crash may follow that.
+        self.steps_file.iter().for_each(|file| file.add_children(ids()));
         self.steps.finish(name, value).await?;
+        self.children.lock().extend(ids());
         self.uncommitted.lock().finished(name, &jobs);
         self.committed.lock().extend(jobs);
         Ok(())
@@ -92,6 +143,23 @@ impl Steps for Collector {
         self.steps.forget(name).await?;
         self.uncommitted.lock().forgotten(name);
         Ok(())
+    }
+
+    async fn wait(&self, name: &str, condition: &WaitFor) -> Result<Waited, StepError> {
+        if let stored @ Waited::Done(_) = self.steps.wait(name, condition).await? {
+            return Ok(stored);
+        }
+        let Some(outcome) = self.outcome(name, condition)? else {
+            *self.suspended_by.lock() = Some((name.to_owned(), condition.clone()));
+            return Ok(Waited::Suspend(match condition {
+                WaitFor::Signal { timeout } => timeout.unwrap_or_else(|| snooze_delay(Duration::MAX)),
+                WaitFor::Jobs(_) => Duration::ZERO,
+            }));
+        };
+        let value = outcome.to_value();
+        self.steps.begin(name).await?;
+        self.steps.finish(name, value.clone()).await?;
+        Ok(Waited::Done(value))
     }
 
     fn skips_sleeps(&self) -> bool {

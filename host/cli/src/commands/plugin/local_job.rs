@@ -1,14 +1,19 @@
 //! The job that `plugin run` attempts: a new one, or a copy of one in the queue.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
-use jobq_queue::{Id, Job, Payload, Status, StoredStep};
+use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StoreError, StoredStep};
 use jobq_sandbox::{MemorySteps, Steps};
 
+use super::outcomes::Outcomes;
 use super::steps_file::StepsFile;
 use crate::context::Context;
+
+/// How many follow-ups of a stored job are read at once.
+const PAGE: usize = 1_000;
 
 /// A job that exists only in this process.
 pub(super) struct LocalJob {
@@ -21,6 +26,10 @@ pub(super) struct LocalJob {
     pub(super) steps: Arc<dyn Steps>,
     /// The same steps, if they are in a file, which can simulate a crash.
     pub(super) steps_file: Option<Arc<StepsFile>>,
+    /// The jobs that the steps of earlier attempts have created.
+    pub(super) children: BTreeSet<Id>,
+    /// The outcomes of waits that its test case supplies.
+    pub(super) outcomes: Outcomes,
 }
 
 impl LocalJob {
@@ -34,12 +43,14 @@ impl LocalJob {
             scheduled_at: SystemTime::now(),
             steps: Arc::new(MemorySteps::default()),
             steps_file: None,
+            children: BTreeSet::new(),
+            outcomes: Outcomes::default(),
         }
     }
 
     /// Continues the job whose steps are in `file`.
     pub(super) fn with_steps_file(self, file: Arc<StepsFile>) -> Self {
-        Self { id: file.job(), steps: file.clone(), steps_file: Some(file), ..self }
+        Self { id: file.job(), children: file.children(), steps: file.clone(), steps_file: Some(file), ..self }
     }
 }
 
@@ -47,6 +58,7 @@ impl LocalJob {
 pub(super) struct StoredJob {
     pub(super) job: Job,
     pub(super) steps: Vec<StoredStep>,
+    children: BTreeSet<Id>,
 }
 
 impl StoredJob {
@@ -57,13 +69,13 @@ impl StoredJob {
             let id = job_id(&*store, id).await?;
             let steps = store.step_values(&id).await?;
             let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-            Ok(Self { job, steps })
+            Ok(Self { job, steps, children: children(&*store, id).await? })
         })
     }
 
     /// Copies the job. `attempt` defaults to the next attempt if the job is waiting, and to the last one otherwise.
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
-        let Self { job, steps } = self;
+        let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
         let copy = MemorySteps::default();
         steps.into_iter().for_each(|step| copy.insert(step.name, step.begun, step.value));
@@ -75,6 +87,21 @@ impl StoredJob {
             scheduled_at: job.scheduled_at.into(),
             steps: Arc::new(copy),
             steps_file: None,
+            children,
+            outcomes: Outcomes::default(),
+        }
+    }
+}
+
+/// Returns the ids of all follow-ups of a job.
+async fn children(store: &dyn Inspector, id: Id) -> Result<BTreeSet<Id>, StoreError> {
+    let (mut filter, mut ids) = (Filter { enqueued_by: Some(id), limit: PAGE, ..Filter::default() }, BTreeSet::new());
+    loop {
+        let page = store.summaries(filter.clone()).await?;
+        ids.extend(page.jobs.into_iter().map(|job| job.id));
+        filter.after = page.next;
+        if filter.after.is_none() {
+            return Ok(ids);
         }
     }
 }

@@ -11,6 +11,7 @@ mod list;
 mod local_job;
 pub(crate) mod needs;
 mod new;
+mod outcomes;
 mod plugin_file;
 mod project;
 mod push;

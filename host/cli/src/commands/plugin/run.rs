@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::attempt::{Attempt, Setup};
 use super::cases::Case;
 use super::local_job::{LocalJob, StoredJob};
+use super::outcomes::OutcomeArgs;
 use super::plugin_file::{FileArgs, PluginFile};
 use super::steps_file::{Crash, StepsFile};
 use super::{attempt, cases};
@@ -37,6 +38,9 @@ of outcome, error, result, fatal and after_ms. It may also have a name and an at
 Each run is a new job whose steps are forgotten, unless --steps names a file. The next run with that file is the next \
 attempt of the same job: it gets the results of the steps that are done. Delete the file to start over.
 
+A handler that waits for a signal or for other jobs is snoozed, unless --signal, --timed-out or --awaited supplies the \
+outcome. Each can be repeated. A test case takes them as signals, timed_out and awaited.
+
 --job reruns a job from the queue with its id, payload and stored steps, and changes nothing in the queue. To keep it \
 from repeating its effects, it has no network access and its directories are read-only, unless you add --live.
 
@@ -46,6 +50,7 @@ Examples:
   jobq plugin run resize.wasm @cases.ndjson
   jobq plugin run checkout.wasm @order.json --steps steps.json --crash-after charge
   jobq plugin run checkout.wasm @order.json --steps steps.json     the next attempt
+  jobq plugin run checkout.wasm @order.json --signal 'approval={\"approved\": true}'
   jobq plugin run --job ID --skip-sleeps                           with the deployed plugin
   jobq plugin run checkout/checkout.wasm --job ID                  with a fixed build";
 
@@ -69,6 +74,8 @@ pub(crate) struct Args {
     /// Return from sleeps at once instead of snoozing
     #[arg(long)]
     skip_sleeps: bool,
+    #[command(flatten)]
+    outcomes: OutcomeArgs,
     /// Time limit of the attempt [default: the type's]
     #[arg(long, value_name = "DURATION", value_parser = timeout)]
     timeout: Option<Duration>,
@@ -111,6 +118,7 @@ enum Work {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let outcomes = args.outcomes.parse()?;
     let (file, work) = find_work(args, context)?;
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
@@ -125,6 +133,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         limits: Limits { timeout, ..file.rule.limits.clone() },
         grants: if is_restricted { without_effects(&file.rule.grants) } else { file.rule.grants.clone() },
         skips_sleeps: args.skip_sleeps,
+        outcomes,
         max_attempts: args.max_attempts.or(stored.and_then(|job| job.max_attempts)),
     };
     let (first, format) = (args.attempt.unwrap_or(1), context.format());
@@ -179,7 +188,7 @@ fn without_effects(grants: &Grants) -> Grants {
 }
 
 /// Says how the rerun of a stored job differs from an attempt in the daemon.
-fn introduce(StoredJob { job, steps }: &StoredJob, are_grants_withheld: bool) {
+fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool) {
     let finished = steps.iter().filter(|step| step.value.is_some()).count();
     let (id, status) = (cell(job.id.as_str(), 255), job.status.as_str());
     print_stderr(format!("rerunning a copy of job {id} ({status}); steps with a stored result: {finished}"));
@@ -234,7 +243,8 @@ struct CaseResult<'a> {
 async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) -> anyhow::Result<Code> {
     let mut results = Vec::new();
     for case in cases {
-        let run = setup.attempt(&LocalJob::new(&case.payload, case.attempt.unwrap_or(number)), |_| {}).await?;
+        let job = LocalJob::new(&case.payload, case.attempt.unwrap_or(number));
+        let run = setup.attempt(&LocalJob { outcomes: case.outcomes.clone(), ..job }, |_| {}).await?;
         if run.was_stopped() {
             print_stderr(format!("stopped by Ctrl-C in line {}", case.line));
             return Ok(Code::Interrupted);

@@ -1,11 +1,13 @@
 //! `plugin run --steps FILE`: the steps of one job in a JSON file, and simulated crashes.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 
 use async_trait::async_trait;
 use jobq_queue::Id;
-use jobq_sandbox::{StartedStep, StepError, StepLimits, Steps};
+use jobq_sandbox::{StartedStep, StepError, StepLimits, Steps, WaitFor, Waited};
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
@@ -41,6 +43,9 @@ struct Document {
     attempts: u32,
     /// In the order in which they were first begun.
     steps: Vec<Step>,
+    /// The ids of the jobs that its steps have enqueued, which later attempts may wait for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    children: Vec<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -110,7 +115,7 @@ impl StepsFile {
                     .hint("delete it to start over; `jobq plugin run --steps` creates it")
             })?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                Document { job: Id::generate().to_string(), attempts: 0, steps: Vec::new() }
+                Document { job: Id::generate().to_string(), attempts: 0, steps: Vec::new(), children: Vec::new() }
             }
             Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
         };
@@ -121,6 +126,16 @@ impl StepsFile {
     /// The id of the job.
     pub(super) fn job(&self) -> String {
         self.document.lock().job.clone()
+    }
+
+    /// The jobs that the steps of earlier attempts have enqueued.
+    pub(super) fn children(&self) -> BTreeSet<Id> {
+        self.document.lock().children.iter().map(|id| Id::stored(id)).collect()
+    }
+
+    /// Adds the jobs of a step that is about to finish. They are written together with its value.
+    pub(super) fn add_children(&self, ids: impl Iterator<Item = Id>) {
+        self.document.lock().children.extend(ids.map(|id| id.to_string()));
     }
 
     /// The number of the next attempt.
@@ -234,6 +249,12 @@ impl Steps for StepsFile {
         let mut document = self.document.lock();
         document.steps.retain(|step| step.name != name);
         self.change(&document)
+    }
+
+    /// Only returns an outcome that an earlier attempt has stored.
+    async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
+        let stored = self.document.lock().find(name).and_then(|step| step.stored());
+        Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))
     }
 }
 

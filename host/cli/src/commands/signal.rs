@@ -1,0 +1,88 @@
+//! `jobq signal`: sends a signal to a job.
+
+use jobq_daemon::api::jobs::lookup::job_id;
+use jobq_daemon::api::jobs::signal::{self, SentSignal};
+use jobq_queue::{Id, JobType, Key, OpenMode, Recipient};
+
+use crate::args::input::read_signal;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output;
+use crate::print::output::{Format, cell, print_stderr};
+
+/// Examples for `--help`.
+pub(crate) const HELP: &str = "\
+The signal is stored with the job, so it can be sent before the handler waits for it. The first
+signal of a name wins: a repeat changes nothing, and exits with 0.
+
+Exit codes: 3 there is no such job · 4 the job has finished, its wait has timed out, or it has too
+many signals
+
+Examples:
+  jobq signal 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10 approved '{\"by\": \"finance\"}'
+  jobq signal --type checkout --key order-42 paid @payment.json";
+
+/// The two forms of the command.
+pub(crate) const USAGE: &str =
+    "jobq signal <ID> <NAME> [JSON]\n       jobq signal --type <TYPE> --key <KEY> <NAME> [JSON]";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    // clap assigns positional arguments from the left, so with `--key` each of these holds the next one.
+    /// The id of the job, or a unique prefix; leave it out with --key
+    id: Option<String>,
+    /// The name that the handler waits for
+    name: Option<String>,
+    /// The value: JSON text, @FILE, or - for standard input [default: null]
+    #[arg(value_name = "JSON")]
+    value: Option<String>,
+    /// The type of the job that holds --key
+    #[arg(long = "type", value_name = "TYPE", value_parser = JobType::parse, requires = "key")]
+    job_type: Option<JobType>,
+    /// Send the signal to the unfinished job that holds this unique key
+    #[arg(long, value_parser = Key::parse, requires = "job_type")]
+    key: Option<Key>,
+}
+
+impl Args {
+    /// Returns the recipient, the name and the value.
+    fn parts(&self) -> Result<(Recipient, &str, Option<&str>), Failure> {
+        let words = [&self.id, &self.name, &self.value].map(Option::as_deref);
+        match (self.job_type.clone().zip(self.key.clone()), words) {
+            (Some((job_type, key)), [Some(name), value, None]) => Ok((Recipient::Key(job_type, key), name, value)),
+            (Some(_), _) => Err(Failure::usage("expected NAME [JSON] with `--key`, and no id")),
+            (None, [Some(id), Some(name), value]) => {
+                let id = Id::parse(id).map_err(|error| Failure::usage(error.to_string()))?;
+                Ok((Recipient::Id(id), name, value))
+            }
+            (None, _) => Err(Failure::usage("expected the id of a job and the name of a signal")
+                .hint("write `jobq signal ID NAME [JSON]`, or address the job with `--type` and `--key`")),
+        }
+    }
+}
+
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
+    let (recipient, name, value) = args.parts()?;
+    let signal = read_signal(name, value)?;
+    let store = context.open(&context.settings()?, OpenMode::Existing)?;
+    let sent = context.block_on(async {
+        let recipient = match recipient {
+            Recipient::Id(typed) => Recipient::Id(job_id(&*store, &typed).await?),
+            by_key @ Recipient::Key(..) => by_key,
+        };
+        Ok(signal::send(&*store, recipient, signal).await?.map_err(|refusal| refusal.failure)?)
+    })?;
+    match context.format() {
+        Format::Table => print_stderr(describe(&sent)),
+        format => output::one(format, &sent, String::new)?,
+    }
+    Ok(Code::Ok)
+}
+
+fn describe(SentSignal { id, name, duplicate }: &SentSignal) -> String {
+    let (id, name) = (cell(id, 255), cell(name, 128));
+    match duplicate {
+        false => format!("sent the signal `{name}` to job {id}"),
+        true => format!("duplicate: job {id} already has a signal `{name}`, and keeps its first value"),
+    }
+}
