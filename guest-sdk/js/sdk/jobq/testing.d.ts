@@ -34,8 +34,8 @@ export interface FakeRequest {
   body: string | undefined
 }
 
-/** Steps by their name. An unfinished one has no value, and an unfinished wait has its deadline or its job ids. */
-export type FakeSteps = Record<string, { value?: unknown; interrupted: number; until?: number; ids?: string[] }>
+/** Steps by their name. An unfinished one has no value, and a wait for a signal has its deadline until it ends. */
+export type FakeSteps = Record<string, { value?: unknown; interrupted: number; until?: number }>
 
 /** How jobs have ended, by their id. The status is `completed` by default. */
 export type FakeJobs = Record<string, Partial<Omit<FinishedJob, 'id'>>>

@@ -25,9 +25,8 @@ class FakeSteps:
         self.crash_in = crash_in
         self.crash_after = crash_after
         self._interrupted: dict[str, int] = {}
-        # For each wait that has begun, its deadline in seconds since the Unix epoch, or its job ids.
+        # The deadline of each wait for a signal, in seconds since the Unix epoch.
         self._deadlines: dict[str, float] = {}
-        self._awaited: dict[str, list[str]] = {}
         self._signals: dict[str, Any] = {}
         self._timed_out: set[str] = set()
         # The ids of all enqueued jobs, and of those that the job may wait for.
@@ -80,13 +79,13 @@ class FakeSteps:
 
     def _jobs_outcome(self, name: str, ids: list[str]) -> Any:
         """The step value of a wait for jobs, or None if the job has to wait."""
-        if self._awaited.get(name, None if name in self.values else ids) != ids:
-            raise steps.invalid(name, "an earlier attempt used this name for other jobs, or for another kind of step")
         if name in self.values:
-            return self.values[name]
+            match self.values[name]:
+                case {"jobs": list(jobs)} as stored if [job["id"] for job in jobs] == ids:
+                    return stored
+            raise steps.invalid(name, "an earlier attempt used this name for other jobs, or for another kind of step")
         if refusal := self._refusal(ids):
             raise steps.invalid(name, refusal)
-        self._awaited[name] = ids
         return {"jobs": [self._outcomes[id] for id in ids]} if self._outcomes.keys() >= set(ids) else None
 
     def _refusal(self, ids: list[str]) -> str | None:
@@ -101,8 +100,8 @@ class FakeSteps:
         return None
 
     def _names(self) -> set[str]:
-        return {*self.values, *self._interrupted, *self._deadlines, *self._awaited}
+        return {*self.values, *self._interrupted, *self._deadlines}
 
     def _forget(self, name: str) -> None:
-        for by_name in (self.values, self._interrupted, self._deadlines, self._awaited):
+        for by_name in (self.values, self._interrupted, self._deadlines):
             by_name.pop(name, None)

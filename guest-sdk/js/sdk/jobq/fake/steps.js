@@ -67,21 +67,21 @@ export class FakeStore {
       throw stepError('invalid', 'an earlier attempt used this name for another kind of step')
     }
     const outcome = stored ?? this.#events.signalOutcome(name, until - now)
-    this.#settle(name, outcome, { until }, until === Infinity ? INDEFINITELY : until - now)
+    this.#settle(name, outcome, until === Infinity ? INDEFINITELY : until - now, until)
     return outcome === 'timed_out' ? null : stringifyJson(outcome.signal)
   }
 
   waitForJobs(name, ids) {
     this.#checkName(name)
-    const { value: stored, ids: awaited = ids } = this.steps[name] ?? {}
-    const earlierIds = stored === undefined ? awaited : stored?.jobs?.map(({ id }) => id)
-    if (!isDeepStrictEqual(earlierIds, ids)) {
+    const stored = this.steps[name]?.value
+    const storedIds = stored?.jobs?.map?.(({ id }) => id)
+    if (stored !== undefined && !isDeepStrictEqual(storedIds, ids)) {
       throw stepError('invalid', 'an earlier attempt used this name for other jobs, or for another kind of step')
     }
     const refusal = stored === undefined ? this.#events.refusal(ids) : undefined
     if (refusal !== undefined) throw stepError('invalid', refusal)
     const outcome = stored ?? this.#events.jobsOutcome(ids)
-    this.#settle(name, outcome, { ids }, INDEFINITELY)
+    this.#settle(name, outcome, INDEFINITELY)
     return outcome.jobs.map((job) => ({ ...job, result: stringifyJson(job.result) }))
   }
 
@@ -122,11 +122,11 @@ export class FakeStore {
     if (this.#begun.has(name)) throw stepError('duplicate')
   }
 
-  /** Stores the outcome of a wait. Without one, records what the job is waiting for and ends the attempt. */
-  #settle(name, outcome, awaited, delay) {
+  /** Stores the outcome of a wait. Without one, records its deadline and snoozes for `delay`. */
+  #settle(name, outcome, delay, until) {
     this.#begun.set(name, [])
     if (outcome === undefined) {
-      this.steps[name] = { interrupted: 0, ...awaited }
+      this.steps[name] = { interrupted: 0, until }
       this.#end(snooze(delay))
     }
     if (this.steps[name]?.value === undefined) this.#commit(name, outcome)
