@@ -60,7 +60,8 @@ class Shop:
 
 
 def total(order: int) -> int:
-    return 1700 + order
+    """Every third order is large enough to need approval."""
+    return (100_000 if order % 3 == 0 else 1700) + order
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -1,12 +1,15 @@
-// The handler of the job type `checkout`: charges an order, waits, and asks the customer for a review.
+// The handler of the job type `checkout`: gets a large order approved, charges it, waits, and asks for a review.
 //
 // Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after
 // the last step that was recorded.
 
-import { ensureOk, fatal } from './jobq/index.js'
+import { ensureOk, fatal, SignalTimeout } from './jobq/index.js'
 
 // How long a service may take, in milliseconds.
 const TIMEOUT = 2_000
+
+// An order with a higher total needs approval.
+const APPROVAL_LIMIT = 50_000
 
 /**
  * @param {{ order: number }} payload
@@ -16,6 +19,16 @@ export async function handle({ order: number }, ctx) {
   if (!Number.isInteger(number)) throw fatal('bad payload: `order` is not an integer')
 
   const order = await ctx.step('fetch', () => fetchOrder(number, ctx))
+  if (order.total > APPROVAL_LIMIT) {
+    try {
+      // Until the signal arrives or the time is over, this ends the attempt, like the sleep below.
+      const approval = await ctx.waitForSignal('approval', { timeout: `${ctx.env.APPROVAL_SECONDS}s` })
+      if (approval?.approved !== true) return { declined: 'rejected' }
+    } catch (error) {
+      if (error instanceof SignalTimeout) return { declined: 'expired' }
+      throw error
+    }
+  }
   const charge = await ctx.step('charge', () => pay(number, order.total, ctx))
   ctx.log.info(`order ${number} is paid by charge ${charge.id}`)
 

@@ -5,11 +5,12 @@ import { test } from 'node:test'
 import { handle } from './handler.js'
 import { attempt, fake } from './jobq/testing.js'
 
-const env = { SHOP_URL: 'https://shop.example', PAY_KEY: 'key', REMIND_SECONDS: '0' }
+const env = { SHOP_URL: 'https://shop.example', PAY_KEY: 'key', REMIND_SECONDS: '0', APPROVAL_SECONDS: '3600' }
 const order = {
   url: 'https://shop.example/orders/17',
   response: { json: { id: 17, total: 950, email: 'ana@example.com' } },
 }
+const largeOrder = { ...order, response: { json: { ...order.response.json, total: 50_001 } } }
 const charge = {
   method: 'POST',
   url: 'https://shop.example/charges',
@@ -37,6 +38,26 @@ test('a crash after the charge charges again with the same key', async () => {
   const second = fake({ env, http: [charge], after: first })
   assert.deepEqual(await attempt(handle, { order: 17 }, second), completed)
   assert.equal(second.requests[0].headers['idempotency-key'], first.requests[1].headers['idempotency-key'])
+})
+
+test('a large order is charged only after its approval', async () => {
+  const first = fake({ env, http: [largeOrder] })
+  assert.deepEqual(await attempt(handle, { order: 17 }, first), { tag: 'snooze', val: 3_600_000 })
+  const http = [{ ...charge, json: { order: 17, amount: 50_001 } }]
+  const second = fake({ env, http, after: first, signals: { approval: { approved: true, by: 'finance' } } })
+  assert.deepEqual(await attempt(handle, { order: 17 }, second), completed)
+})
+
+test('a large order that is rejected or expires is not charged', async () => {
+  for (const [events, declined] of [
+    [{ signals: { approval: { approved: false, by: 'finance' } } }, 'rejected'],
+    [{ signals: { approval: null } }, 'rejected'],
+    [{ timeOut: ['approval'] }, 'expired'],
+  ]) {
+    const ctx = fake({ env, http: [largeOrder], ...events })
+    assert.deepEqual(await attempt(handle, { order: 17 }, ctx), { tag: 'completed', val: { declined } })
+    assert.deepEqual(ctx.followUps, [])
+  }
 })
 
 test('an unknown order makes the job dead', async () => {

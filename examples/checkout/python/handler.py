@@ -1,4 +1,4 @@
-"""The handler of the job type `checkout`: charges an order, waits, and asks the customer for a review.
+"""The handler of the job type `checkout`: gets a large order approved, charges it, waits, and asks for a review.
 
 Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after the last
 step that was recorded.
@@ -9,12 +9,15 @@ import os
 from dataclasses import dataclass
 from typing import Any
 
-from jobq import Context
+from jobq import Context, SignalTimeout
 
 log = logging.getLogger(__name__)
 
 # How long a service may take, in seconds.
 TIMEOUT = 2
+
+# An order with a higher total needs approval.
+APPROVAL_LIMIT = 50_000
 
 
 @dataclass
@@ -25,6 +28,14 @@ class Payload:
 def handle(payload: Payload, ctx: Context) -> Any:
     number = payload.order
     order = ctx.step("fetch", lambda: fetch(number, ctx))
+    if order["total"] > APPROVAL_LIMIT:
+        try:
+            # Until the signal arrives or the time is over, this ends the attempt, like the sleep below.
+            approval = ctx.wait_for_signal("approval", timeout=float(os.environ["APPROVAL_SECONDS"]))
+        except SignalTimeout:
+            return {"declined": "expired"}
+        if not isinstance(approval, dict) or approval.get("approved") is not True:
+            return {"declined": "rejected"}
     charge = ctx.step("charge", lambda: pay(number, order["total"], ctx))
     log.info("order %s is paid by charge %s", number, charge["id"])
 
