@@ -57,6 +57,8 @@ fn err(value: @FieldType(@FieldType(Answer, "as"), "err")) Answer {
 
 /// The host allocates memory for the values it passes. The guest can't call the host meanwhile, so a panic couldn't print.
 fn realloc(old: ?[*]u8, old_len: usize, alignment: usize, len: usize) callconv(.c) ?[*]u8 {
+    // The allocator doesn't support a length of zero, and any aligned address will do.
+    if (len == 0) return @ptrFromInt(alignment);
     const log2: std.mem.Alignment = .fromByteUnits(alignment);
     if (old) |ptr| if (old_len > 0) {
         const new = jobq.allocator.rawAlloc(len, log2, @returnAddress()) orelse @trap();

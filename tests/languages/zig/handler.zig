@@ -91,6 +91,7 @@ pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
         .uncaught_timeout => return awaitSignal(ctx, 100),
         .children => {
             const ids = try ctx.step([2][]const u8, "spawn", spawn, .{ ctx, payload.type });
+            _ = try awaitJobs(ctx, "none", &.{});
             return awaitJobs(ctx, "children", &ids);
         },
         .foreign => return awaitJobs(ctx, "foreign", &.{payload.id}),

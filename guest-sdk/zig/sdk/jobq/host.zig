@@ -276,11 +276,12 @@ const FinishedJob = extern struct {
 };
 
 pub fn waitForJobs(name: []const u8, ids: []const []const u8) types.JobsOutcome {
-    const strings = types.alloc(String, ids.len);
-    for (strings, ids) |*string, id| string.* = .of(id);
+    // An empty allocation has an address outside of memory, which the host rejects.
+    const strings = types.alloc(String, @max(ids.len, 1));
+    for (strings[0..ids.len], ids) |*string, id| string.* = .of(id);
     var outcome: StepResult(extern struct { ptr: [*]const FinishedJob, len: usize }) = undefined;
     const Wait = fn ([*]const u8, usize, [*]const String, usize, *@TypeOf(outcome)) callconv(.c) void;
-    import(Wait, steps, "wait-for-jobs")(name.ptr, name.len, strings.ptr, strings.len, &outcome);
+    import(Wait, steps, "wait-for-jobs")(name.ptr, name.len, strings.ptr, ids.len, &outcome);
     if (outcome.failed) return .{ .failed = outcome.as.err.failure() };
     const jobs = types.alloc(types.RawJob, outcome.as.ok.len);
     for (jobs, outcome.as.ok.ptr) |*to, job| to.* = .{

@@ -105,7 +105,8 @@ pub const String = extern struct {
     len: usize,
 
     pub fn of(text: []const u8) String {
-        return .{ .ptr = text.ptr, .len = text.len };
+        // An empty slice can have an address outside of memory, which the host rejects.
+        return .{ .ptr = if (text.len == 0) "" else text.ptr, .len = text.len };
     }
 
     pub fn slice(string: String) []const u8 {
