@@ -257,6 +257,8 @@ void fake_finish_job(const char *id, enum jobq_final_status status, const char *
         return;
     job->finished = true;
     job->outcome.status = status;
+    if (status == JOBQ_COMPLETED && text && strcmp(text, "null") == 0)
+        return;
     *(status == JOBQ_COMPLETED ? &job->outcome.result : &job->outcome.error) = copy(text);
 }
 
@@ -318,14 +320,17 @@ static char *why_not_awaitable(const struct other_job *job) {
     if (job->relation == PARENT || (job->relation == COMMITTED && job->owner))
         return NULL;
     if (job->relation == UNCOMMITTED)
-        return jobq_print("job %s isn't committed yet; enqueue it in a step, and wait after that step", id);
-    return jobq_print("job %s is neither a child of this job nor a parent whose result it may read", id);
+        return jobq_print("job `%s` isn't committed yet; enqueue it inside a step, and wait for it after that step "
+                          "has finished", id);
+    return jobq_print("job `%s` is not a child or a dependency of this job", id);
 }
 
 bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
                         struct jobq_answer *failure) {
-    if (count > MAX_AWAITED_JOBS)
-        return refuse(name, jobq_print("a job can wait for at most %d jobs at once", MAX_AWAITED_JOBS), failure);
+    if (count > MAX_AWAITED_JOBS) {
+        char *why = jobq_print("can't wait for %zu jobs at once; split them into waits of %d", count, MAX_AWAITED_JOBS);
+        return refuse(name, why, failure);
+    }
     bool finished = true;
     for (size_t i = 0; i < count; i++) {
         const struct other_job *job = find_job(ids[i]);

@@ -178,7 +178,7 @@ enum jobq_final_status { JOBQ_COMPLETED, JOBQ_DEAD, JOBQ_CANCELLED };
 struct jobq_finished_job {
     char *id;
     enum jobq_final_status status;
-    char *result;  // JSON text; NULL if the job didn't complete or its result is empty
+    char *result;  // JSON text; NULL if the job didn't complete or its result is empty or `null`
     char *error;   // why the job is dead or cancelled; NULL if that isn't known
 };
 

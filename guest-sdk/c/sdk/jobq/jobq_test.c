@@ -228,7 +228,7 @@ static void only_children_and_parents_can_be_awaited(void) {
     fake_reset();
     fake_finish_job("other", JOBQ_CANCELLED, "by request");
     expect("join outside", JOBQ_FATAL, "isn't committed yet");
-    expect("join other", JOBQ_FATAL, "job other is neither a child");
+    expect("join other", JOBQ_FATAL, "job `other` is not a child");
     fake_add_parent("other");
     fake_finish_job(fake_follow_up_id(0), JOBQ_COMPLETED, "7");
     expect("join other", JOBQ_DONE, "2 by request, 0 7");

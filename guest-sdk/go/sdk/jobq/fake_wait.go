@@ -78,7 +78,7 @@ func (host *fakeHost) SignalStep(name string, timeout time.Duration) (json.RawMe
 func (host *fakeHost) JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError) {
 	defer host.lock()()
 	if len(ids) > maxAwaitedJobs {
-		return nil, invalid("a job can wait for at most %d jobs at once", maxAwaitedJobs)
+		return nil, invalid("can't wait for %d jobs at once; split them into waits of %d", len(ids), maxAwaitedJobs)
 	}
 	jobs := make([]FinishedJob[json.RawMessage], 0, len(ids))
 	for _, id := range ids {
@@ -102,10 +102,11 @@ func (host *fakeHost) checkAwaitable(id string) *StepError {
 	}
 	for _, jobs := range host.uncommitted {
 		if slices.ContainsFunc(jobs, func(job fakeFollowUp) bool { return job.id == id }) {
-			return invalid("job %s isn't committed yet; enqueue it in a step, and wait after that step", id)
+			return invalid("job `%s` isn't committed yet; enqueue it inside a step, and wait for it after that "+
+				"step has finished", id)
 		}
 	}
-	return invalid("job %s is neither a child of this job nor a parent whose result it may read", id)
+	return invalid("job `%s` is not a child or a dependency of this job", id)
 }
 
 // wait stores the outcome of a wait as its step, or ends the attempt if the outcome is nil.

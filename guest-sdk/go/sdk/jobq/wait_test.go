@@ -133,7 +133,7 @@ func TestOnlyChildrenAndParentsCanBeAwaited(t *testing.T) {
 	_, err := Attempt(fake, wait, "")
 	expectFatal(t, err, "isn't committed yet")
 	_, err = Attempt(fake, wait, "other")
-	expectFatal(t, err, "job other is neither a child")
+	expectFatal(t, err, "job `other` is not a child")
 	fake.AddParent("other")
 	_, err = Attempt(fake, wait, "other")
 	expectFatal(t, err, "the result of job other isn't what this handler expects")

@@ -56,7 +56,6 @@ pub(crate) fn signal<T: FromJson>(
 pub(crate) fn jobs<T: FromJson>(host: &Host, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<T>>> {
     let jobs = host.wait_for_jobs(name, ids).map_err(|error| error.into_answer(name))?;
     let parse_result = |FinishedJob { id, status, result, error }: FinishedJob<String>| {
-        let result = result.filter(|json| json.trim() != "null");
         let result = result.map(|json| parse(&json, format_args!("the result of job {id}"))).transpose()?;
         Ok(FinishedJob { id, status, result, error })
     };
@@ -208,7 +207,7 @@ mod tests {
         let fake = Fake::new();
         fake.complete_job("other", 7);
         assert_fatal(fake.run(uncommitted, "null"), "isn't committed yet");
-        assert_fatal(fake.run(wait, r#""other""#), "job other is neither a child");
+        assert_fatal(fake.run(wait, r#""other""#), "job `other` is not a child");
         fake.add_parent("other");
         assert_eq!(fake.run(wait, r#""other""#), Ok("7".into()));
     }

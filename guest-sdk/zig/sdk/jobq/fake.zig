@@ -289,12 +289,16 @@ pub fn waitForJobs(name: []const u8, ids: []const []const u8) types.JobsOutcome 
 
 fn whyNotAwaitable(ids: []const []const u8) ?[]const u8 {
     if (ids.len > max_awaited_jobs)
-        return types.print("a job can wait for at most {d} jobs at once", .{max_awaited_jobs});
+        return types.print(
+            "can't wait for {d} jobs at once; split them into waits of {d}",
+            .{ ids.len, max_awaited_jobs },
+        );
     for (ids) |id| {
         if (awaitable.contains(id)) continue;
         for (enqueued.items) |job| if (job.state == .uncommitted and std.mem.eql(u8, job.id, id))
-            return types.print("job {s} isn't committed yet; enqueue it in a step, and wait after that step", .{id});
-        return types.print("job {s} is neither a child of this job nor a parent whose result it may read", .{id});
+            return types.print("job `{s}` isn't committed yet; enqueue it inside a step, and wait for it after " ++
+                "that step has finished", .{id});
+        return types.print("job `{s}` is not a child or a dependency of this job", .{id});
     }
     return null;
 }

@@ -95,7 +95,7 @@ test "only children and parents can be awaited" {
     fake.reset();
     fake.completeJob("other", "text");
     try expectFatal("isn't committed yet", attempt(join, "[\"follow-up 4\"]"));
-    try expectFatal("job other is neither a child", attempt(join, "[\"other\"]"));
+    try expectFatal("job `other` is not a child", attempt(join, "[\"other\"]"));
     fake.addParent("other");
     try expectFatal("the result of job other isn't what this handler expects", attempt(join, "[\"other\"]"));
 }

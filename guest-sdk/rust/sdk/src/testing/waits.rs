@@ -53,13 +53,19 @@ impl FakeWaits {
         follow_ups: &FakeFollowUps,
     ) -> Result<Option<Outcome<Vec<FinishedJob<String>>>>, StepError> {
         if ids.len() > MAX_IDS {
-            return Err(StepError::Invalid(format!("a job can wait for at most {MAX_IDS} jobs at once")));
+            return Err(StepError::Invalid(format!(
+                "can't wait for {} jobs at once; split them into waits of {MAX_IDS}",
+                ids.len()
+            )));
         }
         if let Some(id) = ids.iter().find(|id| !self.parents.contains(*id) && !follow_ups.is_child(id)) {
             return Err(StepError::Invalid(if follow_ups.is_pending(id) {
-                format!("job {id} isn't committed yet; enqueue it in a step, and wait after that step")
+                format!(
+                    "job `{id}` isn't committed yet; enqueue it inside a step, and wait for it after that step has \
+                     finished"
+                )
             } else {
-                format!("job {id} is neither a child of this job nor a parent whose result it may read")
+                format!("job `{id}` is not a child or a dependency of this job")
             }));
         }
         let jobs: Option<Vec<_>> = ids.iter().map(|id| self.finished.get(id).cloned()).collect();
@@ -127,8 +133,8 @@ impl Fake {
     }
 }
 
-/// Returns `None` for an empty value.
+/// Returns `None` for an empty value or `null`.
 fn to_json(value: &impl ToJson) -> Option<String> {
     let json = value.to_json().unwrap_or_else(|error| panic!("failed to serialize the value as JSON: {error}"));
-    (!json.is_empty()).then_some(json)
+    (!matches!(json.trim(), "" | "null")).then_some(json)
 }
