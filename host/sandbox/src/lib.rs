@@ -47,5 +47,6 @@ pub use self::load::missing_imports::MissingImports;
 pub use self::load::plugin::{Interface, Plugin};
 pub use self::services::Services;
 pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
-pub use self::services::steps::{MemorySteps, StartedStep, StepError, StepGate, StepLimits, Steps, wake_up_time};
-pub use self::services::waits::{AwaitedJob, FinalStatus, WaitFor, Waited};
+pub use self::services::step_gate::StepGate;
+pub use self::services::steps::{MemorySteps, StartedStep, StepError, StepLimits, Steps, WaitFor, Waited};
+pub use self::services::waits::{AwaitedJob, FinalStatus, wake_up_time};

@@ -25,7 +25,7 @@ use crate::load::plugin::Plugin;
 use crate::output::Output;
 use crate::output::stdout_file::StdoutFile;
 use crate::services::follow_ups::FollowUpGate;
-use crate::services::steps::StepGate;
+use crate::services::step_gate::StepGate;
 use crate::services::{Services, follow_ups};
 
 /// How long after its deadline a guest is stopped if no tick has reached it because it waits inside the host.

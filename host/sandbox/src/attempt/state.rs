@@ -25,7 +25,7 @@ use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::output::Output;
 use crate::output::denials::Denials;
 use crate::services::follow_ups::FollowUpGate;
-use crate::services::steps::StepGate;
+use crate::services::step_gate::StepGate;
 
 /// The host's side of one attempt.
 pub(crate) struct Host {

@@ -1,6 +1,7 @@
 //! The services that the caller provides to a running guest: follow-up jobs and durable steps.
 
 pub(crate) mod follow_ups;
+pub(crate) mod step_gate;
 pub(crate) mod steps;
 pub(crate) mod waits;
 

@@ -1,14 +1,10 @@
 //! Steps of a job: results that a guest stores so that a later attempt doesn't repeat the work.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-
-use super::waits::{AwaitedJob, WaitFor, Waited};
-use crate::grants::secrets::Secrets;
 
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
@@ -96,6 +92,27 @@ pub enum StepError {
     Invalid(String),
 }
 
+/// What a step waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WaitFor {
+    /// The signal that has the step's name.
+    Signal {
+        /// Counts from the first attempt that reaches the wait. `None` waits indefinitely.
+        timeout: Option<Duration>,
+    },
+    /// The end of the jobs with these ids.
+    Jobs(Vec<String>),
+}
+
+/// The state of a wait.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Waited<T = Vec<u8>> {
+    /// The wait is over, with this outcome.
+    Done(T),
+    /// The attempt must end by snoozing for this long. The queue runs the job again when the wait is over.
+    Suspend(Duration),
+}
+
 /// Keeps the steps of one job. Names have been checked.
 #[async_trait]
 pub trait Steps: Send + Sync {
@@ -119,7 +136,7 @@ pub trait Steps: Send + Sync {
 
     /// Finishes the step `name` with the outcome of a wait and returns its value, unless the job has to keep waiting.
     ///
-    /// The value is JSON: `{"signal": VALUE}`, `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of [`AwaitedJob`].
+    /// The value is JSON: `{"signal": VALUE}`, `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of [`AwaitedJob`](crate::AwaitedJob).
     ///
     /// # Errors
     ///
@@ -184,131 +201,5 @@ impl Steps for MemorySteps {
     async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
         let stored = self.0.lock().get(name).and_then(|step| step.value.clone());
         Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))
-    }
-}
-
-/// Decodes the value of a sleep: its wake-up time, in milliseconds since the Unix epoch.
-///
-/// # Errors
-///
-/// Returns [`StepError::Invalid`] if the value belongs to another kind of step.
-pub fn wake_up_time(value: &[u8]) -> Result<u64, StepError> {
-    serde_json::from_slice(value)
-        .map_err(|_| StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned()))
-}
-
-/// Checks the steps of one attempt before its [`Steps`] get them.
-pub struct StepGate {
-    steps: Arc<dyn Steps>,
-    secrets: Secrets,
-    /// The steps that this attempt has begun.
-    begun: BTreeSet<String>,
-}
-
-impl StepGate {
-    /// Wraps `steps` for a new attempt. Step names and values must not contain any of `secrets`.
-    pub fn new(steps: Arc<dyn Steps>, secrets: Secrets) -> Self {
-        Self { steps, secrets, begun: BTreeSet::new() }
-    }
-
-    /// Begins the step `name` and returns what earlier attempts recorded for it.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
-    /// underlying [`Steps`] fails.
-    pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
-        self.check_new(&name)?;
-        let started = self.steps.begin(&name).await?;
-        self.begun.insert(name);
-        Ok(started)
-    }
-
-    /// Stores `value` as the result of the step `name`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if this attempt hasn't begun the step, if the value exceeds [`StepLimits::VALUE`] bytes or contains a
-    /// secret, or if the underlying [`Steps`] fails.
-    pub async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        if !self.begun.contains(name) {
-            let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
-            return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
-        }
-        StepLimits::check_value(&value)?;
-        self.check_text("value", &value)?;
-        self.steps.finish(name, value).await
-    }
-
-    /// Runs the step `name`, whose value is the wake-up time, and returns how much of the sleep is left at `now`.
-    pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64, now: SystemTime) -> Result<Duration, StepError> {
-        let now_ms = now.duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
-        let wake_up_ms: u64 = match self.begin(name.to_owned()).await?.value {
-            Some(value) => wake_up_time(&value)?,
-            None => {
-                let wake_up_ms = now_ms.saturating_add(duration_ms);
-                // The time isn't checked for secrets: its digits could match a numeric one by chance.
-                self.steps.finish(name, wake_up_ms.to_string().into_bytes()).await?;
-                wake_up_ms
-            }
-        };
-        Ok(Duration::from_millis(wake_up_ms.saturating_sub(now_ms)))
-    }
-
-    /// Waits for the signal `name`. The outcome is its value as JSON text, or `None` if the wait timed out.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`begin`](Self::begin), or if an earlier attempt used the name for another kind of step.
-    pub async fn wait_for_signal(
-        &mut self,
-        name: &str,
-        timeout: Option<Duration>,
-    ) -> Result<Waited<Option<String>>, StepError> {
-        self.wait(name, &WaitFor::Signal { timeout }).await?.into_signal()
-    }
-
-    /// Waits for other jobs. The outcome lists them in the order of `ids`.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`wait_for_signal`](Self::wait_for_signal), or if one of the jobs can't be awaited.
-    pub async fn wait_for_jobs(&mut self, name: &str, ids: &[String]) -> Result<Waited<Vec<AwaitedJob>>, StepError> {
-        StepLimits::check_awaited(ids)?;
-        self.wait(name, &WaitFor::Jobs(ids.to_vec())).await?.into_jobs(ids)
-    }
-
-    async fn wait(&mut self, name: &str, condition: &WaitFor) -> Result<Waited, StepError> {
-        self.check_new(name)?;
-        let waited = self.steps.wait(name, condition).await?;
-        self.begun.insert(name.to_owned());
-        Ok(waited)
-    }
-
-    pub(crate) fn skips_sleeps(&self) -> bool {
-        self.steps.skips_sleeps()
-    }
-
-    pub(crate) async fn forget(&mut self, name: &str) -> Result<(), StepError> {
-        StepLimits::check_name(name)?;
-        self.steps.forget(name).await?;
-        self.begun.remove(name);
-        Ok(())
-    }
-
-    fn check_new(&self, name: &str) -> Result<(), StepError> {
-        StepLimits::check_name(name)?;
-        self.check_text("name", name.as_bytes())?;
-        if self.begun.contains(name) { Err(StepError::Duplicate) } else { Ok(()) }
-    }
-
-    /// Steps are stored, and secrets must not be.
-    fn check_text(&self, what: &str, bytes: &[u8]) -> Result<(), StepError> {
-        match self.secrets.found_in(&String::from_utf8_lossy(bytes)) {
-            None => Ok(()),
-            Some(secret) => Err(StepError::Invalid(format!(
-                "the {what} of the step contains the secret {secret} and would store it"
-            ))),
-        }
     }
 }

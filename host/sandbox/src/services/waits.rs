@@ -1,32 +1,9 @@
-//! Waits for signals and for other jobs: steps whose value comes from the queue.
-
-use std::time::Duration;
+//! Decodes the values that waits and sleeps store in their steps.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::steps::StepError;
-
-/// What a step waits for.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WaitFor {
-    /// The signal that has the step's name.
-    Signal {
-        /// Counts from the first attempt that reaches the wait. `None` waits indefinitely.
-        timeout: Option<Duration>,
-    },
-    /// The end of the jobs with these ids.
-    Jobs(Vec<String>),
-}
-
-/// The state of a wait.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waited<T = Vec<u8>> {
-    /// The wait is over, with this outcome.
-    Done(T),
-    /// The attempt must end by snoozing for this long. The queue runs the job again when the wait is over.
-    Suspend(Duration),
-}
+use super::steps::{StepError, Waited};
 
 /// How an awaited job ended.
 #[derive(Clone, Debug, Deserialize)]
@@ -97,6 +74,16 @@ impl Waited {
             StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}"))
         })
     }
+}
+
+/// Decodes the value of a sleep: its wake-up time, in milliseconds since the Unix epoch.
+///
+/// # Errors
+///
+/// Returns [`StepError::Invalid`] if the value belongs to another kind of step.
+pub fn wake_up_time(value: &[u8]) -> Result<u64, StepError> {
+    serde_json::from_slice(value)
+        .map_err(|_| StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned()))
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use crate::bindings::jobq::handler::steps::{
     FinalStatus as WitStatus, FinishedJob, Host as StepsHost, Started, StepError as WitError,
 };
 use crate::bindings::jobq::handler::types::JobError;
-use crate::services::steps::{StartedStep, StepError, StepLimits};
-use crate::services::waits::{AwaitedJob, FinalStatus, Waited};
+use crate::services::steps::{StartedStep, StepError, StepLimits, Waited};
+use crate::services::waits::{AwaitedJob, FinalStatus};
 
 impl StepsHost for Host {
     async fn begin(&mut self, name: String) -> wasmtime::Result<Result<Started, WitError>> {
