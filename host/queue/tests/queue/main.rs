@@ -8,6 +8,7 @@ extern crate jobq_harness;
 mod model;
 mod postgres;
 mod set_aside;
+mod sql_signals;
 mod sqlite;
 #[cfg(debug_assertions)]
 mod statements;
@@ -16,7 +17,11 @@ mod store;
 use jobq_harness::Backend::{Memory, Postgres, Sqlite};
 
 fn main() -> std::process::ExitCode {
-    let exit_code = jobq_harness::run(&[("store", &[Sqlite, Postgres, Memory]), ("set_aside", &[Sqlite, Postgres])]);
+    let exit_code = jobq_harness::run(&[
+        ("store", &[Sqlite, Postgres, Memory]),
+        ("set_aside", &[Sqlite, Postgres]),
+        ("sql_signals", &[Sqlite, Postgres]),
+    ]);
     #[cfg(debug_assertions)]
     statements::assert_all_were_executed();
     exit_code

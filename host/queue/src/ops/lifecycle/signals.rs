@@ -36,7 +36,7 @@ const OF_JOB: Sql = sql!(
     r#"
     SELECT name, substr(CAST(value AS text), 1, CAST($2::bigint AS integer)) AS preview,
         octet_length(CAST(value AS text)) AS size, sent_at, sent_by
-    FROM "jobs__signals" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY sent_at, name"#
+    FROM "jobs__signals" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY name"#
 );
 
 /// Returns `None` if there is no such job.
@@ -74,7 +74,7 @@ pub(super) async fn inherit(tx: &dyn Tx, old: JobRef, new: JobRef) -> Result<()>
 }
 
 pub(super) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<SignalRecord>> {
-    tx.all(OF_JOB, &[id, &SignalRecord::MAX_PREVIEW], |row| {
+    let read = |row: &dyn Row| {
         Ok(SignalRecord {
             name: row.any_text("name")?.unwrap_or_default(),
             preview: row.get("preview")?,
@@ -82,6 +82,8 @@ pub(super) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<SignalRecord>> {
             sent_at: row.get("sent_at")?,
             sent_by: row.get("sent_by")?,
         })
-    })
-    .await
+    };
+    let mut signals = tx.all(OF_JOB, &[id, &SignalRecord::MAX_PREVIEW], read).await?;
+    signals.sort_by_key(|signal| signal.sent_at);
+    Ok(signals)
 }

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use jobq_harness::Backend;
 use jobq_memory::MemoryStore;
+use jobq_queue::model::author::author;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::sqlite::SqliteStore;
 use jobq_queue::{
-    Dependency, Durability, Id, ManualClock, NewJob, OpenMode, QueueOptions, Store, TableName, Timestamp,
+    Delivery, Dependency, Durability, Id, ManualClock, NewJob, OpenMode, Producer, QueueOptions, Recipient, Signal,
+    Status, Store, TableName, Timestamp,
 };
 use tempfile::TempDir;
 
@@ -54,14 +56,41 @@ impl Application {
         }
     }
 
+    /// Inserts a signal, as the documentation shows. The triggers don't report the `status` of a finished job.
+    pub(super) async fn signal(&self, id: &Id, status: Status, signal: Signal, now: Timestamp) -> Delivery {
+        if let Self::Memory(store) = self {
+            return store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1;
+        }
+        let insert = |time: String| {
+            let (name, value, author) = (signal.name(), signal.value(), author());
+            format!(
+                r#"INSERT INTO "{TABLE}__signals" (seq, name, value, sent_at, sent_by)
+                   VALUES ((SELECT seq FROM "{TABLE}" WHERE id = '{id}'), '{name}', '{value}', {time}, '{author}')"#
+            )
+        };
+        match self.try_execute(&insert(now.as_millis().to_string()), &insert(format!("'{now}'"))).await {
+            Ok(()) => Delivery::Delivered,
+            Err(error) if error.contains("the job has finished") => Delivery::Finished(status),
+            Err(error) if error.contains("has timed out") => Delivery::TimedOut,
+            Err(error) if error.to_lowercase().contains("unique constraint") => Delivery::Duplicate,
+            Err(error) => panic!("{error}"),
+        }
+    }
+
     /// Runs the script for this database.
     pub(crate) async fn execute(&self, sqlite: &str, postgres: &str) {
+        self.try_execute(sqlite, postgres).await.unwrap();
+    }
+
+    /// Like [`execute`](Self::execute), but returns the database's error.
+    pub(crate) async fn try_execute(&self, sqlite: &str, postgres: &str) -> Result<(), String> {
         match self {
             Self::Memory(_) => panic!("the model has no SQL"),
             Self::Sqlite(directory) => {
-                rusqlite::Connection::open(directory.path().join("queue.db")).unwrap().execute_batch(sqlite).unwrap();
+                let connection = rusqlite::Connection::open(directory.path().join("queue.db")).unwrap();
+                connection.execute_batch(sqlite).map_err(|error| error.to_string())
             }
-            Self::Postgres { client, .. } => client.batch_execute(postgres).await.unwrap(),
+            Self::Postgres { client, .. } => client.batch_execute(postgres).await.map_err(|error| format!("{error:?}")),
         }
     }
 

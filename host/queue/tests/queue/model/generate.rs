@@ -14,7 +14,7 @@ use proptest::sample::select;
 use proptest::strategy::{Union, ValueTree};
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
-use super::operation::{Bulk, Limit, MINUTE, Operation, Pick, Spec, When, Work};
+use super::operation::{Bulk, Condition, Limit, MINUTE, Operation, Pick, Route, Spec, When, Work};
 
 pub(super) fn history(seed: u64) -> Vec<Operation> {
     let mut swarm = Swarm(fastrand::Rng::with_seed(seed));
@@ -26,14 +26,16 @@ pub(super) fn history(seed: u64) -> Vec<Operation> {
     operations.extend(
         swarm.some([(2, once.prop_map(|(key, body, specs)| Operation::EnqueueOnce { key, body, specs }).boxed())]),
     );
-    operations.extend(swarm.some([(3, vec(spec, 1..4).prop_map(Operation::Insert).boxed())]));
+    operations.extend(swarm.some([(3, vec(spec.clone(), 1..4).prop_map(Operation::Insert).boxed())]));
     operations.extend(swarm.most(manual_changes()));
     operations.extend(swarm.most(maintenance()));
     for feature in [pauses(types), limits(types), trials(types), schedules()] {
         operations.extend(swarm.some([feature]));
     }
+    let single = operations.into_iter().map(|(weight, one)| (weight, one.prop_map(|one| vec![one]).boxed()));
+    let sequences: Vec<_> = single.chain(swarm.some([signals(), children(spec)]).into_iter().flatten()).collect();
     let mut runner = TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
-    vec(Union::new_weighted(operations), 40..100).new_tree(&mut runner).unwrap().current()
+    vec(Union::new_weighted(sequences), 40..100).new_tree(&mut runner).unwrap().current().concat()
 }
 
 type Weighted<T> = (u32, BoxedStrategy<T>);
@@ -116,6 +118,34 @@ fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation
     (pick(), prop::bool::weighted(0.85), Union::new_weighted(work))
         .prop_map(|(lease, is_valid, work)| Operation::Work { lease, is_valid, work })
         .boxed()
+}
+
+fn wait(condition: impl Strategy<Value = Condition>) -> impl Strategy<Value = Work> {
+    (0..2_u8, condition, prop::bool::weighted(0.7)).prop_map(|(name, condition, snoozes)| Work::Wait {
+        name,
+        condition,
+        snoozes,
+    })
+}
+
+fn signals() -> [Weighted<Vec<Operation>>; 2] {
+    let wait = (pick(), prop::bool::weighted(0.9), wait(of(select(vec![0, 2, 10])).prop_map(Condition::Signal)))
+        .prop_map(|(lease, is_valid, work)| vec![Operation::Work { lease, is_valid, work }]);
+    let send = (pick(), 0..2_u8, select(vec![Route::ById, Route::ByKey, Route::Sql]))
+        .prop_map(|(job, name, route)| vec![Operation::Signal { job, name, route }]);
+    [(6, wait.boxed()), (5, send.boxed())]
+}
+
+/// A wait for jobs often follows a step that creates some, which chance alone would rarely arrange.
+fn children(spec: BoxedStrategy<Spec>) -> [Weighted<Vec<Operation>>; 2] {
+    let wait = || {
+        wait((weighted(0.1, pick()), any::<bool>()).prop_map(|(other, may_read)| Condition::Jobs { other, may_read }))
+    };
+    let by = |lease: Pick, work: Work| Operation::Work { lease, is_valid: true, work };
+    let spawn = (pick(), 0..3_u8, vec(spec, 1..3), wait()).prop_map(move |(lease, name, follow_ups, wait)| {
+        vec![by(lease, Work::Step { name, finishes: true, follow_ups }), by(lease, wait)]
+    });
+    [(3, spawn.boxed()), (4, (pick(), wait()).prop_map(move |(lease, wait)| vec![by(lease, wait)]).boxed())]
 }
 
 fn manual_changes() -> [Weighted<Operation>; 4] {

@@ -12,6 +12,7 @@ use jobq_queue::{
 
 use super::operation::{LEASE, START_WITHIN, Work};
 use super::stop::{Checked, ensure};
+use super::waits::Waits;
 
 /// What an operation was acknowledged to have done.
 pub(super) enum Fact {
@@ -23,6 +24,7 @@ pub(super) enum Fact {
     Cancelled(Vec<Id>),
     Retried { ids: Vec<Id>, drops_steps: bool },
     Edited(Id),
+    Signalled(Id),
     Deleted(Vec<Id>),
     Pruned(Retention),
     Expired(BTreeSet<Id>),
@@ -60,6 +62,7 @@ struct Known {
     /// The leases under which its handler has done something.
     begun: BTreeSet<i64>,
     finished_steps: BTreeSet<String>,
+    waits: Waits,
 }
 
 impl Oracle {
@@ -77,6 +80,14 @@ impl Oracle {
 
     pub(super) fn has_begun(&self, claimed: &Claimed) -> bool {
         self.known[&claimed.id].begun.contains(&claimed.lease.token)
+    }
+
+    pub(super) fn waits(&mut self, id: &Id) -> &mut Waits {
+        &mut self.known.get_mut(id).unwrap().waits
+    }
+
+    pub(super) fn is_dependency(&self, parent: &Id, of: &Id) -> bool {
+        self.known[of].parents.contains_key(parent)
     }
 
     /// Checks the rows `after` an operation.
@@ -99,6 +110,12 @@ impl Oracle {
         }
         for job in &self.jobs {
             self.check_row(job)?;
+            let waits = &mut self.known.get_mut(&job.id).unwrap().waits;
+            // Releasing a job from its dependencies changes its due time.
+            if job.blocked || job.status.is_terminal() {
+                waits.rescheduled();
+            }
+            waits.check_due(job, self.was_clock_set_back)?;
             self.known.get_mut(&job.id).unwrap().has_completed = job.status == Status::Completed;
             if self.unfinished_parent(&job.id).is_some() {
                 self.known.get_mut(&job.id).unwrap().ready_at = Some(now);
@@ -128,7 +145,7 @@ impl Oracle {
             Fact::Worked { job, work, is_written, follow_ups } => {
                 ensure!(*is_written == holds(before, job), "I3: written is {is_written} for {:?}", job.lease);
                 ensure!(*is_written || before == self.jobs, "I3: a stale lease changed a job");
-                self.record_work(job, work, *is_written);
+                self.record_work(job, work, *is_written, now);
                 if *is_written {
                     for new in follow_ups.iter().filter(|new| new.key.is_none()) {
                         ensure!(self.job(&new.id).is_some(), "I21: the follow-up {} doesn't exist", new.id);
@@ -137,7 +154,7 @@ impl Oracle {
                 }
             }
             Fact::Cancelled(ids) => {
-                for id in ids {
+                for id in &self.with_awaited(ids, before)? {
                     let (known, old) = (self.known.get_mut(id).unwrap(), find(before, id).unwrap());
                     known.is_cancelled_by_hand = true;
                     known.ended.extend((old.status == Status::Running).then_some(old.lease));
@@ -148,6 +165,7 @@ impl Oracle {
                     let known = self.known.get_mut(id).unwrap();
                     (known.was_retried, known.is_cancelled_by_hand, known.ready_at) = (true, false, Some(now));
                     known.finished_steps.retain(|_| !drops_steps);
+                    known.waits.retried();
                 }
             }
             Fact::Expired(ids) => {
@@ -167,10 +185,33 @@ impl Oracle {
                     self.starts.retain(|(name, ..)| name != job_type.as_str());
                 }
             }
-            Fact::Edited(id) => self.known.get_mut(id).unwrap().ready_at = None,
+            Fact::Edited(id) => {
+                self.known.get_mut(id).unwrap().ready_at = None;
+                self.waits(id).rescheduled();
+            }
+            Fact::Signalled(id) => {
+                let other = before.iter().find(|old| old.id != *id && self.job(&old.id) != Some(old));
+                ensure!(other.is_none(), "I25: a signal to {id} changed {other:?}");
+            }
             Fact::Deleted(_) | Fact::Pruned(_) | Fact::Refunded => {}
         }
         Ok(())
+    }
+
+    /// Adds to the cancelled `ids` the children that they were waiting for, and checks that those are cancelled too.
+    fn with_awaited(&self, ids: &[Id], before: &[Job]) -> Checked<BTreeSet<Id>> {
+        let mut all: BTreeSet<Id> = ids.iter().cloned().collect();
+        let mut waiters: Vec<&Id> = ids.iter().filter(|id| find(before, id) != self.job(id)).collect();
+        while let Some(waiter) = waiters.pop() {
+            for child in self.known[waiter].waits.awaited.iter().filter_map(|id| find(before, id)) {
+                let now = self.job(&child.id).unwrap();
+                ensure!(now.status.is_terminal(), "I25: {waiter} was cancelled without {}", child.id);
+                waiters.extend((now != child && all.insert(child.id.clone())).then_some(&child.id));
+            }
+        }
+        let other = before.iter().find(|old| !all.contains(&old.id) && self.job(&old.id) != Some(old));
+        ensure!(other.is_none(), "I25: cancelling {ids:?} changed {other:?}");
+        Ok(all)
     }
 
     /// Works out from the rows which job each new one became, and records what that job must wait for.
@@ -236,6 +277,7 @@ impl Oracle {
             self.known.get_mut(successor).unwrap().parents.insert(holder.clone(), true);
             return;
         }
+        (self.waits(holder).is_uncertain, self.waits(successor).is_uncertain) = (true, true);
         let unfinished = |(parent, _): &(&Id, &bool)| self.job(parent).is_some_and(|job| !job.status.is_terminal());
         let inherited =
             self.known[holder].parents.iter().filter(unfinished).map(|(id, any_end)| (id.clone(), *any_end));
@@ -247,18 +289,21 @@ impl Oracle {
         }
     }
 
-    fn record_work(&mut self, job: &Claimed, work: &Work, is_written: bool) {
+    fn record_work(&mut self, job: &Claimed, work: &Work, is_written: bool, now: Timestamp) {
         let (known, token) = (self.known.get_mut(&job.id).unwrap(), job.lease.token);
         match work {
             _ if !is_written => {}
             Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
             Work::Unclaim | Work::ExpireClaimed => {}
-            Work::Heartbeat | Work::Step { .. } | Work::ForgetStep { .. } => _ = known.begun.insert(token),
+            Work::Heartbeat | Work::Step { .. } | Work::ForgetStep { .. } | Work::Wait { .. } => {
+                _ = known.begun.insert(token)
+            }
         }
         match work {
             _ if !is_written => {}
             Work::Step { name, finishes: true, .. } => _ = known.finished_steps.insert(format!("step{name}")),
             Work::ForgetStep { name } => _ = known.finished_steps.remove(&format!("step{name}")),
+            Work::Snooze => known.waits.snoozed(job, now),
             Work::Complete { drops_steps: true, .. } => known.finished_steps.clear(),
             _ => {}
         }
@@ -324,7 +369,7 @@ impl Oracle {
         let child = self
             .jobs
             .iter()
-            .find(|child| !child.status.is_terminal() && self.known[&child.id].parents.contains_key(id));
+            .find(|child| !child.status.is_terminal() && self.waited_for(&child.id).any(|parent| parent == id));
         ensure!(child.is_none(), "{id} was deleted while its child is unfinished: {child:?}");
         match fact {
             Fact::Deleted(ids) => ensure!(ids.contains(id) && job.status != Status::Running, "I1: {id} was deleted"),
@@ -336,6 +381,11 @@ impl Oracle {
                     _ => None,
                 };
                 ensure!(kept.is_some_and(|kept| job.completed_at <= Some(now.before(kept))), "I12: {id} was pruned");
+                let creator = job.enqueued_by.as_ref().and_then(|creator| self.job(creator));
+                ensure!(
+                    creator.is_none_or(|it| it.status == Status::Completed),
+                    "I25: {id} was pruned before {creator:?}"
+                );
                 // No retry can revive the job once any of the parents that failed it is gone.
                 let parents: Vec<&Id> = self.failed_parents(id, before).collect();
                 let can_be_retried = !parents.is_empty() && parents.iter().all(|parent| self.job(parent).is_some());
@@ -394,7 +444,12 @@ impl Oracle {
     }
 
     fn unfinished_parent(&self, id: &Id) -> Option<&Id> {
-        self.known[id].parents.keys().find(|parent| self.job(parent).is_some_and(|job| !job.status.is_terminal()))
+        self.waited_for(id).find(|parent| self.job(parent).is_some_and(|job| !job.status.is_terminal()))
+    }
+
+    /// The job's parents, and the children that its handler waits for.
+    fn waited_for(&self, id: &Id) -> impl Iterator<Item = &Id> + use<'_> {
+        self.known[id].parents.keys().chain(&self.known[id].waits.awaited)
     }
 
     /// The parents that had to complete and didn't.

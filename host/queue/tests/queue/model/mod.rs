@@ -13,6 +13,7 @@ mod operation;
 mod reads;
 mod run;
 mod stop;
+mod waits;
 
 use std::ops::Range;
 

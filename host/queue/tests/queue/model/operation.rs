@@ -56,6 +56,11 @@ pub(super) enum Operation {
         is_valid: bool,
         work: Work,
     },
+    Signal {
+        job: Pick,
+        name: u8,
+        route: Route,
+    },
     Cancel(Pick),
     Retry {
         job: Pick,
@@ -131,6 +136,24 @@ pub(super) enum Work {
     Heartbeat,
     Step { name: u8, finishes: bool, follow_ups: Vec<Spec> },
     ForgetStep { name: u8 },
+    // If the job has to wait, `snoozes` ends its attempt at once. Otherwise other operations can come in between.
+    Wait { name: u8, condition: Condition, snoozes: bool },
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Condition {
+    /// With a timeout in minutes.
+    Signal(Option<u32>),
+    /// The job's children and dependencies, and possibly any other job.
+    Jobs { other: Option<Pick>, may_read: bool },
+}
+
+/// How a signal is sent.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Route {
+    ById,
+    ByKey,
+    Sql,
 }
 
 #[derive(Clone, Copy, Debug)]

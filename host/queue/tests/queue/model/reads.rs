@@ -17,7 +17,7 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
         let id = &job.id;
         *counts.entry(job.status).or_default() += 1;
         found.push(Box::new((id.clone(), store.relatives(id).await?, store.obstacle(id).await?)));
-        found.push(Box::new(store.manual_changes(id).await?));
+        found.push(Box::new((store.manual_changes(id).await?, store.waits(id).await?)));
         if job.lease > 0 {
             let (attempts, steps) = (store.attempts(id).await?, store.steps(id).await?);
             oracle.check_history(id, &attempts, &steps)?;

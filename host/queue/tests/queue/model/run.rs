@@ -9,16 +9,16 @@ use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Cancelled, Claim, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob,
-    OnHeldKey, PauseScope, Payload, Progress, Receipt, RequestKey, Retention, Retried, ScheduleSpec, Status, StepBegin,
-    StepFinish, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits,
-    Want, WorkerName,
+    OnHeldKey, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec, Signal,
+    Status, StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt,
+    TrialRules, TypeLimits, WaitCondition, WaitReply, Want, WorkerName,
 };
 
 use super::backend::{self, Application};
 use super::invariants::{Fact, Oracle};
-use super::operation::{Bulk, LEASE, MINUTE, Operation, Pick, START_WITHIN, Spec, TYPES, Work};
+use super::operation::{Bulk, Condition, LEASE, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
 use super::reads;
-use super::stop::{Checked, Stop};
+use super::stop::{Checked, Stop, ensure};
 use crate::store::{job_type, line, policies, receipt};
 
 const START: Timestamp = Timestamp::from_millis(1_800_000_000_000);
@@ -130,6 +130,7 @@ impl Run {
                 return Ok(self.claimed(claims));
             }
             Operation::Work { lease, is_valid, ref work } => return self.work(lease, is_valid, work).await,
+            Operation::Signal { job, name, route } => return self.signal(job, name, route).await,
             Operation::Cancel(job) => {
                 let Some(id) = self.pick(job, |status| !status.is_terminal()) else { return Ok(Fact::Nothing) };
                 if let Cancelled::From(_) = self.noted(store.cancel(&id).await?) {
@@ -287,7 +288,18 @@ impl Run {
                 let end = Receipt { group_hold: holds_group.then_some(2 * MINUTE), ..end };
                 store.fail(end, AttemptFailure { outcome, error: "no luck".into(), next }).await? == AttemptWrite::Done
             }
-            Work::Snooze => store.snooze(end, MINUTE).await? == AttemptWrite::Done,
+            Work::Snooze => {
+                store.snooze(end, self.oracle.waits(&job.id).delay(&job).unwrap_or(MINUTE)).await? == AttemptWrite::Done
+            }
+            // A handler doesn't get past a wait that has suspended it.
+            Work::Wait { .. } if self.oracle.waits(&job.id).delay(&job).is_some() => {
+                return Box::pin(self.work(pick, is_valid, &Work::Snooze)).await;
+            }
+            Work::Wait { name, ref condition, snoozes } => match self.wait(&job, name, condition).await? {
+                WaitReply::Suspend(_) if snoozes => return Box::pin(self.work(pick, is_valid, &Work::Snooze)).await,
+                WaitReply::Refused(_) => return Ok(Fact::Nothing),
+                reply => reply != WaitReply::LeaseLost,
+            },
             Work::Requeue => store.requeue(end).await? == AttemptWrite::Done,
             // A worker does these two only before the handler starts.
             Work::Unclaim | Work::ExpireClaimed if self.oracle.has_begun(&job) => return Ok(Fact::Nothing),
@@ -336,10 +348,79 @@ impl Run {
     }
 
     async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {
-        let (store, lease, name) = (self.store.clone(), job.lease.clone(), step_name(name));
+        let step = self.next_step(job, step_name(name)).await?;
+        Ok(self.store.begin_step(step).await?)
+    }
+
+    async fn next_step(&mut self, job: &Claimed, name: String) -> Checked<StepBegin> {
+        let (store, lease) = (self.store.clone(), job.lease.clone());
         let stored = self.noted(store.load_steps(lease.clone()).await?).unwrap_or_default();
         let position = stored.last().map_or(0, |last| last.position + 1);
-        Ok(store.begin_step(StepBegin { lease, attempt: job.attempt, digest: None, name, position }).await?)
+        Ok(StepBegin { lease, attempt: job.attempt, digest: None, name, position })
+    }
+
+    async fn wait(&mut self, job: &Claimed, name: u8, condition: &Condition) -> Checked<WaitReply> {
+        let (other, may_read) = match *condition {
+            Condition::Jobs { other, may_read } => (other, may_read),
+            Condition::Signal(minutes) => {
+                let (name, timeout, now) = (signal_name(name), minutes.map(|it| it * MINUTE), self.clock.now());
+                let reply = self.request(job, &name, WaitCondition::Signal { timeout }).await?;
+                if reply != WaitReply::LeaseLost {
+                    self.oracle.waits(&job.id).waited_for_signal(job, &name, timeout, &reply, now)?;
+                }
+                return Ok(reply);
+            }
+        };
+        let (name, all) = (format!("jobs{name}"), self.oracle.jobs().to_vec());
+        let is_child = |other: &Job| other.enqueued_by.as_ref() == Some(&job.id);
+        let is_dependency = |other: &Job| self.oracle.is_dependency(&other.id, &job.id);
+        let related = all.iter().rev().filter(|other| is_child(other) || is_dependency(other)).cloned();
+        let jobs: Vec<Job> = related.chain(other.and_then(|pick| pick.of(&all))).collect();
+        let is_allowed = jobs.iter().all(|other| is_child(other) || may_read && is_dependency(other));
+        let children = jobs.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
+        let ids = jobs.iter().map(|other| other.id.clone()).collect();
+        let readable = (0..TYPES.len()).filter(|_| may_read).map(named).collect();
+        let reply = self.request(job, &name, WaitCondition::Jobs { ids, readable }).await?;
+        let waits = self.oracle.waits(&job.id);
+        match &reply {
+            WaitReply::LeaseLost => {}
+            WaitReply::Refused(reason) => ensure!(!is_allowed || reason.contains("cycle"), "I25: {reason}"),
+            _ => {
+                ensure!(is_allowed || waits.has_ended(&name), "I25: {} may read {jobs:?}", job.id);
+                waits.waited_for_jobs(job, &name, &jobs, children, &reply)?;
+            }
+        }
+        Ok(reply)
+    }
+
+    async fn request(&mut self, job: &Claimed, name: &str, condition: WaitCondition) -> Checked<WaitReply> {
+        let wait = StepWait { step: self.next_step(job, name.to_owned()).await?, condition, max_size: 1 << 20 };
+        let reply = self.store.wait(wait).await?;
+        Ok(self.noted(reply))
+    }
+
+    async fn signal(&mut self, job: Pick, name: u8, route: Route) -> Checked<Fact> {
+        let started = self
+            .oracle
+            .jobs()
+            .iter()
+            .filter(|it| matches!(job, Pick::Recent(5..)) || it.lease > 0 && !it.status.is_terminal());
+        let Some(job) = job.of(&started.cloned().collect::<Vec<_>>()) else { return Ok(Fact::Nothing) };
+        let (signal, now) = (Signal::new(signal_name(name), self.payload().into_text()).unwrap(), self.clock.now());
+        let sent = match (route, &job.key) {
+            (Route::Sql, _) => {
+                Some((job.id.clone(), self.application.signal(&job.id, job.status, signal.clone(), now).await))
+            }
+            (Route::ByKey, Some(key)) => {
+                let recipient = Recipient::Key(job_type(&job.job_type), Key::parse(key).unwrap());
+                self.store.signal(recipient, signal.clone()).await?
+            }
+            _ => self.store.signal(Recipient::Id(job.id), signal.clone()).await?,
+        };
+        let Some((id, delivery)) = self.noted(sent) else { return Ok(Fact::Nothing) };
+        let job = self.oracle.job(&id).unwrap().clone();
+        self.oracle.waits(&id).sent(&job, &signal, delivery, now)?;
+        Ok(Fact::Signalled(id))
     }
 
     async fn retry(&mut self, job: Pick, drop_steps: Option<u8>, new_payload: bool) -> Checked<Fact> {
@@ -354,7 +435,11 @@ impl Run {
             Some(payload) => self.store.retry_with(&id, policies(), steps, payload).await?,
             None => self.store.retry(&id, policies(), steps).await?,
         };
-        let ids = matches!(self.noted(retried), Retried::From(_)).then_some(id).into_iter().collect();
+        let ids: Vec<Id> = matches!(self.noted(retried), Retried::From(_)).then_some(id).into_iter().collect();
+        for id in &ids {
+            let kept = self.store.steps(id).await?;
+            self.oracle.waits(id).keep(|name| drop_steps.is_none() || kept.iter().any(|step| step.name == *name));
+        }
         Ok(Fact::Retried { ids, drops_steps: drop_steps.is_some() })
     }
 
@@ -432,6 +517,10 @@ fn group_of(number: u8) -> Group {
 
 fn step_name(number: u8) -> String {
     format!("step{number}")
+}
+
+fn signal_name(number: u8) -> String {
+    format!("signal{number}")
 }
 
 fn schedule(name: &str, minutes: u32) -> ScheduleSpec {

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 use super::external::connect;
 use super::{options, url};
+use crate::store::signals::{send, suspend};
 use crate::store::{HOUR, Queue, claim, due_in, job, job_type, keyed};
 
 fn sqlite() -> (TempDir, QueueOptions, Queue) {
@@ -28,7 +29,8 @@ async fn everything(store: &dyn Store) -> Vec<String> {
     for job in jobs {
         let (attempts, logs) = (store.attempts(&job.id).await.unwrap(), store.logs(&job.id, 0).await.unwrap());
         let (steps, changes) = (store.steps(&job.id).await.unwrap(), store.manual_changes(&job.id).await.unwrap());
-        all.push(format!("{job:#?} {attempts:#?} {logs:#?} {steps:#?} {changes:#?}"));
+        let waits = store.waits(&job.id).await.unwrap();
+        all.push(format!("{job:#?} {attempts:#?} {logs:#?} {steps:#?} {changes:#?} {waits:#?}"));
     }
     all
 }
@@ -37,6 +39,10 @@ async fn everything(store: &dyn Store) -> Vec<String> {
 async fn every_job_arrives_with_all_that_belongs_to_it() {
     let (_directory, from, queue) = sqlite();
     queue.other_jobs().await;
+    let (waiter, finished) = (queue.running().await, queue.running().await);
+    suspend(&queue, &waiter, Some(HOUR)).await;
+    send(&queue, &finished.id, "a\\b", r#""\\ \u0000""#).await;
+    queue.store.cancel(&finished.id).await.unwrap();
     let parent = queue.add(due_in(HOUR)).await;
     let mut child = keyed("key \u{fdd0}");
     child.payload = Payload::parse("\"\u{fdd0}\"".to_owned(), 99).unwrap();
@@ -64,6 +70,9 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     store.cancel(&parent).await.unwrap();
     store.claim(claim("work", 9)).await.unwrap();
     assert_eq!(store.find(&child).await.unwrap().unwrap().status, Status::Cancelled);
+    let queue = Queue::of(Arc::new(store));
+    send(&queue, &waiter.id, "go", "1").await;
+    assert_eq!(queue.claim(9).await[0].id, waiter.id);
 }
 
 #[test]

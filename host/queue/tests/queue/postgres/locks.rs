@@ -8,7 +8,7 @@ use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
     AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, NewJob, OnHeldKey, OpenMode, Progress, Status, Store,
-    StoreError, Timestamp,
+    StoreError, Timestamp, WaitReply,
 };
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::JoinSet;
@@ -17,6 +17,7 @@ use tokio_postgres::Client;
 
 use super::external::connect;
 use super::{options, options_at, sharing, url};
+use crate::store::signals::wait;
 use crate::store::{DAY, Queue, claim, job, keyed, line, policies, receipt};
 
 /// A queue, and the connection of an application that finds its tables.
@@ -319,4 +320,34 @@ async fn only_a_few_blocked_calls_keep_waiting() {
     }
     application.batch_execute("COMMIT").await.unwrap();
     assert!(calls.join_all().await.iter().all(Result::is_ok));
+}
+
+/// Inserts a signal in a transaction that stays open.
+async fn begin_signal(application: &Client, id: &Id) {
+    let insert = format!("BEGIN; INSERT INTO jobs__signals (seq, name) SELECT seq, 'go' FROM jobs WHERE id = '{id}'");
+    application.batch_execute(&insert).await.unwrap();
+}
+
+async fn commit_once_it_blocks(application: &Client) {
+    until_it_blocks(application).await;
+    application.batch_execute("COMMIT").await.unwrap();
+}
+
+#[test]
+async fn a_signal_that_commits_while_the_attempt_ends_wakes_the_job() {
+    let (queue, application) = with_application().await;
+    let job = queue.running().await;
+    let WaitReply::Suspend(delay) = wait(&queue, &job, None).await else { panic!() };
+    begin_signal(&application, &job.id).await;
+    tokio::join!(queue.store.snooze(receipt(&job), delay), commit_once_it_blocks(&application)).0.unwrap();
+    assert_eq!(queue.claim(1).await.len(), 1);
+}
+
+#[test]
+async fn a_timeout_waits_for_a_signal_that_was_accepted_but_isnt_committed() {
+    let (queue, application) = with_application().await;
+    let job = queue.running().await;
+    begin_signal(&application, &job.id).await;
+    let (reply, ()) = tokio::join!(wait(&queue, &job, Some(Duration::ZERO)), commit_once_it_blocks(&application));
+    assert_eq!(reply, WaitReply::Done(br#"{"signal":null}"#.into()));
 }

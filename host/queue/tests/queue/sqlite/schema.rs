@@ -396,6 +396,7 @@ fn every_table_is_strict() {
             "jobs__requests",
             "jobs__schedules",
             "jobs__set_aside",
+            "jobs__signals",
             "jobs__spent",
             "jobs__steps",
             "jobs__types",

@@ -3,6 +3,7 @@
 //! Start with [`Queue::fresh`]. Tests that concern only one backend are in `sqlite/` and `postgres/`.
 
 mod activity;
+mod awaited;
 mod cancel;
 mod cancel_many;
 mod changed;
@@ -39,6 +40,7 @@ mod retry;
 mod retry_many;
 pub(crate) mod schedules;
 mod select;
+pub(crate) mod signals;
 mod snooze;
 mod steps;
 mod text;

@@ -9,12 +9,12 @@ use jobq_queue::{
 
 use super::{DAY, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
 
-fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
+pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
     let (lease, attempt, digest) = (claimed.lease.clone(), claimed.attempt, receipt(claimed).digest);
     StepBegin { lease, attempt, digest, name: name.to_owned(), position }
 }
 
-fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
+pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
     StepFinish {
         lease: claimed.lease.clone(),
         name: name.to_owned(),

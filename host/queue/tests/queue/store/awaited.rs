@@ -1,0 +1,200 @@
+//! Waits for other jobs.
+
+use std::time::Duration;
+
+use jobq_queue::{
+    Claimed, Dependency, DropSteps, Id, ManualClock, NewJob, Next, OnHeldKey, Retention, Status, StepFinish, StepWait,
+    WaitCondition, WaitReply, WaitTarget,
+};
+use serde_json::{Value, json};
+
+use super::steps::{begin, begun, finished};
+use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
+
+/// Creates children in a step.
+async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
+    let ids = follow_ups.iter().map(|job| job.id.clone()).collect();
+    begin(queue, parent, "spawn", 0).await;
+    queue.store.finish_step(StepFinish { follow_ups, ..finished(parent, "spawn", b"") }).await.unwrap();
+    ids
+}
+
+fn request(job: &Claimed, ids: &[Id], readable: &[&str]) -> StepWait {
+    let condition =
+        WaitCondition::Jobs { ids: ids.to_vec(), readable: readable.iter().map(|it| job_type(it)).collect() };
+    StepWait { step: begun(job, "join", 1), condition, max_size: 1 << 20 }
+}
+
+async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
+    queue.store.wait(request(job, ids, &[])).await.unwrap()
+}
+
+/// Waits and ends the attempt, as a worker does. Only the wait delays the job afterwards.
+async fn suspend(queue: &Queue, clock: &ManualClock, job: &Claimed, ids: &[Id]) {
+    let WaitReply::Suspend(delay) = wait(queue, job, ids).await else { panic!("the wait is over") };
+    queue.store.snooze(receipt(job), delay).await.unwrap();
+    clock.set(clock.now().after(Duration::from_secs(1)));
+}
+
+async fn claim_children(queue: &Queue) -> Vec<Claimed> {
+    queue.store.claim(claim("child", 999)).await.unwrap().jobs
+}
+
+async fn complete(queue: &Queue, job: &Claimed, result: &str) {
+    queue.store.complete(receipt(job), result.into(), Vec::new()).await.unwrap();
+}
+
+fn jobs(reply: WaitReply) -> Value {
+    let WaitReply::Done(value) = reply else { panic!("{reply:?}") };
+    serde_json::from_slice::<Value>(&value).unwrap()["jobs"].take()
+}
+
+fn refusal(reply: WaitReply) -> String {
+    let WaitReply::Refused(reason) = reply else { panic!("{reply:?}") };
+    reason
+}
+
+#[test]
+async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let [a, b, c] = spawn(&queue, &parent, vec![job("child"), job("child"), job("child")]).await.try_into().unwrap();
+    let ids = [c.clone(), a.clone(), b.clone(), a.clone()];
+    suspend(&queue, &clock, &parent, &ids).await;
+    let children = claim_children(&queue).await;
+    complete(&queue, &children[0], "[1]").await;
+    queue.store.fail(receipt(&children[1]), failure(Next::Dead)).await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+    let WaitTarget::Jobs { total, unfinished, listed } =
+        queue.store.waits(&parent.id).await.unwrap().current.unwrap().target
+    else {
+        panic!()
+    };
+    assert_eq!((total, unfinished, &listed[0].id), (3, 1, &c));
+    assert_eq!(queue.store.relatives(&parent.id).await.unwrap().parents, []);
+
+    queue.store.cancel(&c).await.unwrap();
+    let woken = queue.claim(1).await.remove(0);
+    let first = json!({"id": a.as_str(), "status": "completed", "result": [1], "error": null});
+    let expected = json!([
+        {"id": c.as_str(), "status": "cancelled", "result": null, "error": null},
+        first,
+        {"id": b.as_str(), "status": "dead", "result": null, "error": "no luck"},
+        first,
+    ]);
+    assert_eq!((woken.attempt, jobs(wait(&queue, &woken, &ids).await)), (1, expected.clone()));
+
+    // The wait is over, so a retried child neither blocks the parent nor changes what it saw.
+    queue.store.retry(&b, policies(), DropSteps::None).await.unwrap();
+    queue.store.requeue(receipt(&woken)).await.unwrap();
+    assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await), expected);
+}
+
+#[test]
+async fn a_child_that_finishes_before_the_attempt_has_ended_wakes_the_parent() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("child")]).await;
+    let WaitReply::Suspend(delay) = wait(&queue, &parent, &ids).await else { panic!() };
+    complete(&queue, &claim_children(&queue).await[0], "1").await;
+    assert!(queue.claim(1).await.is_empty());
+    queue.store.snooze(receipt(&parent), delay).await.unwrap();
+    clock.set(clock.now().after(Duration::from_secs(1)));
+    assert_eq!(queue.claim(1).await.len(), 1);
+}
+
+#[test]
+async fn only_children_and_granted_dependencies_can_be_read() {
+    let queue = Queue::fresh();
+    let dependency = queue.in_state(Status::Completed).await.id;
+    queue.add(NewJob { after: vec![Dependency { parent: dependency.clone(), any_end: false }], ..job("work") }).await;
+    let reader = queue.claim(1).await.remove(0);
+    let holder = queue.add(keyed("taken")).await;
+    let skipped = spawn(&queue, &reader, vec![keyed("taken")]).await.remove(0);
+    for id in [holder, skipped, reader.id.clone()] {
+        let reply = queue.store.wait(request(&reader, std::slice::from_ref(&id), &["work"])).await.unwrap();
+        assert!(refusal(reply).contains(&format!("`{id}` is not a child")));
+    }
+    let ids = [dependency];
+    let reply = queue.store.wait(request(&reader, &ids, &["mail"])).await.unwrap();
+    assert!(refusal(reply).contains("add \"work\" to `read_results`"));
+    assert_eq!(queue.store.steps(&reader.id).await.unwrap().len(), 1);
+    assert_eq!(jobs(queue.store.wait(request(&reader, &ids, &["work"])).await.unwrap())[0]["result"], "done");
+}
+
+#[test]
+async fn a_cycle_is_refused_and_changes_nothing() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let after =
+        |parent: &Id| NewJob { after: vec![Dependency { parent: parent.clone(), any_end: true }], ..job("child") };
+    let between = after(&parent.id);
+    let ids = spawn(&queue, &parent, vec![between.clone(), after(&between.id), job("child")]).await;
+    let before = queue.all().await;
+    assert!(refusal(wait(&queue, &parent, &ids[1..]).await).contains("cycle"));
+    assert_eq!(queue.all().await, before);
+}
+
+#[test]
+async fn results_that_exceed_the_limit_are_refused_and_repeats_count() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let id = spawn(&queue, &parent, vec![job("child")]).await.remove(0);
+    complete(&queue, &claim_children(&queue).await[0], &"x".repeat(600_000)).await;
+    assert_eq!(wait(&queue, &parent, &[id.clone(), id.clone()]).await, WaitReply::TooLarge);
+    assert_eq!(jobs(wait(&queue, &parent, &[id]).await)[0]["status"], "completed");
+}
+
+#[test]
+async fn cancelling_cascades_to_awaited_children_only() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("child"), job("child"), job("child"), job("child")]).await;
+    suspend(&queue, &clock, &parent, &ids[..3]).await;
+    let children = claim_children(&queue).await;
+    complete(&queue, &children[0], "1").await;
+    let grandchildren = spawn(&queue, &children[1], vec![job("grandchild")]).await;
+    suspend(&queue, &clock, &children[1], &grandchildren).await;
+
+    queue.store.cancel(&parent.id).await.unwrap();
+    let statuses: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
+    let cancelled = Status::Cancelled;
+    assert_eq!(statuses, [cancelled, Status::Completed, cancelled, cancelled, Status::Running, cancelled]);
+    assert!(queue.store.manual_changes(&ids[2]).await.unwrap()[0].detail.contains(parent.id.as_str()));
+}
+
+#[test]
+async fn retention_keeps_children_until_their_creator_completes() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("child")]).await;
+    complete(&queue, &claim_children(&queue).await[0], "1").await;
+    let prune = async || {
+        clock.set(clock.now().after(Duration::from_secs(1)));
+        let retention = Retention { completed: Some(Duration::ZERO), cancelled: None, dead: None };
+        queue.store.prune(retention, 99).await.unwrap().deleted
+    };
+    assert_eq!(prune().await, 0, "the wait hasn't begun yet");
+    queue.store.fail(receipt(&parent), failure(Next::Dead)).await.unwrap();
+    assert_eq!(prune().await, 0, "the parent can be retried");
+    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    let parent = queue.claim(1).await.remove(0);
+    assert_eq!(jobs(wait(&queue, &parent, &ids).await)[0]["result"], 1);
+    complete(&queue, &parent, "").await;
+    prune().await;
+    prune().await;
+    assert_eq!(queue.all().await, []);
+}
+
+#[test]
+async fn a_superseded_child_is_reported_as_cancelled() {
+    let (queue, clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let child =
+        || NewJob { job_type: job_type("child"), on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("k") };
+    let ids = spawn(&queue, &parent, vec![child()]).await;
+    suspend(&queue, &clock, &parent, &ids).await;
+    queue.store.fail(receipt(&claim_children(&queue).await[0]), failure(Next::Retry(HOUR))).await.unwrap();
+    queue.add(child()).await;
+    assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "cancelled");
+}

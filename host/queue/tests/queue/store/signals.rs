@@ -1,0 +1,178 @@
+//! Signals, and waits for them.
+
+use std::time::Duration;
+
+use jobq_queue::{
+    Claimed, Delivery, DropSteps, Id, Key, NewJob, Next, OnHeldKey, Recipient, Signal, Status, StepWait, WaitCondition,
+    WaitReply, WaitTarget,
+};
+
+use super::steps::begun;
+use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, policies, receipt};
+
+pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Delivery {
+    let signal = Signal::new(name.into(), value.into()).unwrap();
+    queue.store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1
+}
+
+fn request(job: &Claimed, name: &str, timeout: Option<Duration>) -> StepWait {
+    StepWait { step: begun(job, name, 0), condition: WaitCondition::Signal { timeout }, max_size: 1 << 20 }
+}
+
+pub(crate) async fn wait(queue: &Queue, job: &Claimed, timeout: Option<Duration>) -> WaitReply {
+    queue.store.wait(request(job, "go", timeout)).await.unwrap()
+}
+
+/// Waits for `go` and ends the attempt, as a worker does.
+pub(crate) async fn suspend(queue: &Queue, job: &Claimed, timeout: Option<Duration>) {
+    let WaitReply::Suspend(delay) = wait(queue, job, timeout).await else { panic!("the wait is over") };
+    queue.store.snooze(receipt(job), delay).await.unwrap();
+}
+
+fn done(value: &str) -> WaitReply {
+    WaitReply::Done(value.into())
+}
+
+#[test]
+async fn a_signal_wakes_its_job_without_using_an_attempt() {
+    let queue = Queue::fresh();
+    let (watch, first) = (queue.other_jobs().await, queue.running().await);
+    suspend(&queue, &first, None).await;
+    let current = queue.store.waits(&first.id).await.unwrap().current.unwrap();
+    assert_eq!((current.name.as_str(), current.target), ("go", WaitTarget::Signal { deadline: None }));
+    assert_eq!(send(&queue, &first.id, "other", "0").await, Delivery::Delivered);
+    assert!(queue.claim(1).await.is_empty());
+
+    assert_eq!(send(&queue, &first.id, "go", r#"{"n": 12345678901234567890}"#).await, Delivery::Delivered);
+    assert_eq!(queue.store.waits(&first.id).await.unwrap().current, None);
+    let second = queue.claim(1).await.remove(0);
+    assert_eq!(second.attempt, 1);
+    assert_eq!(wait(&queue, &second, None).await, done(r#"{"signal":{"n": 12345678901234567890}}"#));
+    assert_eq!(queue.store.steps(&first.id).await.unwrap()[0].interrupted(None), 0);
+    watch.are_unchanged(&queue).await;
+}
+
+#[test]
+async fn an_early_signal_is_kept_and_the_first_one_wins() {
+    let queue = Queue::fresh();
+    let id = queue.add(job("work")).await;
+    assert_eq!(send(&queue, &id, "go", "1").await, Delivery::Delivered);
+    assert_eq!(send(&queue, &id, "go", "2").await, Delivery::Duplicate);
+    let job = queue.claim(1).await.remove(0);
+    assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#"{"signal":1}"#));
+}
+
+#[test]
+async fn a_signal_between_the_wait_and_the_end_of_the_attempt_wakes_the_job() {
+    let queue = Queue::fresh();
+    let job = queue.running().await;
+    let WaitReply::Suspend(delay) = wait(&queue, &job, None).await else { panic!() };
+    send(&queue, &job.id, "go", "1").await;
+    queue.store.snooze(receipt(&job), delay).await.unwrap();
+    assert_eq!(queue.claim(1).await.len(), 1);
+}
+
+#[test]
+async fn concurrent_signals_and_snoozes_lose_no_wake_up() {
+    let queue = Queue::fresh();
+    queue.store.enqueue((0..100).map(|_| job("work")).collect()).await.unwrap();
+    for job in queue.claim(100).await {
+        let attempt = async {
+            let delay =
+                if let WaitReply::Suspend(delay) = wait(&queue, &job, None).await { delay } else { return false };
+            queue.store.snooze(receipt(&job), delay).await.is_ok()
+        };
+        let (has_snoozed, _) = tokio::join!(attempt, send(&queue, &job.id, "go", "1"));
+        assert_eq!(queue.claim(1).await.len(), usize::from(has_snoozed));
+    }
+}
+
+#[test]
+async fn the_deadline_decides_between_a_signal_and_its_timeout() {
+    let (queue, clock) = Queue::with_clock();
+    let (punctual, late) = (queue.running().await, queue.running().await);
+    let deadline = clock.now().after(HOUR);
+    suspend(&queue, &punctual, Some(HOUR)).await;
+    suspend(&queue, &late, Some(HOUR)).await;
+    assert_eq!(next_in(&queue.store.claim(claim("work", 1)).await.unwrap(), "work"), Ok(Some(HOUR)));
+
+    clock.set(deadline.before(Duration::from_millis(1)));
+    assert_eq!(send(&queue, &punctual.id, "go", "1").await, Delivery::Delivered);
+    clock.set(deadline);
+    assert_eq!(send(&queue, &late.id, "go", "1").await, Delivery::TimedOut);
+
+    clock.set(deadline.after(DAY));
+    let [punctual, late] = queue.claim(2).await.try_into().unwrap();
+    assert_eq!(wait(&queue, &punctual, Some(HOUR)).await, done(r#"{"signal":1}"#));
+    assert_eq!(wait(&queue, &late, Some(HOUR)).await, done(r#""timed_out""#));
+    clock.set(deadline.before(DAY));
+    assert_eq!(send(&queue, &late.id, "go", "1").await, Delivery::TimedOut, "even if the clock is set back");
+    assert_eq!(wait(&queue, &late, Some(HOUR)).await, done(r#""timed_out""#));
+}
+
+#[test]
+async fn a_signal_for_an_abandoned_wait_doesnt_cut_a_later_snooze_short() {
+    let queue = Queue::fresh();
+    let first = queue.running().await;
+    wait(&queue, &first, None).await;
+    queue.store.requeue(receipt(&first)).await.unwrap();
+    let second = queue.claim(1).await.remove(0);
+    queue.store.snooze(receipt(&second), HOUR).await.unwrap();
+    assert_eq!(send(&queue, &first.id, "go", "1").await, Delivery::Delivered);
+    assert!(queue.claim(1).await.is_empty());
+}
+
+#[test]
+async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
+    let queue = Queue::fresh();
+    let job = queue.running().await;
+    send(&queue, &job.id, "early", "1").await;
+    assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#""timed_out""#));
+    queue.store.fail(receipt(&job), failure(Next::Dead)).await.unwrap();
+    assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Finished(Status::Dead));
+    queue.store.retry(&job.id, policies(), DropSteps::All).await.unwrap();
+    assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Delivered);
+    assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Duplicate);
+}
+
+#[test]
+async fn a_key_addresses_its_holder_and_a_successor_inherits_the_signals() {
+    let queue = Queue::fresh();
+    let by_key = async |name: &str| {
+        let recipient = Recipient::Key(job_type(name), Key::parse("order").unwrap());
+        queue.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap()
+    };
+    assert_eq!(by_key("work").await, None);
+    let holder = queue.add(keyed("order")).await;
+    assert_eq!((by_key("mail").await, by_key("work").await), (None, Some((holder, Delivery::Delivered))));
+
+    let failing = queue.claim(1).await.remove(0);
+    queue.store.fail(receipt(&failing), failure(Next::Retry(HOUR))).await.unwrap();
+    let successor = queue.add(NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("order") }).await;
+    assert_eq!(by_key("work").await, Some((successor, Delivery::Duplicate)));
+}
+
+#[test]
+async fn the_number_and_size_of_signals_are_limited() {
+    let queue = Queue::fresh();
+    let job = queue.running().await;
+    let (name, value) =
+        (format!("{}é", "\\".repeat(Signal::MAX_NAME - 2)), format!("\"{}\"", "é".repeat(Signal::MAX_VALUE / 2 - 1)));
+    assert!(
+        Signal::new(format!("{name}x"), "1".into()).is_err() && Signal::new("x".into(), format!("{value} ")).is_err()
+    );
+    assert_eq!(send(&queue, &job.id, &name, &value).await, Delivery::Delivered);
+    let stored = queue.store.waits(&job.id).await.unwrap().signals.remove(0);
+    assert_eq!((&stored.name, stored.size, stored.preview.chars().count()), (&name, value.len() as u64, 300));
+    assert_eq!(
+        queue.store.wait(StepWait { max_size: 999, ..request(&job, &name, None) }).await.unwrap(),
+        WaitReply::TooLarge
+    );
+    assert_eq!(queue.store.steps(&job.id).await.unwrap(), []);
+
+    for number in 1..Signal::MAX_PER_JOB {
+        assert_eq!(send(&queue, &job.id, &number.to_string(), "1").await, Delivery::Delivered);
+    }
+    assert_eq!(send(&queue, &job.id, "one more", "1").await, Delivery::TooMany);
+    assert_eq!(send(&queue, &job.id, "7", "1").await, Delivery::Duplicate);
+}
