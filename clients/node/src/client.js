@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { milliseconds } from './duration.js'
-import { addToPostgres, addToSqlite, checkConnection, isSqlite } from './enqueue/connection.js'
+import { addToPostgres, addToSqlite, checkConnection, isConnection, isSqlite } from './enqueue/connection.js'
 import { EncodedJob } from './enqueue/new-job.js'
 import { HttpEnqueuer } from './enqueue/over-http.js'
 import { validate } from './enqueue/validate.js'
@@ -10,12 +10,16 @@ import { Api, MAX_WAIT } from './http/api.js'
 import { jobOf } from './job.js'
 import { encode } from './json.js'
 import { checkOptions } from './options.js'
+import { signalOnPostgres, signalOnSqlite } from './signal/connection.js'
+import { NewSignal } from './signal/new-signal.js'
+import { signalOverHttp } from './signal/over-http.js'
 
 /** @import { Duration } from './duration.js' */
 /** @import { PgConnection, SqliteConnection } from './enqueue/connection.js' */
 /** @import { AnyJobs, Enqueued, JobOptions, NewJob, TypeWithoutPayload } from './enqueue/new-job.js' */
 /** @import { HttpOptions } from './enqueue/over-http.js' */
 /** @import { Job } from './job.js' */
+/** @import { SentSignal, SignalTarget } from './signal/new-signal.js' */
 
 /**
  * @typedef {object} ClientOptions
@@ -154,7 +158,60 @@ export class Client {
     return this.insert(jobs, options.connection)
   }
 
-  // `RecordingClient` overrides the next three methods.
+  /**
+   * Sends a job a signal through the daemon or, with `connection`, as part of that pg client's open transaction. The
+   * job keeps it until it calls `waitForSignal`. If it already has a signal of this name, nothing changes.
+   *
+   * Throws `NotFound`, `JobFinished`, `SignalTooLate` or `TooManySignals` if the job can't take the signal.
+   * @overload
+   * @param {SignalTarget<Jobs>} job its id, or its type and unique key
+   * @param {string} name 1 to 128 bytes
+   * @param {unknown} [value] up to 256 KiB of JSON; default: `null`
+   * @param {{ connection?: PgConnection }} [options]
+   * @returns {Promise<SentSignal>}
+   */
+  /**
+   * Sends a job a signal on a better-sqlite3 connection, as part of its open transaction. Returns and throws
+   * synchronously.
+   * @overload
+   * @param {SignalTarget<Jobs>} job
+   * @param {string} name
+   * @param {unknown} value
+   * @param {{ connection: SqliteConnection }} options
+   * @returns {SentSignal}
+   */
+  /**
+   * @param {SignalTarget} job
+   * @param {string} name
+   * @param {unknown} [value]
+   * @param {{ connection?: any }} [options]
+   * @returns {SentSignal | Promise<SentSignal>}
+   */
+  sendSignal(job, name, value, options = {}) {
+    // Otherwise, the connection would be sent as the value, and the signal would bypass the transaction.
+    if (isConnection(Object(value).connection)) {
+      throw new TypeError('the options are in the place of the value: call `sendSignal(job, name, null, options)`')
+    }
+    return inStyleOf(options, () => {
+      checkOptions('`sendSignal`', options, ['connection'])
+      if ('connection' in options) checkConnection([], options)
+      return this.deliver(new NewSignal(job, name, value), options.connection)
+    })
+  }
+
+  // `RecordingClient` overrides the next four methods.
+
+  /**
+   * @param {NewSignal} signal
+   * @param {SqliteConnection | PgConnection | undefined} connection
+   * @internal
+   */
+  deliver(signal, connection) {
+    if (connection === undefined) return signalOverHttp(this.api, signal)
+    return isSqlite(connection)
+      ? signalOnSqlite(connection, this.#queue, signal)
+      : signalOnPostgres(connection, this.#queue, signal)
+  }
 
   /**
    * @param {EncodedJob} job
@@ -268,15 +325,15 @@ export class Client {
 }
 
 /**
- * Calls `enqueue`, and turns what it throws into a rejection unless the caller may be synchronous. A synchronous
- * transaction wouldn't notice a rejection, and would commit without the job.
+ * Calls `write`, and turns what it throws into a rejection unless the caller may be synchronous. A synchronous
+ * transaction wouldn't notice a rejection, and would commit without the job or signal.
  * @template Result
  * @param {CallOptions} options
- * @param {() => Result} enqueue
+ * @param {() => Result} write
  */
-function inStyleOf(options, enqueue) {
+function inStyleOf(options, write) {
   try {
-    return enqueue()
+    return write()
   } catch (error) {
     if ('connection' in Object(options) && typeof options.connection?.query !== 'function') throw error
     return Promise.reject(error)

@@ -6,7 +6,7 @@
 export class JobqError extends Error {
   /**
    * Set on errors of `enqueue` and `enqueueMany`. If `false`, nothing was added. If `true`, the outcome is unknown, and
-   * calling again without an `idempotencyKey` or `key` may add a duplicate.
+   * calling again without an `idempotencyKey` or `key` may add a duplicate. For `sendSignal`, it refers to the signal.
    * @type {boolean | undefined}
    */
   mayHaveBeenAdded
@@ -49,10 +49,13 @@ export class JobFailed extends JobqError {
 
 /** The `reason` of `job.signal`: the attempt is over, and the handler's result would be discarded. */
 export class JobCancelled extends JobqError {
-  /** @param {'cancelled' | 'timed_out' | 'lost' | 'stopping'} reason */
+  /** @param {'cancelled' | 'timed_out' | 'lost' | 'stopping' | 'suspended'} reason */
   constructor(reason) {
     super(`the job should stop: ${reason}`)
-    /** `lost`: the job runs again elsewhere. `stopping`: the worker stops, and the job runs again later. */
+    /**
+     * `lost`: the job runs again elsewhere. `stopping`: the worker stops, and the job runs again later. `suspended`:
+     * the job sleeps or waits, and runs again afterwards.
+     */
     this.reason = reason
   }
 }
@@ -101,11 +104,17 @@ export class Forbidden extends ApiError {}
 export class NotFound extends ApiError {}
 /** The state of the job forbids it. */
 export class WrongState extends ApiError {}
+/** The signal was refused because its job has finished. */
+export class JobFinished extends WrongState {}
+/** The signal was refused because the job's wait for it has timed out. */
+export class SignalTooLate extends WrongState {}
+/** The signal was refused because its job already has the maximum number of signals. */
+export class TooManySignals extends WrongState {}
 /** The idempotency key was used for another request. */
 export class KeyConflict extends ApiError {}
 /** The attempt is over: its job was cancelled, has timed out, or runs elsewhere. */
 export class LeaseLost extends ApiError {}
-/** The payload or the result is too long. */
+/** The payload, the result or the value of a signal is too long. */
 export class TooLarge extends ApiError {}
 /** Too many jobs wait; see `retryAfter`. */
 export class TooManyRequests extends ApiError {}
@@ -121,6 +130,9 @@ const BY_CODE = {
   forbidden: Forbidden,
   not_found: NotFound,
   wrong_state: WrongState,
+  job_finished: JobFinished,
+  signal_timed_out: SignalTooLate,
+  too_many_signals: TooManySignals,
   key_conflict: KeyConflict,
   lease_lost: LeaseLost,
   database_locked: DatabaseLocked,

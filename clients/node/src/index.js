@@ -8,19 +8,22 @@ export {
   HandlerHung,
   JobCancelled,
   JobFailed,
+  JobFinished,
   JobqError,
   KeyConflict,
   LeaseLost,
   NotFound,
+  SignalTooLate,
   TooLarge,
   TooManyRequests,
+  TooManySignals,
   Unauthorized,
   Unavailable,
   UnexpectedResponse,
   WaitTimeout,
   WrongState,
 } from './errors.js'
-export { Fatal, Retry, Snooze } from './worker/outcomes.js'
+export { Fatal, Retry, SignalTimeout, Snooze } from './worker/outcomes.js'
 export { RunningJob } from './worker/running-job.js'
 export { Worker } from './worker/worker.js'
 
@@ -29,7 +32,12 @@ export { Worker } from './worker/worker.js'
 /** @typedef {import('./enqueue/new-job.js').Enqueued} Enqueued */
 /** @typedef {import('./enqueue/new-job.js').JobOptions} JobOptions */
 /** @typedef {import('./job.js').Job} Job */
+/** @typedef {import('./signal/new-signal.js').SentSignal} SentSignal */
 /** @typedef {import('./worker/worker.js').WorkerOptions} WorkerOptions */
+/**
+ * @template [Result=any]
+ * @typedef {import('./worker/waits.js').FinishedJob<Result>} FinishedJob
+ */
 /**
  * @template T
  * @typedef {import('./json.js').Decoded<T>} Decoded

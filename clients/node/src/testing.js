@@ -9,6 +9,7 @@ import { decode, jsonArray } from './json.js'
 /** @import { AnyJobs, EncodedJob, Enqueued, JobOptions } from './enqueue/new-job.js' */
 /** @import { HttpOptions } from './enqueue/over-http.js' */
 /** @import { Decoded } from './json.js' */
+/** @import { NewSignal, SignalTarget } from './signal/new-signal.js' */
 
 /**
  * A job that was enqueued. `payload` is what its handler would receive.
@@ -20,15 +21,22 @@ import { decode, jsonArray } from './json.js'
  */
 
 /**
- * A client for tests, which records jobs instead of enqueueing them. It validates and encodes them like the real one.
- * Recorded jobs never run, so they keep their unique keys, and a rollback of `connection` doesn't remove them. Other
- * methods, such as `get` and `wait`, throw.
+ * A signal that was sent. `job` is as the caller gave it, and `value` is what the handler would receive.
+ * @typedef {{ job: SignalTarget, name: string, value: any }} RecordedSignal
+ */
+
+/**
+ * A client for tests, which records jobs and signals instead of sending them. It validates and encodes them like the
+ * real one. Recorded jobs never run, so they keep their unique keys, and a rollback of `connection` doesn't remove
+ * them. A signal's job needn't have been recorded. Other methods, such as `get` and `wait`, throw.
  * @template [Jobs=AnyJobs]
  * @extends {Client<Jobs>}
  */
 export class RecordingClient extends Client {
   /** The recorded jobs, oldest first. @type {RecordedJob<Jobs>[]} */
   jobs = []
+  /** The recorded signals without duplicates, oldest first. @type {RecordedSignal[]} */
+  signals = []
   /** By idempotency key. @type {Map<string, { json: string, results: Enqueued[] }>} */
   #calls = new Map()
 
@@ -36,7 +44,7 @@ export class RecordingClient extends Client {
   constructor(...args) {
     super(...args)
     this.api.send = async () => {
-      throw new JobqError('a RecordingClient only records jobs: read its `jobs`, or use a Client and a daemon')
+      throw new JobqError('a RecordingClient only records jobs and signals: use a Client and a daemon for this call')
     }
   }
 
@@ -50,9 +58,10 @@ export class RecordingClient extends Client {
     return /** @type {any[]} */ (this.jobs).filter((job) => job.type === type)
   }
 
-  /** Forgets all jobs and idempotency keys. */
+  /** Forgets all jobs, signals and idempotency keys. */
   clear() {
     this.jobs = []
+    this.signals = []
     this.#calls.clear()
   }
 
@@ -91,14 +100,41 @@ export class RecordingClient extends Client {
   }
 
   /**
+   * @param {NewSignal} signal
+   * @param {unknown} connection
+   * @internal
+   */
+  deliver({ job, name, value }, connection) {
+    const id = this.#idOf(job)
+    const duplicate = this.signals.some((sent) => sent.name === name && this.#idOf(sent.job) === id)
+    if (!duplicate) this.signals.push({ job, name, value: decode(value) })
+    return isSqlite(connection) ? { id, name, duplicate } : Promise.resolve({ id, name, duplicate })
+  }
+
+  /**
+   * A key that no recorded job holds stands for a job with the id `TYPE:KEY`.
+   * @param {SignalTarget} job
+   */
+  #idOf(job) {
+    return typeof job === 'string' ? job : (this.#holderOf(job.type, job.key)?.id ?? `${job.type}:${job.key}`)
+  }
+
+  /**
+   * @param {string} type
+   * @param {string} key
+   */
+  #holderOf(type, key) {
+    return this.jobs.find((held) => held.type === type && held.options.key === key)
+  }
+
+  /**
    * @param {EncodedJob} job
    * @returns {Enqueued}
    */
   #record({ type, payload, options }) {
     /** @type {any} */
     const job = { id: randomUUID(), type, payload: decode(payload), options }
-    const holder =
-      options.key != null && this.jobs.find((held) => held.type === type && held.options.key === options.key)
+    const holder = options.key != null && this.#holderOf(type, options.key)
     if (!holder) {
       this.jobs.push(job)
       return { id: job.id, added: true, replaced: false }

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 
 import Database from 'better-sqlite3'
-import { BadRequest, Client, NotFound, Worker, WrongState } from 'jobq-client'
+import { BadRequest, Client, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker, WrongState } from 'jobq-client'
 import pg from 'pg'
 
-import { Daemon, reservePort, WAIT_TIMEOUT } from './daemon.js'
+import { Daemon, reservePort, WAIT_TIMEOUT, waitUntil } from './daemon.js'
 import { startPostgres } from './postgres.js'
 
 /** @import { JobOptions } from 'jobq-client' */
@@ -114,6 +114,48 @@ function commonTests(fixture) {
     assert.equal((await enqueue('work', { key: 'orphan' })).added, true)
   })
 
+  /** @param {string} id */
+  async function signalsOf(id) {
+    const { raw } = await fixture().daemon.client.get(id)
+    return raw.signals.map((/** @type {any} */ { name, preview }) => [name, JSON.parse(preview)])
+  }
+
+  test('a signal exists only if its transaction commits, and the first of a name wins', async () => {
+    const { id } = await enqueue('other', { key: 'signal', in: '1h' })
+    const value = "größe ? $1 ' \\ \0"
+    await transaction((connection) => offline.sendSignal(id, 'go', 'undone', { connection }), 'ROLLBACK')
+    const sent = await transaction(async (connection) => [
+      await offline.sendSignal({ type: 'other', key: 'signal' }, 'go', value, { connection }),
+      await offline.sendSignal(id, 'go', 'second', { connection }),
+    ])
+    assert.deepEqual(sent, [false, true].map((duplicate) => ({ id, name: 'go', duplicate })))
+    assert.deepEqual(await signalsOf(id), [['go', value]])
+    assert.throws(() => offline.sendSignal(id, 'go', { connection: fixture().connection }), /in the place of the value/)
+  })
+
+  test('signals are refused as over HTTP, and the transaction goes on', async (t) => {
+    const { daemon: { client }, connection } = fixture()
+    const [cancelled, full, kept] = await client.enqueueMany(Array(3).fill({ type: 'other', in: '1h' }))
+    await client.cancel(cancelled.id)
+    for (let n = 0; n < 100; n++) await offline.sendSignal(full.id, `signal-${n}`, null, { connection })
+    const late = await client.enqueue('other')
+    const worker = new Worker(client, { logger: { ...console, info() {} } })
+    worker.handle('other', (job) => job.waitForSignal('go', { timeout: 0 }).catch(() => job.sleep('rest', '1d')))
+    const running = worker.run()
+    t.after(() => (worker.stop(), running))
+    await waitUntil('the wait has timed out', async () => (await client.get(late.id)).raw.steps.length === 2)
+    const refusals = /** @type {const} */ ([
+      ['missing', NotFound], [{ type: 'other', key: 'missing' }, NotFound], [cancelled.id, JobFinished],
+      [late.id, SignalTooLate], [full.id, TooManySignals],
+    ])
+    for (const [job, error] of refusals) await assert.rejects(client.sendSignal(job, 'go'), error)
+    await transaction(async () => {
+      await offline.sendSignal(kept.id, 'go', 1, { connection })
+      for (const [job, error] of refusals) await assert.rejects(async () => offline.sendSignal(job, 'go', 1, { connection }), error)
+    })
+    assert.deepEqual(await signalsOf(kept.id), [['go', 1]])
+  })
+
   test('a missing table is explained', async () => {
     const client = new Client({ table: 'other' })
     const adding = transaction((connection) => client.enqueue('work', {}, { connection }))
@@ -181,6 +223,7 @@ describe('pg', () => {
     await assert.rejects(offline.enqueue('work', {}, { connection, after: [id] }), /permission denied.*SELECT \(seq\)/)
     await connection.query('ROLLBACK')
     await executeAsOwner('GRANT SELECT (seq) ON jobq.jobs TO app; GRANT INSERT (seq, parent, any_end) ON jobq.jobs__after TO app')
+    await executeAsOwner('GRANT INSERT (seq, name, value) ON jobq.jobs__signals TO app')
   })
 
   commonTests(() => ({ daemon, connection, execute: (sql) => connection.query(sql) }))

@@ -28,3 +28,15 @@ test('keys and invalid jobs behave as with a daemon', async () => {
   await assert.rejects(client.enqueueMany([{ type: 'mail' }, { type: 'mail', priority: 0.5 }]), BadRequest)
   assert.deepEqual(client.jobs.map((job) => job.payload), [3])
 })
+
+test('signals are recorded once per job and name', async () => {
+  const client = new RecordingClient()
+  const { id } = await client.enqueue('mail', 1, { key: 'k' })
+  const job = { type: 'mail', key: 'k' }
+  assert.deepEqual(await client.sendSignal(job, 'paid', new Date(0)), { id, name: 'paid', duplicate: false })
+  assert.equal(client.sendSignal(id, 'paid', 2, { connection: new Database(':memory:') }).duplicate, true)
+  await assert.rejects(client.sendSignal(id, ''), BadRequest)
+  assert.deepEqual(client.signals, [{ job, name: 'paid', value: '1970-01-01T00:00:00.000Z' }])
+  client.clear()
+  assert.deepEqual(await client.sendSignal(job, 'paid'), { id: 'mail:k', name: 'paid', duplicate: false })
+})

@@ -1,7 +1,7 @@
 // What TypeScript knows about the published package. It is only checked, never run.
 
 import Database from 'better-sqlite3'
-import { Client, type Enqueued, type Job, Retry, Worker } from 'jobq-client'
+import { Client, type Enqueued, type FinishedJob, type Job, Retry, type SentSignal, Worker } from 'jobq-client'
 import { RecordingClient } from 'jobq-client/testing'
 import pg from 'pg'
 
@@ -44,6 +44,11 @@ await typed.enqueueMany([{ type: 'invoice', payload: { days: 1 } }])
 const now: Enqueued = typed.enqueue('invoice', invoice, { connection: new Database() })
 const later: Promise<Enqueued[]> = typed.enqueueMany([], { connection: new pg.Client() })
 
+const sent: SentSignal = typed.sendSignal({ type: 'invoice', key: '1' }, 'paid', null, { connection: new Database() })
+const sending: Promise<SentSignal> = typed.sendSignal(id, 'paid')
+// @ts-expect-error There is no such type.
+await typed.sendSignal({ type: 'invoce', key: '1' }, 'paid')
+
 new Worker<Jobs>(new Client()).handle('cleanup', (job) => job.payload.days?.toFixed())
 new Worker<Jobs>(client).handle('cleanup', () => {})
 new Worker(typed)
@@ -51,7 +56,9 @@ new Worker(typed)
     const due: string = job.payload.due
     const note: string | undefined = job.payload.note
     const step: { at: string[]; id: number | bigint } = await job.step('a', async () => ({ at: [new Date()], id: 1n }))
-    job.enqueue('cleanup')
+    const ids: string[] = await job.step('b', () => [job.enqueue('cleanup')])
+    const jobs: FinishedJob<number>[] = await job.waitForJobs<number>('c', ids)
+    const { by } = await job.waitForSignal<{ by: string }>('approved', { timeout: '3d' })
     // @ts-expect-error `days` is a number.
     job.enqueue('cleanup', { days: '1' })
   })

@@ -3,6 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter, once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 
 import { BadRequest, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
 
@@ -332,6 +333,45 @@ test('a handler that hangs ends the process, after the other jobs have finished'
   assert.deepEqual(await program.exit, [1, null])
   assert.match(await program.stderr, new RegExp(`job ${hung.id} of type work has hung`))
   assert.deepEqual([(await ended(other.id)).status, (await ended(hung.id)).status], ['completed', 'dead'])
+})
+
+test('a handler waits for an approval and for its children, with one slot', async (t) => {
+  /** @type {unknown[]} */
+  const unwound = []
+  start(t, async (job) => {
+    if (typeof job.payload === 'number') return job.payload * 2
+    const approval = await job.waitForSignal('approved', { timeout: '3d' }).finally(() => unwound.push(job.signal.reason?.reason))
+    const ids = await job.step('resize', () => Promise.all([1, 2].map((image) => job.enqueue('work', image))))
+    const jobs = await job.waitForJobs('resized', ids)
+    return [approval.by, ...jobs.map(({ result }) => result)]
+  }, { concurrency: 1 })
+  const { id } = await client.enqueue('work')
+  await waitUntil('the job waits', () => unwound.length > 0)
+  await client.sendSignal(id, 'approved', { by: 'finance' })
+  assert.deepEqual((await ended(id)).result, ['finance', 2, 4])
+  assert.equal(unwound.at(-1), undefined)
+})
+
+test('a wait hides neither the failure of a concurrent step nor a missing await', async (t) => {
+  start(t, (job) => {
+    const sleep = job.sleep('nap', '1d')
+    if (job.payload === 'step') return Promise.all([sleep, job.step('charge', () => Promise.reject(new Fatal('declined')))])
+  })
+  assert.equal((await ended((await client.enqueue('work', 'step')).id)).error, 'declined')
+  assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /returned before step `nap`/)
+})
+
+test('a suspension rejects no wait unhandled, even if the handler would have awaited it later', async (t) => {
+  const unwound = signal()
+  start(t, async (job) => {
+    const waits = [job.waitForSignal('a'), job.waitForSignal('b')]
+    await waits[0].finally(() => setImmediate().then(() => setImmediate()).then(unwound.resolve))
+    return waits[1]
+  })
+  const { id } = await client.enqueue('work')
+  await unwound.promise
+  for (const name of ['b', 'a']) await client.sendSignal(id, name, name)
+  assert.equal((await ended(id)).result, 'b')
 })
 
 test('the handler of a cancelled job has until its timeout', async (t) => {

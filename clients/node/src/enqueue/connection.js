@@ -19,6 +19,7 @@ import { addJobs } from './statements.js'
  * @typedef {object} PgConnection
  * @property {(text: string, values: any[]) => Promise<{ rows: any[] }>} query
  * @property {(name: string) => string} escapeIdentifier
+ * @property {(text: string) => string} escapeLiteral
  */
 
 /** @typedef {{ schema: string, table: string }} Queue */
@@ -30,6 +31,9 @@ import { addJobs } from './statements.js'
 export const isSqlite = (connection) =>
   typeof connection?.inTransaction === 'boolean' && typeof connection.prepare === 'function'
 
+/** @param {any} connection */
+export const isConnection = (connection) => isSqlite(connection) || typeof connection?.escapeIdentifier === 'function'
+
 /**
  * Throws unless `connection` can be the caller's transaction, and SQL can express all options.
  * @param {EncodedJob[]} jobs
@@ -38,11 +42,11 @@ export const isSqlite = (connection) =>
 export function checkConnection(jobs, { connection, idempotencyKey, signal }) {
   if (typeof connection?.totalCount === 'number') {
     throw new TypeError(
-      '`connection` is a pg Pool, which would add the job outside your transaction: ' +
+      '`connection` is a pg Pool, which would write outside your transaction: ' +
         'pass the client that `pool.connect()` returned',
     )
   }
-  if (!isSqlite(connection) && typeof connection?.escapeIdentifier !== 'function') {
+  if (!isConnection(connection)) {
     const kind = connection?.constructor?.name ?? connection
     throw new TypeError(`\`connection\` must be a better-sqlite3 Database or a pg Client, not ${kind}`)
   }
@@ -76,7 +80,7 @@ export function addToSqlite(database, { table }, jobs) {
     // Inside the caller's transaction, this is a savepoint.
     return database.transaction(run).immediate()
   } catch (error) {
-    throw /^no such table/.test(/** @type {Error} */ (error).message) ? missingTable(names.jobs, error) : error
+    throw explainSqliteError(error, names.jobs)
   }
 }
 
@@ -100,10 +104,9 @@ export async function addToPostgres(client, { schema, table }, jobs) {
   if (jobs.length <= 1 && jobs.every(({ parents }) => parents.length === 0)) return runOnPostgres(client, dialect, jobs)
 
   // Several writes need one transaction. Without the guard, those after a ROLLBACK would commit on their own.
-  const transactionId = async () => (await client.query('SELECT txid_current()::text AS id', [])).rows[0].id
-  const id = await transactionId()
+  const id = await transactionId(client)
   const checkTransaction = async () => {
-    if ((await transactionId()) === id) return
+    if ((await transactionId(client)) === id) return
     throw new TypeError(
       'several jobs, or a job with parents, need an open transaction on `connection`: ' +
         'run BEGIN first, and await the call before COMMIT or ROLLBACK',
@@ -132,16 +135,41 @@ async function runOnPostgres(client, dialect, jobs) {
     let count = 0
     const text = next.value.text.replaceAll('?', () => `$${++count}`)
     const { rows } = await client.query(text, next.value.values).catch((error) => {
-      if (error.code === '42P01' || error.code === '3F000') throw missingTable(dialect.jobs, error)
-      if (error.code !== '42501') throw error
       const grants =
-        `USAGE on the schema, INSERT on the job's columns and SELECT (id, type, status, unique_key, unique_until) on ` +
+        `INSERT on the job's columns and SELECT (id, type, status, unique_key, unique_until) on ` +
         `${dialect.jobs}; \`after\` also needs SELECT (seq), and INSERT on ${dialect.after}`
-      throw new JobqError(`${error.message}: the role needs ${grants}`, { cause: error })
+      throw explainPostgresError(error, dialect.jobs, grants)
     })
     next = script.next(rows)
   }
   return next.value
+}
+
+/**
+ * Outside a transaction, each call returns a new id.
+ * @param {PgConnection} client
+ * @returns {Promise<string>}
+ */
+export const transactionId = async (client) => (await client.query('SELECT txid_current()::text AS id', [])).rows[0].id
+
+/**
+ * Adds the remedy to an error about a missing table. Returns any other error unchanged.
+ * @param {any} error
+ * @param {string} table
+ */
+export const explainSqliteError = (error, table) =>
+  /^no such table/.test(error.message) ? missingTable(table, error) : error
+
+/**
+ * Adds the remedy to an error about a missing table or privilege. Returns any other error unchanged.
+ * @param {any} error
+ * @param {string} table
+ * @param {string} grants what the statement needs
+ */
+export function explainPostgresError(error, table, grants) {
+  if (error.code === '42P01' || error.code === '3F000') return missingTable(table, error)
+  if (error.code !== '42501') return error
+  return new JobqError(`${error.message}: the role needs USAGE on the schema, ${grants}`, { cause: error })
 }
 
 /**

@@ -117,7 +117,7 @@ export class HttpEnqueuer {
 const isEnqueued = (body) => typeof body?.id === 'string' && typeof body.added === 'boolean'
 
 /** @param {unknown} error of one try */
-function isOutcomeUnknown(error) {
+export function isOutcomeUnknown(error) {
   if (error instanceof ConnectionFailed) return error.wasSent
   if (!(error instanceof ApiError) || error instanceof TooLarge || error instanceof DatabaseLocked) return false
   // A proxy may have forwarded the request before it gave up, or may have rejected the daemon's response.

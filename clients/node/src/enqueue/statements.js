@@ -30,7 +30,7 @@ const [EARLIEST, LATEST] = [1e12, 1e14 - 1]
 /** A try fails if the holder of a key finishes between two statements. */
 const MAX_TRIES = 10
 
-const UNFINISHED = "status IN ('pending', 'running', 'failed')"
+export const UNFINISHED = "status IN ('pending', 'running', 'failed')"
 
 /**
  * Adds jobs in order. A missing or failed parent is detected before the first write.

@@ -10,7 +10,7 @@ const NAME_RULE = '1 to 64 of the characters A-Z a-z 0-9 _ . -'
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/
 
 /** @type {(value: unknown, bytes: number) => boolean} */
-const isText = (value, bytes) =>
+export const isText = (value, bytes) =>
   typeof value === 'string' && value !== '' && Buffer.byteLength(value) <= bytes && !value.includes('\0')
 
 /** @type {(value: any, min: number, max: number) => boolean} */

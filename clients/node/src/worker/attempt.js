@@ -28,6 +28,7 @@ const REQUEUE_DELAY = 100
 export class Attempt {
   #raw
   #reporter
+  #onSuspended
   // These are created on first use, because most short jobs never need them.
   /** @type {AbortController | undefined} */
   #controller
@@ -42,10 +43,12 @@ export class Attempt {
   /**
    * @param {any} raw a job of a claim
    * @param {Reporter} reporter
+   * @param {(attempt: Attempt) => void} onSuspended
    */
-  constructor(raw, reporter) {
+  constructor(raw, reporter, onSuspended) {
     this.#raw = raw
     this.#reporter = reporter
+    this.#onSuspended = onSuspended
     this.label = `job ${raw.id} of type ${raw.type}`
     /** @type {string} */
     this.lease = raw.lease
@@ -72,10 +75,11 @@ export class Attempt {
   cancel(reason) {
     if (this.cancelled) return
     this.cancelled = reason
-    // A handler whose job was cancelled still has until its timeout.
-    if (reason !== 'cancelled') this.deadline = Math.min(this.deadline, performance.now())
+    // A handler whose job was cancelled or suspended still has until its timeout.
+    if (reason !== 'cancelled' && reason !== 'suspended') this.deadline = Math.min(this.deadline, performance.now())
     this.#controller ??= new AbortController()
     this.#controller.abort(new JobCancelled(reason))
+    if (reason === 'suspended') this.#onSuspended(this)
   }
 
   /**
@@ -103,7 +107,12 @@ export class Attempt {
 
   /** Sends the log lines and progress that have accumulated. */
   flush() {
-    return this.#updates?.flush()
+    return this.cancelled === 'suspended' ? undefined : this.#updates?.flush()
+  }
+
+  /** Like `flush`, but keeps trying. Precedes any request that may end the attempt. */
+  flushAll() {
+    return this.#reporter.persist(this, 0, async () => this.flush())
   }
 
   /**
@@ -114,7 +123,7 @@ export class Attempt {
   async report({ action, fields, canBatch, error }) {
     const send = () => (canBatch ? this.#reporter.complete(this.#body(fields)) : this.#send(action, fields))
     try {
-      if (this.#updates) await this.#reporter.persist(this, 0, async () => this.flush())
+      if (this.#updates) await this.flushAll()
       await this.#reporter.persist(this, fields.length, send)
     } catch (refusal) {
       if (!(refusal instanceof ApiError) || refusal instanceof LeaseLost) throw refusal

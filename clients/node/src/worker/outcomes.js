@@ -30,6 +30,17 @@ export class Fatal extends Error {
   }
 }
 
+/** No signal arrived before the timeout of `waitForSignal`. Unless the handler catches it, the job is dead. */
+export class SignalTimeout extends Fatal {
+  /** @param {string} signal */
+  constructor(signal) {
+    super(`timed out waiting for signal \`${signal}\``)
+    this.name = 'SignalTimeout'
+    /** The name of the signal. */
+    this.signal = signal
+  }
+}
+
 /** Not now, but no failure: the job runs again after this time, and the attempt isn't counted. */
 export class Snooze extends Error {
   /** @param {Duration} delay */

@@ -41,7 +41,7 @@ export class Reporter {
    * @returns {Promise<any>}
    */
   send(action, body) {
-    const isExpected = action === 'step/begin' ? isStep : isEmpty
+    const isExpected = RESPONSES[action] ?? isEmpty
     return this.#api.send({ path: `/v1/work/${action}`, body, isExpected, transport: this.#transport })
   }
 
@@ -115,8 +115,15 @@ export function isRetryable(error) {
 const isEmpty = (body) => body === undefined
 
 /** @param {any} body */
-const isStep = (body) =>
-  typeof body?.interrupted === 'number' && (body.value === null || typeof body.value === 'string')
+const hasValue = (body) => body.value === null || typeof body.value === 'string'
+
+/** Checks the response to each action that has one. @type {Record<string, (body: any) => boolean>} */
+const RESPONSES = {
+  'step/begin': (body) => typeof body?.interrupted === 'number' && hasValue(body),
+  'step/sleep': (body) => typeof body?.suspended === 'boolean',
+  'step/wait-for-signal': (body) => typeof body?.suspended === 'boolean' && hasValue(body),
+  'step/wait-for-jobs': (body) => typeof body?.suspended === 'boolean' && Array.isArray(body.jobs),
+}
 
 /** @param {any} problem */
 const isOutcome = (problem) => problem === null || typeof problem.status === 'number'

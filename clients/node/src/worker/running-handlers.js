@@ -16,6 +16,8 @@ export class RunningHandlers {
   #watchdog
   /** @type {Set<Attempt>} */
   #attempts = new Set()
+  /** Those that are only watched until their handler has unwound. @type {Set<Attempt>} */
+  #suspended = new Set()
   /** @type {NodeJS.Timeout | undefined} */
   #timer
   #checkAt = Infinity
@@ -33,8 +35,8 @@ export class RunningHandlers {
     this.#watchdog = new Watchdog(logger)
   }
 
-  get size() {
-    return this.#attempts.size
+  get usedSlots() {
+    return this.#attempts.size - this.#suspended.size
   }
 
   /** @param {Attempt[]} attempts whose handlers are about to start */
@@ -43,9 +45,15 @@ export class RunningHandlers {
     this.#arm()
   }
 
+  /** @param {Attempt} attempt that was suspended */
+  freeSlot(attempt) {
+    if (this.#attempts.has(attempt)) this.#suspended.add(attempt)
+  }
+
   /** @param {Attempt} attempt */
   delete(attempt) {
     this.#attempts.delete(attempt)
+    this.#suspended.delete(attempt)
     if (!this.#hasChanged) process.nextTick(() => this.#arm())
     this.#hasChanged = true
   }
@@ -67,7 +75,7 @@ export class RunningHandlers {
         attempt.deadline = now
         attempt.cancel('timed_out')
       } else if (now >= attempt.deadline + this.#grace) {
-        this.#attempts.delete(attempt)
+        this.delete(attempt)
         this.#onHung(attempt)
       }
     }
@@ -80,7 +88,7 @@ export class RunningHandlers {
     this.#hasChanged = false
     if (this.#isClosed) return
     const now = performance.now()
-    let checkAt = this.size > 0 ? now + TICK : Infinity
+    let checkAt = this.#attempts.size > 0 ? now + TICK : Infinity
     let allowance = Infinity
     const labels = []
     for (const { cancelled, deadline, leaseMs, label } of this.#attempts) {

@@ -1,10 +1,15 @@
 import { EncodedJob } from '../enqueue/new-job.js'
 import { decode } from '../json.js'
+import { checkOptions } from '../options.js'
+import { FollowUp } from './follow-up.js'
+import * as waits from './waits.js'
 
+/** @import { Duration } from '../duration.js' */
 /** @import { AnyJobs, JobOptions, TypeWithoutPayload } from '../enqueue/new-job.js' */
 /** @import { Decoded } from '../json.js' */
 /** @import { Attempt } from './attempt.js' */
 /** @import { Level } from './updates.js' */
+/** @import { FinishedJob } from './waits.js' */
 
 const LEVELS = ['debug', 'info', 'warn', 'error']
 
@@ -44,8 +49,8 @@ export class RunningJob {
   }
 
   /**
-   * Aborted with a `JobCancelled` when the job times out, is cancelled or loses its lease. Pass it to whatever the
-   * handler awaits.
+   * Aborted with a `JobCancelled` when the job times out, is cancelled, loses its lease or is suspended. Pass it to
+   * whatever the handler awaits.
    * @returns {AbortSignal}
    */
   get signal() {
@@ -89,7 +94,49 @@ export class RunningJob {
   }
 
   /**
-   * Adds a job in the transaction that finishes the current step or, outside steps, completes this job.
+   * Waits for `duration`, counted from the first attempt that gets here, without holding a slot or using an attempt.
+   *
+   * Until then, this ends the attempt and throws `JobCancelled`. The next attempt runs the handler from the top, so
+   * wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be inside another step.
+   * @param {string} name
+   * @param {Duration} duration
+   * @returns {Promise<void>}
+   */
+  sleep(name, duration) {
+    return this.#attempt.steps.wait(waits.sleep(name, duration))
+  }
+
+  /**
+   * Returns the value of the signal `name`, and waits like `sleep` until it arrives. Throws `SignalTimeout` after
+   * `timeout`, which is unlimited by default. Later attempts get the same outcome.
+   * @template [Value=any]
+   * @param {string} name
+   * @param {{ timeout?: Duration }} [options]
+   * @returns {Promise<Value>}
+   */
+  waitForSignal(name, options = {}) {
+    checkOptions('`waitForSignal`', options, ['timeout'])
+    return this.#attempt.steps.wait(waits.forSignal(name, options.timeout))
+  }
+
+  /**
+   * Returns how the jobs have ended, in the order of `ids`, and waits like `sleep` until all of them have. Dead and
+   * cancelled jobs are returned too.
+   *
+   * Each job must have been enqueued by a finished step of this job, or be a dependency whose type is listed in
+   * `read_results`. Any other id throws `Fatal`.
+   * @template [Result=any]
+   * @param {string} name
+   * @param {readonly string[]} ids
+   * @returns {Promise<FinishedJob<Result>[]>}
+   */
+  waitForJobs(name, ids) {
+    return this.#attempt.steps.wait(waits.forJobs(name, ids))
+  }
+
+  /**
+   * Adds a job in the transaction that finishes the current step or, outside steps, completes this job. Returns its id.
+   * If another job holds the `key` by then, no job gets that id.
    *
    * Throws `Fatal` if called from a step that has ended, or from outside any step while one is running.
    * @template {keyof Jobs & string} Type
@@ -97,13 +144,13 @@ export class RunningJob {
    * @param {Type} type
    * @param {Jobs[Type]} payload
    * @param {JobOptions} [options]
-   * @returns {void}
+   * @returns {string}
    */
   /**
    * Adds a follow-up job with the payload `{}`.
    * @overload
    * @param {TypeWithoutPayload<Jobs>} type
-   * @returns {void}
+   * @returns {string}
    */
   /**
    * @param {string} type
@@ -111,6 +158,8 @@ export class RunningJob {
    * @param {JobOptions} [options]
    */
   enqueue(type, payload, options = {}) {
-    this.#attempt.steps.enqueue(new EncodedJob(type, payload, options))
+    const job = new FollowUp(new EncodedJob(type, payload, options))
+    this.#attempt.steps.enqueue(job)
+    return job.id
   }
 }

@@ -1,29 +1,43 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
+import { setImmediate } from 'node:timers/promises'
 
 import { ApiError, LeaseLost } from '../errors.js'
 import { decode, encode, jsonArray } from '../json.js'
 import { Fatal } from './outcomes.js'
 
-/** @import { EncodedJob } from '../enqueue/new-job.js' */
 /** @import { Attempt } from './attempt.js' */
+/** @import { FollowUp } from './follow-up.js' */
+/** @import { Wait } from './waits.js' */
 
-/** The step whose work is running. @type {AsyncLocalStorage<{ owner: Steps, name: string, jobs: EncodedJob[] }>} */
+/** The step whose work is running. @type {AsyncLocalStorage<{ owner: Steps, name: string, jobs: FollowUp[] }>} */
 const currentStep = new AsyncLocalStorage()
 
-/** The steps and follow-up jobs of one attempt. */
+/** The steps, waits and follow-up jobs of one attempt. */
 export class Steps {
   #attempt
   /** @type {Set<string>} */
   #used = new Set()
   /** The steps whose work is running. @type {Set<string>} */
   #working = new Set()
-  /** The steps that haven't settled. @type {Map<string, Promise<unknown>>} */
+  /** The steps and waits that haven't settled. @type {Map<string, Promise<unknown>>} */
   #pending = new Map()
+  /** The names of the waits. @type {Set<string>} */
+  #waits = new Set()
+  /** Resolves when the latest wait has settled. @type {Promise<unknown>} */
+  #lastWait = Promise.resolve()
+  /** Set while a wait is being sent, which may end the attempt. @type {Promise<unknown> | undefined} */
+  #waitInFlight
+  /** The ids of the follow-up jobs that haven't been added. @type {Set<string>} */
+  #uncommitted = new Set()
   #isClosed = false
-  /** The jobs to add when the attempt completes. @type {EncodedJob[]} */
+  #allowsWaits = true
+  /** The jobs to add when the attempt completes. @type {FollowUp[]} */
   followUps = []
-  /** Ends the job even if the handler catches it, because a retry would repeat a step. @type {Fatal | undefined} */
+  /**
+   * Ends the job even if the handler catches it, because a retry would repeat a step or a wait would be skipped.
+   * @type {Fatal | undefined}
+   */
   fatal
 
   /** @param {Attempt} attempt */
@@ -37,20 +51,87 @@ export class Steps {
    * @returns {Promise<any>}
    */
   run(name, work) {
-    if (this.#isClosed || this.#attempt.hasReturned) {
-      return Promise.reject(
-        new Fatal(`step \`${name}\` started after its handler had ended; await everything that the handler starts`),
-      )
-    }
-    if (this.#used.has(name)) {
-      return Promise.reject(
-        new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`),
-      )
-    }
-    this.#used.add(name)
+    const error = this.#reserve(name)
+    if (error) return Promise.reject(error)
     const step = this.#run(name, work)
     this.#pending.set(name, step)
     return step
+  }
+
+  /**
+   * Returns the outcome of a wait, or throws the reason of the attempt's signal if the job is suspended.
+   * @param {Wait} wait
+   * @returns {Promise<any>}
+   */
+  wait(wait) {
+    const { name } = wait
+    const step = currentStep.getStore()
+    const error =
+      step?.owner === this && this.#working.has(step.name)
+        ? new Fatal(`the wait \`${name}\` is inside step \`${step.name}\`, which would run again; move it out`)
+        : this.#reserve(name)
+    if (error) return Promise.reject((this.fatal ??= error))
+    const response = this.#lastWait.then(() => this.#sendWhenIdle(wait))
+    this.#lastWait = response.catch(() => {})
+    const outcome = response.finally(() => this.#pending.delete(name)).then(wait.outcome)
+    this.#waits.add(name)
+    this.#pending.set(name, outcome)
+    return outcome
+  }
+
+  /**
+   * Marks a name as used, or returns why the step can't start.
+   * @param {string} name
+   */
+  #reserve(name) {
+    if (this.#isClosed || this.#attempt.hasReturned) return startedTooLate(name)
+    if (this.#used.has(name)) {
+      return new Fatal(`duplicate step: \`${name}\` was begun twice in this attempt; give each step its own name`)
+    }
+    this.#used.add(name)
+  }
+
+  /**
+   * Sends a wait once no step is running, because a suspension would interrupt it.
+   * @param {Wait} wait
+   */
+  async #sendWhenIdle(wait) {
+    const running = () => [...this.#pending].filter(([name]) => !this.#waits.has(name)).map(([, step]) => step)
+    do {
+      await this.#settled(running())
+      // Lets the handler react to a step that has just ended, by starting the next one or by failing.
+      await setImmediate()
+      this.#attempt.signal.throwIfAborted()
+      if (!this.#allowsWaits) throw startedTooLate(wait.name)
+    } while (running().length > 0)
+    const response = this.#send(wait)
+    this.#waitInFlight = response.catch(() => {}).then(() => (this.#waitInFlight = undefined))
+    return response
+  }
+
+  /** @param {Wait} wait */
+  async #send({ name, action, fields }) {
+    const uncommitted = fields.ids?.find((id) => this.#uncommitted.has(id))
+    if (uncommitted !== undefined) {
+      throw (this.fatal ??= new Fatal(
+        `\`${name}\` can't wait for job ${uncommitted}, which isn't committed yet; ` +
+          'enqueue it inside a step, and wait for it after that step has finished',
+      ))
+    }
+    try {
+      await this.#attempt.flushAll()
+      const response = await this.#attempt.request(action, JSON.stringify({ name, ...fields }).slice(1, -1))
+      if (!response.suspended) return response
+      this.#attempt.cancel('suspended')
+    } catch (error) {
+      if (error instanceof LeaseLost) this.#attempt.cancel('lost')
+      if (!this.#attempt.cancelled) {
+        throw (this.fatal ??= new Fatal(`the wait \`${name}\` was refused: ${/** @type {Error} */ (error).message}`))
+      }
+    }
+    // The handler may never get to await these, and an unhandled rejection would end the process.
+    for (const pending of this.#pending.values()) pending.catch(() => {})
+    throw this.#attempt.signal.reason
   }
 
   /**
@@ -60,6 +141,8 @@ export class Steps {
   async #run(name, work) {
     const step = { owner: this, name, jobs: [] }
     try {
+      await this.#waitInFlight
+      this.#attempt.signal.throwIfAborted()
       const begun = await this.#attempt.request('step/begin', `"name":${JSON.stringify(name)}`)
       if (begun.value !== null) return decode(begun.value)
       this.#attempt.signal.throwIfAborted()
@@ -74,7 +157,7 @@ export class Steps {
   }
 
   /**
-   * @param {{ name: string, jobs: EncodedJob[] }} step
+   * @param {{ name: string, jobs: FollowUp[] }} step
    * @param {unknown} value
    */
   async #store({ name, jobs }, value) {
@@ -91,10 +174,11 @@ export class Steps {
     await this.#attempt.request('step/finish', fields).catch((error) => {
       throw error instanceof ApiError && !(error instanceof LeaseLost) ? unstorable(error) : error
     })
+    for (const { id } of jobs) this.#uncommitted.delete(id)
     return json
   }
 
-  /** @param {EncodedJob} job */
+  /** @param {FollowUp} job */
   enqueue(job) {
     const step = currentStep.getStore()
     const [working] = this.#working
@@ -116,12 +200,14 @@ export class Steps {
     } else {
       this.followUps.push(job)
     }
+    this.#uncommitted.add(job.id)
   }
 
   /** Called when the handler has returned. If it left steps running, waits for them and throws. */
   async requireFinished() {
     const [name] = this.#pending.keys()
     if (name === undefined) return
+    this.#allowsWaits = false
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending.values())
     throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
   }
@@ -132,7 +218,22 @@ export class Steps {
    */
   async close() {
     this.#isClosed = true
+    this.#allowsWaits = false
+    await this.#settled(this.#pending.values())
+  }
+
+  /**
+   * Waits until the steps have settled, or the attempt is over.
+   * @param {Iterable<Promise<unknown>>} steps
+   */
+  async #settled(steps) {
     const { signal } = this.#attempt
-    await Promise.race([Promise.allSettled(this.#pending.values()), signal.aborted || once(signal, 'abort')])
+    const done = new AbortController()
+    await Promise.race([Promise.allSettled(steps), signal.aborted || once(signal, 'abort', { signal: done.signal })])
+    done.abort()
   }
 }
+
+/** @param {string} name */
+const startedTooLate = (name) =>
+  new Fatal(`step \`${name}\` started after its handler had ended; await everything that the handler starts`)

@@ -55,7 +55,7 @@ export class Worker {
   #hasStarted = false
   /** @type {HandlerHung | undefined} */
   #hung
-  /** Called when a handler has returned, or a lease has been released. */
+  /** Called when a handler has returned or was suspended, or a lease has been released. */
   #onChange = () => {}
 
   /**
@@ -156,7 +156,12 @@ export class Worker {
     const claims = new Claims(this.#api, this.name, this.#logger)
     const reporter = new Reporter(this.#api, this.#logger)
     // A slot is free once its handler has returned, but a crash would repeat every job that isn't reported yet.
-    const freeSlots = () => Math.min(this.#concurrency - running.size, 2 * this.#concurrency - this.#leases.size)
+    const freeSlots = () => Math.min(this.#concurrency - running.usedSlots, 2 * this.#concurrency - this.#leases.size)
+    /** @param {Attempt} attempt */
+    const onSuspended = (attempt) => {
+      running.freeSlot(attempt)
+      this.#onChange()
+    }
     let delays
     while (true) {
       await this.#until(() => freeSlots() > 0, signal)
@@ -165,7 +170,7 @@ export class Worker {
       if (signal.aborted) return
       try {
         const jobs = await claims.next([...this.#handlers.keys()], freeSlots(), signal)
-        const attempts = jobs.map((job) => new Attempt(job, reporter))
+        const attempts = jobs.map((job) => new Attempt(job, reporter, onSuspended))
         running.add(attempts)
         attempts.forEach((attempt, index) => this.#work(attempt, this.#handlers.get(jobs[index].type), running))
         delays = undefined

@@ -1,0 +1,109 @@
+// Sends signals on the application's own database connection.
+
+import { explainPostgresError, explainSqliteError, transactionId } from '../enqueue/connection.js'
+import { UNFINISHED } from '../enqueue/statements.js'
+import { refusal } from '../enqueue/validate.js'
+
+/** @import { PgConnection, Queue, SqliteConnection } from '../enqueue/connection.js' */
+/** @import { NewSignal, SentSignal } from './new-signal.js' */
+
+/** A part of each message of the table's trigger, and the daemon's response in that case. */
+const REFUSALS = /** @type {const} */ ([
+  ['there is no such job', 404, 'not_found', 'with `connection`, ids must be given in full'],
+  ['the job has finished', 409, 'job_finished', 'only unfinished jobs take signals'],
+  ['has timed out', 409, 'signal_timed_out', 'the job continues without it'],
+  ['too many signals', 409, 'too_many_signals', 'a job takes up to 100'],
+])
+
+/**
+ * @param {SqliteConnection} database
+ * @param {Queue} queue
+ * @param {NewSignal} signal
+ * @returns {SentSignal}
+ */
+export function signalOnSqlite(database, { table }, { job, name, value }) {
+  const [jobs, signals] = [`"${table}"`, `"${table}__signals"`]
+  const run = () => {
+    const id =
+      typeof job === 'string' ? job : idOf(job, database.prepare(holderOf(jobs, '?', '?')).all(job.type, job.key))
+    const rows = database.prepare(insertOf(jobs, signals, ['?', '?', '?'])).all(id, name, value)
+    return { id, name, duplicate: rows.length === 0 }
+  }
+  try {
+    return database.transaction(run).immediate()
+  } catch (error) {
+    throw refusalOf(error, name) ?? explainSqliteError(error, jobs)
+  }
+}
+
+/**
+ * @param {PgConnection} client
+ * @param {Queue} queue
+ * @param {NewSignal} signal
+ * @returns {Promise<SentSignal>}
+ */
+export async function signalOnPostgres(client, { schema, table }, { job, name, value }) {
+  const [jobs, signals] = [`"${schema}"."${table}"`, `"${schema}"."${table}__signals"`]
+  try {
+    const id =
+      typeof job === 'string'
+        ? job
+        : idOf(job, (await client.query(holderOf(jobs, '$1', '$2'), [job.type, job.key])).rows)
+    const literals = [id, name, value].map((text) => client.escapeLiteral(text))
+    const rows = await insertOnPostgres(client, insertOf(jobs, signals, literals), name)
+    return { id, name, duplicate: rows.length === 0 }
+  } catch (error) {
+    const grants = `SELECT (seq, id, type, status, unique_key) on ${jobs} and INSERT (seq, name, value) on ${signals}`
+    throw refusalOf(error, name) ?? explainPostgresError(error, jobs, grants)
+  }
+}
+
+/**
+ * Runs the insert so that a refusal doesn't abort the caller's transaction.
+ * @param {PgConnection} client
+ * @param {string} insert
+ * @param {string} name
+ * @returns {Promise<unknown[]>}
+ */
+async function insertOnPostgres(client, insert, name) {
+  if ((await transactionId(client)) !== (await transactionId(client))) return (await client.query(insert, [])).rows
+  try {
+    // This is a single query, so no concurrent statement of the caller can end up inside the savepoint.
+    /** @type {any} */
+    const results = await client.query(`SAVEPOINT jobq; ${insert}; RELEASE jobq`, [])
+    return results[1].rows
+  } catch (error) {
+    if (refusalOf(error, name)) await client.query('ROLLBACK TO jobq; RELEASE jobq', [])
+    throw error
+  }
+}
+
+/** @type {(jobs: string, type: string, key: string) => string} */
+const holderOf = (jobs, type, key) =>
+  `SELECT id FROM ${jobs} WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}`
+
+/** Returns no row for a duplicate. @type {(jobs: string, signals: string, values: string[]) => string} */
+const insertOf = (jobs, signals, [id, name, value]) =>
+  `INSERT INTO ${signals} (seq, name, value) VALUES ((SELECT seq FROM ${jobs} WHERE id = ${id}), ${name}, ${value})
+    ON CONFLICT DO NOTHING RETURNING 1`
+
+/**
+ * @param {{ type: string, key: string }} job
+ * @param {{ id: string }[]} holders
+ */
+function idOf({ type, key }, [holder]) {
+  if (!holder) throw refusal(404, 'not_found', `no unfinished job of type \`${type}\` has the key \`${key}\``)
+  return holder.id
+}
+
+/**
+ * Returns the daemon's error for a refusal of the trigger, and `undefined` for any other error.
+ * @param {any} error
+ * @param {string} name of the signal
+ */
+function refusalOf(error, name) {
+  const found = !('status' in error) && REFUSALS.find(([part]) => error.message.includes(part))
+  if (!found) return undefined
+  const [, status, code, hint] = found
+  return refusal(status, code, `the signal \`${name}\` was refused: ${error.message} (${hint})`)
+}

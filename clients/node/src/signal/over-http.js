@@ -1,0 +1,25 @@
+import { isOutcomeUnknown } from '../enqueue/over-http.js'
+import { JobqError } from '../errors.js'
+
+/** @import { Api } from '../http/api.js' */
+/** @import { NewSignal, SentSignal } from './new-signal.js' */
+
+/**
+ * Sends a signal through the daemon. Retries are safe, because a job keeps only the first signal of a name.
+ * @param {Api} api
+ * @param {NewSignal} signal
+ * @returns {Promise<SentSignal>}
+ */
+export async function signalOverHttp(api, signal) {
+  const request = { path: '/v1/signals', body: signal.json, isExpected }
+  let mayHaveBeenAdded = false
+  return api.retry((timeout) =>
+    api.send(request, timeout).catch((error) => {
+      mayHaveBeenAdded ||= isOutcomeUnknown(error)
+      throw error instanceof JobqError ? Object.assign(error, { mayHaveBeenAdded }) : error
+    }),
+  )
+}
+
+/** @param {any} body */
+const isExpected = (body) => typeof body?.id === 'string' && typeof body.duplicate === 'boolean'
