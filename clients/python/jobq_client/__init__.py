@@ -21,13 +21,16 @@ from .errors import (
     EncodingError,
     Forbidden,
     JobFailed,
+    JobFinished,
     JobqError,
     KeyConflict,
     LeaseLost,
     NotFound,
     QueueNotFound,
+    SignalTooLate,
     TooLarge,
     TooManyRequests,
+    TooManySignals,
     Unauthorized,
     Unavailable,
     UnexpectedResponse,
@@ -37,9 +40,12 @@ from .errors import (
 from .job import Enqueued, Job, Progress
 from .job_type import JobType
 from .new_job import JobOptions, NewJob
-from .outcomes import Fatal, Retry, Snooze
+from .new_signal import JobKey, SentSignal
+from .outcomes import Fatal, Retry, SignalTimeout, Snooze, Suspended
 from .worker import Worker
-from .worker.running import AsyncRunningJob, JobLogHandler, RunningJob
+from .worker.job_log import JobLogHandler
+from .worker.running import AsyncRunningJob, RunningJob
+from .worker.waits import FinishedJob
 
 __all__ = [
     "ApiError",
@@ -52,9 +58,12 @@ __all__ = [
     "EncodingError",
     "Enqueued",
     "Fatal",
+    "FinishedJob",
     "Forbidden",
     "Job",
     "JobFailed",
+    "JobFinished",
+    "JobKey",
     "JobLogHandler",
     "JobOptions",
     "JobType",
@@ -67,9 +76,14 @@ __all__ = [
     "QueueNotFound",
     "Retry",
     "RunningJob",
+    "SentSignal",
+    "SignalTimeout",
+    "SignalTooLate",
     "Snooze",
+    "Suspended",
     "TooLarge",
     "TooManyRequests",
+    "TooManySignals",
     "Unauthorized",
     "Unavailable",
     "UnexpectedResponse",

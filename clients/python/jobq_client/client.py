@@ -16,6 +16,7 @@ from .http.transport import Endpoint, Transport
 from .job import Enqueued, Job
 from .job_type import JobType, P
 from .new_job import JobOptions, NewJob
+from .new_signal import JobKey, NewSignal, SentSignal
 from .sql import drivers
 from .sql.statements import Table
 from .validation import validate
@@ -90,6 +91,18 @@ class Client(BaseClient):
         """Adds all jobs or none, and returns the results in the same order. See `enqueue` for the arguments."""
         return self._add(Call(list(jobs), True, idempotency_key, force), connection)
 
+    def send_signal(
+        self, job: str | JobKey, name: str, value: object = None, *, connection: object = None
+    ) -> SentSignal:
+        """Sends a signal to a job, which keeps it until it calls `wait_for_signal`.
+
+        `job` is an id or a `JobKey`. `name` has 1 to 128 bytes, and `value` up to 256 KiB as JSON. If the job already
+        has a signal of this name, nothing changes. With `connection`, the signal is part of its current transaction.
+
+        Raises `NotFound`, `JobFinished`, `SignalTooLate` or `TooManySignals` if the job can't take the signal.
+        """
+        return self._deliver(NewSignal(job, name, value), connection)
+
     def get(self, id: str) -> Job:
         """Returns the current state of a job. Raises `NotFound` if there is no such job."""
         return _result(self._run(operations.get, id))
@@ -133,7 +146,12 @@ class Client(BaseClient):
         if connection is None:
             return _result(self._submit(call))
         check_for_sql(call)
-        return drivers.insert(connection, self._table, call.jobs)
+        return drivers.run(connection, self._table, lambda sql: sql.enqueue(call.jobs))
+
+    def _deliver(self, signal: NewSignal, connection: object) -> SentSignal:
+        if connection is None:
+            return _result(self._run(operations.send_signal, signal))
+        return drivers.run(connection, self._table, lambda sql: sql.send_signal(signal))
 
 
 class AsyncClient(BaseClient):
@@ -166,6 +184,12 @@ class AsyncClient(BaseClient):
     ) -> list[Enqueued]:
         """See `Client.enqueue_many`."""
         return await self._add(Call(list(jobs), True, idempotency_key, force), connection)
+
+    async def send_signal(
+        self, job: str | JobKey, name: str, value: object = None, *, connection: object = None
+    ) -> SentSignal:
+        """See `Client.send_signal`."""
+        return await self._deliver(NewSignal(job, name, value), connection)
 
     async def get(self, id: str) -> Job:
         """See `Client.get`."""
@@ -202,7 +226,12 @@ class AsyncClient(BaseClient):
         if connection is None:
             return await asyncio.wrap_future(self._submit(call))
         check_for_sql(call)
-        return await drivers.insert_async(connection, self._table, call.jobs)
+        return await drivers.run_async(connection, self._table, lambda sql: sql.enqueue(call.jobs))
+
+    async def _deliver(self, signal: NewSignal, connection: object) -> SentSignal:
+        if connection is None:
+            return await asyncio.wrap_future(self._run(operations.send_signal, signal))
+        return await drivers.run_async(connection, self._table, lambda sql: sql.send_signal(signal))
 
 
 def check_for_sql(call: Call) -> None:

@@ -14,7 +14,7 @@ class JobqError(Exception):
 
     @property
     def may_have_been_added(self) -> bool:
-        """For an error of `enqueue` or `enqueue_many`: false if it is certain that nothing was added."""
+        """For an error of `enqueue`, `enqueue_many` or `send_signal`: false if it is certain that nothing was added."""
         return self.outcome_unknown
 
 
@@ -89,6 +89,18 @@ class WrongState(ApiError):
     """The job's status doesn't allow this."""
 
 
+class JobFinished(WrongState):
+    """The signal was refused because its job has finished."""
+
+
+class SignalTooLate(WrongState):
+    """The signal was refused because the job's wait for it has timed out."""
+
+
+class TooManySignals(WrongState):
+    """The signal was refused because its job already has the maximum number of signals."""
+
+
 class KeyConflict(ApiError):
     """The idempotency key was used for a different request."""
 
@@ -98,7 +110,7 @@ class LeaseLost(ApiError):
 
 
 class TooLarge(ApiError):
-    """The payload or the result is too large."""
+    """The payload, the result or the value of a signal is too large."""
 
 
 class TooManyRequests(ApiError):
@@ -124,6 +136,9 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "forbidden": Forbidden,
     "not_found": NotFound,
     "wrong_state": WrongState,
+    "job_finished": JobFinished,
+    "signal_timed_out": SignalTooLate,
+    "too_many_signals": TooManySignals,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
     "database_locked": DatabaseLocked,

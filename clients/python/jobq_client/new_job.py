@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, TypedDict
+from typing import Any, Protocol, TypedDict
 
 from typing_extensions import Unpack
 
@@ -92,5 +92,9 @@ def _normalize(name: str, value: Any) -> Any:
     return dict(value) if name == "tags" else value
 
 
-def json_array(jobs: Iterable[NewJob]) -> bytes:
+class _Encoded(Protocol):
+    json: bytes
+
+
+def json_array(jobs: Iterable[_Encoded]) -> bytes:
     return b"[%s]" % b",".join(job.json for job in jobs)

@@ -1,4 +1,4 @@
-"""Exceptions that a handler raises to choose how its attempt ends."""
+"""Exceptions that decide how an attempt ends."""
 
 from .duration import Duration, seconds
 
@@ -13,6 +13,19 @@ class Retry(Exception):
 
 class Fatal(Exception):
     """Fails the job without further attempts."""
+
+
+class SignalTimeout(Fatal):
+    """No signal arrived before the timeout of `wait_for_signal`. Unless the handler catches it, the job is dead."""
+
+    def __init__(self, signal: str) -> None:
+        super().__init__(f"timed out waiting for signal `{signal}`")
+        self.signal = signal
+        """The name of the signal."""
+
+
+class Suspended(BaseException):
+    """Unwinds a `def` handler whose attempt has ended in a sleep or a wait. `except Exception` doesn't catch it."""
 
 
 class Snooze(Exception):

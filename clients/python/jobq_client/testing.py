@@ -1,4 +1,4 @@
-"""Clients for tests, which record jobs instead of enqueueing them. They need no daemon or database."""
+"""Clients for tests, which record jobs and signals instead of sending them. They need no daemon or database."""
 
 import json
 import threading
@@ -14,9 +14,10 @@ from .http.enqueuer import Call
 from .job import Enqueued
 from .job_type import JobType
 from .new_job import NewJob, json_array
+from .new_signal import JobKey, NewSignal, SentSignal
 from .validation import validate
 
-__all__ = ["AsyncRecordingClient", "RecordedJob", "RecordingClient"]
+__all__ = ["AsyncRecordingClient", "RecordedJob", "RecordedSignal", "RecordingClient"]
 
 T = TypeVar("T")
 
@@ -31,11 +32,22 @@ class RecordedJob:
     """The `JobOptions` that were passed, with durations in milliseconds and refs replaced by ids."""
 
 
+@dataclass(frozen=True)
+class RecordedSignal:
+    job: str | JobKey
+    """The id, or the key with the name of its type."""
+    name: str
+    value: Any
+    """The value as the handler would get it: encoded as JSON, then parsed."""
+
+
 class _Recorder(BaseClient):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.jobs: list[RecordedJob] = []
         """The enqueued jobs, oldest first. They never run, so each holds its unique key until `clear`."""
+        self.signals: list[RecordedSignal] = []
+        """The signals without duplicates, oldest first. Their jobs needn't have been recorded."""
         self._replays: dict[str, tuple[bytes, list[Enqueued]]] = {}
         self._lock = threading.Lock()
 
@@ -46,8 +58,9 @@ class _Recorder(BaseClient):
         return [job.payload for job in self.jobs if job.type == type]
 
     def clear(self) -> None:
-        """Forgets all jobs and idempotency keys."""
+        """Forgets all jobs, signals and idempotency keys."""
         self.jobs.clear()
+        self.signals.clear()
         self._replays.clear()
 
     def _record(self, call: Call, connection: object) -> list[Enqueued]:
@@ -69,7 +82,7 @@ class _Recorder(BaseClient):
         options, key = dict(job.options), job.options.get("key")
         for name in options.keys() & {"after", "after_settled"}:
             options[name] = [refs.get(parent, parent) for parent in options[name]]
-        holder = next((old for old in self.jobs if key and (old.type, old.options.get("key")) == (job.type, key)), None)
+        holder = self._holder(JobKey(job.type, key)) if key else None
         id = refs[job.ref] = holder.id if holder else str(uuid.uuid4())
         recorded = RecordedJob(id, job.type, json.loads(job.payload), options)
         if holder is None:
@@ -78,15 +91,39 @@ class _Recorder(BaseClient):
             self.jobs[self.jobs.index(holder)] = recorded
         return Enqueued(id, added=holder is None, replaced=bool(holder and options.get("replace")))
 
+    def _record_signal(self, signal: NewSignal) -> SentSignal:
+        job = signal.target.get("id") or JobKey(**signal.target)
+        with self._lock:
+            id = self._id_of(job)
+            duplicate = any((self._id_of(sent.job), sent.name) == (id, signal.name) for sent in self.signals)
+            if not duplicate:
+                self.signals.append(RecordedSignal(job, signal.name, json.loads(signal.value)))
+        return SentSignal(id, signal.name, duplicate)
+
+    def _id_of(self, job: str | JobKey) -> str:
+        """A key that no recorded job holds stands for a job with the id `TYPE:KEY`."""
+        if isinstance(job, str):
+            return job
+        return holder.id if (holder := self._holder(job)) else f"{job.type}:{job.key}"
+
+    def _holder(self, key: JobKey) -> RecordedJob | None:
+        return next((job for job in self.jobs if (job.type, job.options.get("key")) == (key.type, key.key)), None)
+
     def _run(self, operation: Callable[..., Awaitable[T]], *args: object) -> Future[T]:
-        raise JobqError("a recording client can only enqueue: inspect its `jobs`, or use a real client and daemon")
+        raise JobqError("a recording client can only enqueue jobs and send signals: use a real client and daemon")
 
 
 class RecordingClient(_Recorder, Client):
-    """A `Client` that validates and encodes jobs, and appends them to `jobs`. It never uses a `connection`."""
+    """A `Client` that validates and encodes what it gets, and appends it to `jobs` or `signals`.
+
+    It never uses a `connection`.
+    """
 
     def _add(self, call: Call, connection: object) -> list[Enqueued]:
         return self._record(call, connection)
+
+    def _deliver(self, signal: NewSignal, connection: object) -> SentSignal:
+        return self._record_signal(signal)
 
 
 class AsyncRecordingClient(_Recorder, AsyncClient):
@@ -94,3 +131,6 @@ class AsyncRecordingClient(_Recorder, AsyncClient):
 
     async def _add(self, call: Call, connection: object) -> list[Enqueued]:
         return self._record(call, connection)
+
+    async def _deliver(self, signal: NewSignal, connection: object) -> SentSignal:
+        return self._record_signal(signal)

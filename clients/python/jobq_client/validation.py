@@ -50,11 +50,11 @@ def _problems(job: NewJob) -> Iterator[str]:
         if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
             yield f"`{name}` is {value!r}{unit}: expected an integer from {low} to {high}"
     for name, max_bytes in (("key", 1024), ("group", 255)):
-        if name in options and not _is_text(options[name], max_bytes):
+        if name in options and not is_text(options[name], max_bytes):
             yield f"`{name}` is invalid: expected a string of 1 to {max_bytes} bytes without NUL"
     if "at" in options and not isinstance(options["at"], datetime):
         yield "`at` is invalid: expected a datetime"
-    if not all(_is_text(parent, 255) for parent, _ in job.parents()):
+    if not all(is_text(parent, 255) for parent, _ in job.parents()):
         yield "`after` or `after_settled` is invalid: expected job ids as strings"
     if "traceparent" in options and not _matches(_TRACEPARENT, options["traceparent"]):
         yield "`traceparent` is invalid: expected a W3C Trace Context header"
@@ -66,7 +66,7 @@ def _problems(job: NewJob) -> Iterator[str]:
     for name, value in tags.items():
         if not _matches(_NAME, name) or name == "jobq.hook":
             yield f"{name!r} is not a tag name: expected {_NAME_RULE}, other than jobq.hook"
-        if not _is_text(value, 255):
+        if not is_text(value, 255):
             yield f"the tag `{name}` is invalid: expected a string of 1 to 255 bytes without NUL"
 
 
@@ -74,5 +74,5 @@ def _matches(pattern: re.Pattern[str], value: object) -> bool:
     return isinstance(value, str) and pattern.fullmatch(value) is not None
 
 
-def _is_text(value: object, max_bytes: int) -> bool:
+def is_text(value: object, max_bytes: int) -> bool:
     return isinstance(value, str) and 1 <= len(value.encode()) <= max_bytes and "\0" not in value

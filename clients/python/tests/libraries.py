@@ -18,7 +18,7 @@ from psycopg.rows import dict_row
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from jobq_client import AsyncClient, Client, Enqueued, NewJob
+from jobq_client import AsyncClient, Client, Enqueued, JobKey, NewJob, SentSignal
 
 from . import django_project  # noqa: F401
 from .daemon import WAIT_TIMEOUT
@@ -42,6 +42,10 @@ class Library:
 
     def enqueue_many(self, *jobs: NewJob) -> list[Enqueued]:
         return list(self.resolve(self.client.enqueue_many(jobs, connection=self.connection)))
+
+    def send_signal(self, job: str | JobKey, name: str, value: object = None) -> SentSignal:
+        sent: SentSignal = self.resolve(self.client.send_signal(job, name, value, connection=self.connection))
+        return sent
 
     def end(self, how: str) -> None:
         """Ends the transaction with `commit` or `rollback`."""

@@ -2,7 +2,7 @@ import asyncio
 import sqlite3
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from datetime import datetime, timezone
 from functools import wraps
 from itertools import count
@@ -10,7 +10,21 @@ from typing import Any
 
 import psycopg
 
-from jobq_client import AsyncClient, BadRequest, JobqError, NewJob, NotFound, QueueNotFound, WrongState
+from jobq_client import (
+    AsyncClient,
+    BadRequest,
+    JobFinished,
+    JobKey,
+    JobqError,
+    NewJob,
+    NotFound,
+    QueueNotFound,
+    SentSignal,
+    SignalTimeout,
+    SignalTooLate,
+    TooManySignals,
+    WrongState,
+)
 
 from .daemon import WAIT_TIMEOUT, Daemon, DaemonTest, wait_until
 from .libraries import POSTGRES, SQLITE, Library, connect
@@ -87,6 +101,51 @@ class SqliteTest(DaemonTest):
             db.enqueue("other", tags={"test": name}, after=[cancelled])
         db.end("commit")
         self.assertEqual(self.tagged(f"test={name}"), [kept.id])
+
+    def signals(self, id: str) -> dict[str, str]:
+        return {signal["name"]: signal["preview"] for signal in self.client.get(id).raw["signals"]}
+
+    @with_each_library
+    def test_a_signal_exists_only_if_its_transaction_commits(self, db: Library, name: str) -> None:
+        id = self.client.enqueue("other", key=name).id
+        db.send_signal(id, "go", "undone")
+        db.end("rollback")
+        sent = [db.send_signal(JobKey("other", name), "go", ["ä 100% :id", 2**70]), db.send_signal(id, "go", "second")]
+        self.assertEqual(self.signals(id), {})
+        db.end("commit")
+        self.assertEqual(sent, [SentSignal(id, "go", duplicate=False), SentSignal(id, "go", duplicate=True)])
+        self.assertEqual(self.signals(id), {"go": f'["ä 100% :id",{2**70}]'})
+
+    def test_signals_are_refused_as_over_http_and_the_transaction_goes_on(self) -> None:
+        def handler(job: Any) -> None:
+            with suppress(SignalTimeout):
+                job.wait_for_signal("go", timeout=0)
+            job.sleep("rest", "1d")
+
+        late = self.client.enqueue("work").id
+        cancelled, full, kept = (self.client.enqueue("other").id for _ in range(3))
+        self.client.cancel(cancelled)
+        for n in range(100):
+            self.client.send_signal(full, f"signal-{n}")
+        self.start(handler)
+        wait_until("the wait has timed out", lambda: len(self.client.get(late).raw["steps"]) == 2)
+        refusals: list[tuple[str | JobKey, type[JobqError]]] = [
+            ("missing", NotFound),
+            (JobKey("other", "missing"), NotFound),
+            (cancelled, JobFinished),
+            (late, SignalTooLate),
+            (full, TooManySignals),
+        ]
+        for job, error in refusals:
+            self.assertRaises(error, self.client.send_signal, job, "go")
+            self.assertRaises(error, self.client.send_signal, job, "go", connection=self.autocommit())
+        for name in self.libraries:
+            with self.subTest(name), connect(name, self.database) as db:
+                db.send_signal(kept, name)
+                for job, error in refusals:
+                    self.assertRaises(error, db.send_signal, job, "go")
+                db.end("commit")
+        self.assertCountEqual(self.signals(kept), self.libraries)
 
     def test_a_missing_table_is_explained(self) -> None:
         for name in self.libraries:
@@ -213,6 +272,8 @@ class PostgresTest(SqliteTest):
             admin.execute("GRANT SELECT (seq) ON jobq.jobs TO app; GRANT INSERT ON jobq.jobs__after TO app")
             child = db.enqueue("other", after=[first.id])
             db.end("commit")
+            admin.execute("GRANT INSERT (seq, name, value) ON jobq.jobs__signals TO app")
+            self.assertEqual([db.send_signal(JobKey("other", "role"), "go").duplicate for _ in range(2)], [False, True])
         self.assertEqual((second.id, self.client.get(child.id).raw["waiting"]), (first.id, "blocked"))
 
     def test_a_key_that_another_transaction_commits_meanwhile_returns_its_job(self) -> None:

@@ -2,8 +2,8 @@ import asyncio
 import unittest
 from decimal import Decimal
 
-from jobq_client import BadRequest, EncodingError, JobqError, KeyConflict, NewJob
-from jobq_client.testing import AsyncRecordingClient, RecordingClient
+from jobq_client import BadRequest, EncodingError, JobKey, JobqError, KeyConflict, NewJob
+from jobq_client.testing import AsyncRecordingClient, RecordedSignal, RecordingClient
 
 from .test_payloads import EXAMPLE, INVOICE
 
@@ -27,6 +27,17 @@ class RecordingClientTest(unittest.TestCase):
         self.assertEqual([(job.id, job.payload) for job in client.jobs], [(first.id, 3)])
         with self.assertRaises(KeyConflict):
             asyncio.run(client.enqueue("b", idempotency_key="once"))
+
+    def test_signals_are_recorded_once_per_job_and_name(self) -> None:
+        client = RecordingClient()
+        id = client.enqueue(INVOICE, EXAMPLE, key="k").id
+        self.assertEqual(client.send_signal(JobKey(INVOICE, "k"), "paid", Decimal("1.10"), connection=object()).id, id)
+        self.assertTrue(client.send_signal(id, "paid").duplicate)
+        self.assertRaises(BadRequest, client.send_signal, id, "")
+        self.assertEqual(client.signals, [RecordedSignal(JobKey(INVOICE.name, "k"), "paid", "1.10")])
+        client.clear()
+        self.assertFalse(client.send_signal(id, "paid").duplicate)
+        self.assertEqual(asyncio.run(AsyncRecordingClient().send_signal(JobKey("a", "k"), "paid")).id, "a:k")
 
     def test_invalid_calls_record_nothing(self) -> None:
         client = RecordingClient()

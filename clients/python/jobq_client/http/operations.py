@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 from ..duration import Duration, seconds
 from ..errors import JobFailed, WaitTimeout
 from ..job import Job
+from ..new_signal import NewSignal, SentSignal
 from .transport import MAX_WAIT, Transport, json_as
 
 
@@ -55,6 +56,11 @@ async def wait(transport: Transport, id: str, timeout: Duration | None) -> Job:
 
 async def change(transport: Transport, id: str, action: Literal["cancel", "retry"]) -> None:
     await transport.send("POST", f"{_job_path(id)}/{action}", b"{}", json_as(_Changed))
+
+
+async def send_signal(transport: Transport, signal: NewSignal) -> SentSignal:
+    """Retries are safe, because a job keeps only the first signal of a name."""
+    return await transport.send_with_retries("POST", "/v1/signals", signal.json, json_as(SentSignal))
 
 
 async def request(

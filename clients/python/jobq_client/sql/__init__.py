@@ -1,1 +1,1 @@
-"""Enqueues jobs with SQL, on a database connection of the application."""
+"""Enqueues jobs and sends signals with SQL, on a database connection of the application."""

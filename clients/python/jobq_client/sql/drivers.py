@@ -2,25 +2,25 @@
 
 import asyncio
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from contextlib import closing
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar, cast
 from weakref import WeakValueDictionary
 
-from ..job import Enqueued
-from ..new_job import NewJob
-from .statements import Dialect, Inserter, Rows, Table
+from .statements import Dialect, Rows, Script, Statements, Table
+
+T = TypeVar("T")
 
 _PLACEHOLDER = re.compile(r"(?<=[ (]):(\w+)")
 
-# By the id of a connection. If two tasks interleaved their statements, one could roll back the other's jobs.
+# By the id of a connection. If two tasks interleaved their statements, one could roll back the other's rows.
 _locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
 
-def insert(connection: Any, table: Table, jobs: Sequence[NewJob]) -> list[Enqueued]:
+def run(connection: Any, table: Table, write: Callable[[Statements], Script[T]]) -> T:
     dialect, execute = _driver(connection)
-    script = Inserter(dialect, table).enqueue(jobs)
+    script = write(Statements(dialect, table))
     try:
         statement = next(script)
         while True:
@@ -31,13 +31,13 @@ def insert(connection: Any, table: Table, jobs: Sequence[NewJob]) -> list[Enqueu
             else:
                 statement = script.send(rows)
     except StopIteration as end:
-        return list(end.value)
+        return cast(T, end.value)
 
 
-async def insert_async(connection: Any, table: Table, jobs: Sequence[NewJob]) -> list[Enqueued]:
+async def run_async(connection: Any, table: Table, write: Callable[[Statements], Script[T]]) -> T:
     async with _locks.setdefault(id(connection), asyncio.Lock()):
         dialect, execute = await _async_driver(connection)
-        script = Inserter(dialect, table).enqueue(jobs)
+        script = write(Statements(dialect, table))
         try:
             statement = next(script)
             while True:
@@ -48,7 +48,7 @@ async def insert_async(connection: Any, table: Table, jobs: Sequence[NewJob]) ->
                 else:
                     statement = script.send(rows)
         except StopIteration as end:
-            return list(end.value)
+            return cast(T, end.value)
 
 
 def _driver(connection: Any) -> tuple[Dialect, Callable[[str, dict[str, Any]], Rows]]:

@@ -1,4 +1,4 @@
-"""The statements that enqueue jobs, without I/O: generators yield each statement, and are sent the rows it returns."""
+"""The SQL for jobs and signals, without I/O: generators yield each statement, and are sent the rows it returns."""
 
 import re
 from collections.abc import Generator, Sequence
@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
 
 from ..encoding import encode
-from ..errors import JobqError, QueueNotFound, api_error
+from ..errors import ApiError, JobqError, QueueNotFound, api_error
 from ..job import Enqueued
 from ..new_job import NewJob
+from ..new_signal import NewSignal, SentSignal
 
 T = TypeVar("T")
 
@@ -32,6 +33,14 @@ _PLAIN_COLUMNS = {
     "traceparent": "traceparent",
 }
 
+# A part of each message of the trigger on signals, and the daemon's response in that case.
+_SIGNAL_REFUSALS = [
+    ("there is no such job", 404, "not_found", "with `connection=`, ids must be given in full"),
+    ("the job has finished", 409, "job_finished", "only unfinished jobs take signals"),
+    ("has timed out", 409, "signal_timed_out", "the job continues without it"),
+    ("too many signals", 409, "too_many_signals", "a job takes up to 100"),
+]
+
 
 @dataclass(frozen=True)
 class Table:
@@ -46,11 +55,12 @@ class Table:
                 raise ValueError(f"{name!r} is not a table or schema name: expected 1 to 48 letters, digits and _")
 
 
-class Inserter:
+class Statements:
     def __init__(self, dialect: Dialect, table: Table) -> None:
         self._is_sqlite = dialect == "sqlite"
         prefix = "" if self._is_sqlite else f'"{table.schema}".'
         self._jobs, self._after = f'{prefix}"{table.name}"', f'{prefix}"{table.name}__after"'
+        self._signals = f'{prefix}"{table.name}__signals"'
         # Times come from the database's clock, in milliseconds since 1970.
         self._now = (
             "CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)"
@@ -60,10 +70,17 @@ class Inserter:
 
     def enqueue(self, jobs: Sequence[NewJob]) -> Script[list[Enqueued]]:
         """Inserts all jobs or none. The caller's transaction, if there is one, stays open."""
+        script = self._add_all(jobs)
+        has_several_writes = len(jobs) > 1 or any(job.parents() for job in jobs)
+        return self._requiring_queue(self._atomically(script) if has_several_writes else script)
+
+    def send_signal(self, signal: NewSignal) -> Script[SentSignal]:
+        """Inserts a signal. The caller's transaction, if there is one, stays usable even if the signal is refused."""
+        return self._requiring_queue(self._atomically(self._add_signal(signal)))
+
+    def _requiring_queue(self, script: Script[T]) -> Script[T]:
         try:
-            if len(jobs) > 1 or any(job.parents() for job in jobs):
-                return (yield from self._atomically(self._add_all(jobs)))
-            return (yield from self._add_all(jobs))
+            return (yield from script)
         except Exception as error:
             if _is_missing_table(error):
                 raise QueueNotFound(
@@ -183,6 +200,28 @@ class Inserter:
             {"child": child, "parent": parent},
         )
 
+    def _add_signal(self, signal: NewSignal) -> Script[SentSignal]:
+        id = signal.target.get("id") or (yield from self._find_holder(signal.target["type"], signal.target["key"]))
+        sql = (
+            f"INSERT INTO {self._signals} (seq, name, value)"
+            f" VALUES ((SELECT seq FROM {self._jobs} WHERE id = :id), :name, {self._json(':value', 'json')})"
+            " ON CONFLICT DO NOTHING RETURNING 1"
+        )
+        try:
+            rows = yield sql, {"id": id, "name": signal.name, "value": signal.value.decode()}
+        except Exception as error:
+            if refusal := _signal_refusal(error, signal.name):
+                raise refusal from error
+            raise
+        return SentSignal(id, signal.name, duplicate=not rows)
+
+    def _find_holder(self, type: str, key: str) -> Script[str]:
+        rows = yield f"SELECT id FROM {self._jobs} WHERE {_SAME_KEY} AND {_UNFINISHED}", {"type": type, "key": key}
+        if not rows:
+            detail = f"no unfinished job of type `{type}` has the key `{key}`"
+            raise api_error(404, {"code": "not_found", "detail": detail})
+        return str(rows[0][0])
+
     def _time(self, milliseconds: str) -> str:
         if self._is_sqlite:
             return f"min({milliseconds}, {_LATEST})"
@@ -198,6 +237,17 @@ def _is_in_postgres_transaction() -> Script[bool]:
     yield "SELECT set_config('jobq.in_transaction', 'yes', true)", {}
     rows = yield "SELECT current_setting('jobq.in_transaction', true)", {}
     return bool(rows[0][0] == "yes")
+
+
+def _signal_refusal(error: Exception, name: str) -> ApiError | None:
+    """Returns the daemon's error for a refusal of the trigger."""
+    # Later lines can quote the statement's parameters.
+    message = str(error).partition("\n")[0]
+    for part, status, code, hint in _SIGNAL_REFUSALS:
+        if part in message:
+            detail = f"the signal `{name}` was refused: {message}"
+            return api_error(status, {"code": code, "detail": detail, "hint": hint})
+    return None
 
 
 def _is_missing_table(error: BaseException | None) -> bool:

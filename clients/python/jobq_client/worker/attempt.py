@@ -12,7 +12,7 @@ from typing import Literal
 
 from ..job import Progress
 
-CancelReason = Literal["cancelled", "timed_out", "lost", "stopping"]
+CancelReason = Literal["cancelled", "timed_out", "lost", "stopping", "suspended"]
 
 # The most log lines that are kept while the daemon is unreachable. Older ones are dropped.
 MAX_LINES = 10_000
@@ -38,10 +38,11 @@ class Claimed:
 
 
 class Attempt:
-    def __init__(self, job: Claimed) -> None:
+    def __init__(self, job: Claimed, on_suspended: Callable[["Attempt"], None]) -> None:
         self.job = job
+        self._on_suspended = on_suspended
         self.deadline = time.monotonic() + job.timeout_ms / 1000
-        """The timeout, or when the lease was lost. A manual cancellation doesn't change it."""
+        """The timeout, or when the lease was lost. A manual cancellation or a suspension doesn't change it."""
         self.cancelled = threading.Event()
         self.cancel_reason: CancelReason | None = None
         self.interrupt: Callable[[], object] | None = None
@@ -69,6 +70,8 @@ class Attempt:
             self.cancelled.set()
             if self.interrupt:
                 self.interrupt()
+            if reason == "suspended":
+                self._on_suspended(self)
 
 
 current_attempt: ContextVar[Attempt | None] = ContextVar("current_attempt", default=None)

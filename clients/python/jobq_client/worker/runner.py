@@ -12,10 +12,11 @@ from typing import Any, TypeVar
 from ..outcomes import Fatal, Retry, Snooze
 from ..threads import DaemonExecutor, LoopThread
 from .attempt import Attempt, current_attempt
+from .base_job import BaseRunningJob
 from .handler import Handler
 from .report import Report, raised, snoozed
 from .reporter import Reporter
-from .running import AsyncRunningJob, BaseRunningJob, RunningJob
+from .running import AsyncRunningJob, RunningJob
 
 T = TypeVar("T")
 J = TypeVar("J", bound=BaseRunningJob)
@@ -47,7 +48,7 @@ class Runner:
     def __init__(
         self,
         handlers: Mapping[str, Handler],
-        concurrency: int,
+        threads: int,
         reporter: Reporter,
         io: LoopThread,
         loop: asyncio.AbstractEventLoop | None,
@@ -55,7 +56,7 @@ class Runner:
     ) -> None:
         """Async handlers run on `loop`. Without one, they get a loop of their own."""
         self._handlers, self._reporter, self._io, self._on_end = handlers, reporter, io, on_end
-        self._threads = DaemonExecutor(concurrency)
+        self._threads = DaemonExecutor(threads)
         self._executor = _TrackingExecutor()
         needs_loop = loop is None and any(handler.is_async for handler in handlers.values())
         self._own_loop = LoopThread("jobq-handlers", self._executor) if needs_loop else None

@@ -3,239 +3,17 @@
 import asyncio
 import inspect
 import json
-import logging
-import threading
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
-from concurrent.futures import Future
-from contextlib import contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass
-from datetime import datetime
-from typing import Any, Generic, Literal, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from typing import Any, TypeVar
 
-import msgspec
-from typing_extensions import Unpack
-
-from ..encoding import encode, printable
-from ..errors import EncodingError, JobqError, LeaseLost
-from ..http.transport import json_as, no_content
-from ..job import Progress
-from ..job_type import JobType, P
-from ..new_job import JobOptions, NewJob, json_array
-from ..outcomes import Fatal
-from ..threads import LoopThread
-from .attempt import Attempt, CancelReason, current_attempt
-from .report import Report, completed, raised
-from .reporter import MAX_LOG_CHARS, Reporter, is_transient
+from ..duration import Duration
+from ..job_type import P
+from ..outcomes import Suspended
+from . import waits
+from .base_job import BaseRunningJob
+from .waits import FinishedJob, Wait
 
 T = TypeVar("T")
-
-Level = Literal["debug", "info", "warn", "error"]
-
-# The job and the name of the step whose work is running.
-_current_step: ContextVar["tuple[BaseRunningJob, str] | None"] = ContextVar("current_step", default=None)
-
-
-@dataclass
-class _Begun:
-    value: str | None
-    interrupted: int
-
-
-@dataclass
-class _Work:
-    """A step whose work is running."""
-
-    interrupted: int
-    follow_ups: list[NewJob]
-
-
-_parse_begun = json_as(_Begun)
-
-
-class BaseRunningJob(Generic[P]):
-    def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
-        job = attempt.job
-        self.id: str = job.id
-        self.type: str = job.type
-        self.payload: P = payload
-        self.attempt: int = job.attempt
-        """The number of this attempt, starting at 1."""
-        self.max_attempts: int = job.max_attempts
-        self.created_at: datetime = job.created_at
-        self.scheduled_at: datetime = job.scheduled_at
-        self.group: str | None = job.group_key
-        self.tags: Mapping[str, str] = job.tags
-        self.traceparent: str | None = job.traceparent
-        """The W3C Trace Context of the trace that the job continues."""
-        self.cancelled: threading.Event = attempt.cancelled
-        """Set when the handler should stop, because its result will be discarded. See `cancel_reason`."""
-
-        self._attempt, self._reporter, self._io = attempt, reporter, io
-        self._lock = threading.Lock()
-        self._follow_ups: list[NewJob] = []
-        self._step_names: set[str] = set()
-        self._unfinished_steps: set[str] = set()
-        # One future for each step that has started, which is done when the step has ended.
-        self._started_steps: set[Future[None]] = set()
-        self._step_tasks: set[asyncio.Task[Any]] = set()
-        self._working: dict[str, _Work] = {}
-        # An error that ends the job even if the handler catches it.
-        self._fatal: Fatal | None = None
-        self._allows_steps = True
-        self._has_ended = False
-
-    @property
-    def cancel_reason(self) -> CancelReason | None:
-        """Why `cancelled` is set. After `lost` (the lease) and `stopping` (the worker), the job runs again."""
-        return self._attempt.cancel_reason
-
-    @property
-    def interrupted(self) -> int:
-        """Inside a step: how many earlier attempts began it without finishing. Each may have had its effect."""
-        step, working = _current_step.get(), self._working.copy()
-        if step is not None and step[0] is self and step[1] in working:
-            return working[step[1]].interrupted
-        # A thread that a step has started doesn't inherit its context.
-        return max((work.interrupted for work in working.values()), default=0)
-
-    def log(self, message: object, level: Level = "info") -> None:
-        """Adds a line to the job's log. It is sent within about a second."""
-        if level not in ("debug", "info", "warn", "error"):
-            raise ValueError(f"{level!r} is not a log level: expected debug, info, warn or error")
-        _log(self._attempt, str(message), level)
-
-    def progress(self, percent: float, message: str | None = None) -> None:
-        """Sets the progress that the dashboard shows, from 0 to 100."""
-        text = None if message is None else printable(str(message))
-        self._attempt.progress = Progress(max(0, min(100, int(percent))), text)
-
-    def enqueue(self, type: str | JobType[T], payload: T | None = None, **options: Unpack[JobOptions]) -> None:
-        """Adds a job in the transaction that finishes the current step or, outside steps, completes this job.
-
-        Raises `Fatal` if the step or the job has already ended, or if called from a thread without the job's context
-        while several steps are running.
-        """
-        job = NewJob(type, payload, ref=None, **options)
-        with self._lock:
-            self._pending_jobs().append(job)
-
-    def _pending_jobs(self) -> list[NewJob]:
-        running, step = [work.follow_ups for work in self._working.values()], _current_step.get()
-        if self._has_ended:
-            raise Fatal("a job was enqueued after the handler had returned; wait for everything that it starts")
-        if step is not None and step[0] is self:
-            if step[1] not in self._working:
-                raise Fatal(f"step `{step[1]}` enqueued a job after it had ended; wait for everything that it starts")
-            return self._working[step[1]].follow_ups
-        if not running or current_attempt.get() is self._attempt:
-            return self._follow_ups
-        # A thread that a step has started doesn't inherit its context.
-        if len(running) > 1:
-            raise Fatal(
-                "a thread enqueued a job while several steps were running; "
-                "start it with `contextvars.copy_context().run`, so that it belongs to one of them"
-            )
-        return running[0]
-
-    def _declare_step(self, name: str, work: object) -> None:
-        if not callable(work):
-            # The caller has probably done the work already, and a retry would repeat it.
-            raise Fatal(f"step `{name}` got a {type(work).__name__} value; pass a function, such as `lambda: work(…)`")
-        with self._lock:
-            if name in self._step_names:
-                raise Fatal(f"duplicate step: `{name}` was begun twice in this attempt; give each step its own name")
-            self._step_names.add(name)
-            self._unfinished_steps.add(name)
-
-    @contextmanager
-    def _step_started(self, name: str) -> Iterator[None]:
-        ended: Future[None] = Future()
-        with self._lock:
-            if not self._allows_steps:
-                raise Fatal(f"step `{name}` started after the handler had ended; wait for everything that it starts")
-            self._started_steps.add(ended)
-        try:
-            yield
-        finally:
-            with self._lock:
-                self._started_steps.remove(ended)
-                self._unfinished_steps.discard(name)
-            ended.set_result(None)
-
-    def _close_steps(self) -> list[Future[None]]:
-        """Refuses further steps, and returns a future for the end of each running one."""
-        with self._lock:
-            self._allows_steps = False
-            return list(self._started_steps)
-
-    def _begin_step(self, name: str) -> Future[_Begun]:
-        return self._post_step("begin", name, {}, _parse_begun)
-
-    @contextmanager
-    def _step_work(self, name: str, begun: _Begun) -> Iterator[list[NewJob]]:
-        """Collects the jobs that are enqueued while the step's work runs."""
-        if self.cancel_reason:
-            raise LeaseLost(409, {"code": "lease_lost", "detail": f"the attempt is over: {self.cancel_reason}"})
-        with self._lock:
-            work = self._working[name] = _Work(begun.interrupted, [])
-        token = _current_step.set((self, name))
-        try:
-            yield work.follow_ups
-        finally:
-            _current_step.reset(token)
-            with self._lock:
-                del self._working[name]
-
-    def _finish_step(self, name: str, value: object, jobs: list[NewJob]) -> Future[Any]:
-        """Stores the value. The future's result is the value as a later attempt would get it."""
-        try:
-            text = encode(require_evaluated(value, f"step `{name}`"), "its value")
-        except (EncodingError, Fatal) as error:
-            raise self._fail_for_good(name, error) from None
-
-        def parse(body: bytes | None) -> Any:
-            no_content(body)
-            return json.loads(text)
-
-        fields = {"value": msgspec.Raw(text), "enqueue": msgspec.Raw(json_array(jobs))}
-        return self._post_step("finish", name, fields, parse)
-
-    def _post_step(
-        self, action: str, name: str, fields: Mapping[str, object], parse: Callable[[bytes | None], T]
-    ) -> Future[T]:
-        body = msgspec.json.encode({"lease": self._attempt.job.lease, "name": name, **fields})
-
-        async def post() -> T:
-            try:
-                return await self._reporter.post(self._attempt, f"step/{action}", body, parse)
-            except JobqError as error:
-                if isinstance(error, LeaseLost) or is_transient(error):
-                    raise
-                raise self._fail_for_good(name, error) from None
-
-        return self._io.submit(post())
-
-    def _fail_for_good(self, name: str, error: Exception) -> Fatal:
-        """A retry would repeat the step's effect, and then fail in the same way."""
-        self._fatal = Fatal(f"step `{name}` can't be stored: {error}")
-        return self._fatal
-
-    def _end(self, result: object, error: BaseException | None) -> Report:
-        """Returns the report for a handler that has returned `result` or raised `error`."""
-        with self._lock:
-            self._has_ended, self._allows_steps = True, False
-            unfinished = min(self._unfinished_steps, default=None)
-        # An exception can be falsy, for example if it is an empty collection of errors.
-        if (error := self._fatal or error) is not None:
-            return raised(error)
-        try:
-            require_evaluated(result, "the handler")
-            if unfinished is not None:
-                raise Fatal(f"the handler returned before step `{unfinished}` had finished; await every step")
-            return completed(encode(result, "result"), json_array(self._follow_ups) if self._follow_ups else None)
-        except Exception as problem:
-            return raised(Fatal(str(problem)))
 
 
 class RunningJob(BaseRunningJob[P]):
@@ -258,6 +36,35 @@ class RunningJob(BaseRunningJob[P]):
                 value = work()
             return self._finish_step(name, value, jobs).result()
 
+    def sleep(self, name: str, duration: Duration) -> None:
+        """Waits for `duration`, counted from the first attempt that gets here, without using a slot or an attempt.
+
+        Until then, this ends the attempt and raises `Suspended`. The next attempt runs the handler from the top, so
+        wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be inside another step.
+        """
+        self._wait(waits.sleep(name, duration))
+
+    def wait_for_signal(self, name: str, timeout: Duration | None = None) -> Any:
+        """Returns the value of the signal `name`, and waits like `sleep` until it arrives.
+
+        Raises `SignalTimeout` after `timeout`, which is unlimited by default. Later attempts get the same outcome.
+        """
+        return self._wait(waits.for_signal(name, timeout))
+
+    def wait_for_jobs(self, name: str, ids: Iterable[str]) -> list[FinishedJob]:
+        """Returns how the jobs have ended, in the order of `ids`, and waits like `sleep` until all of them have.
+
+        Dead and cancelled jobs are returned too. Each job must have been enqueued by a finished step of this job, or
+        be a dependency whose type is listed in `read_results`. Any other id raises `Fatal`.
+        """
+        return self._wait(waits.for_jobs(name, ids))
+
+    def _wait(self, wait: Wait[T]) -> T:
+        self._declare_wait(wait.name)
+        if (response := self._start_wait(wait).result()) is None:
+            raise Suspended(f"the attempt is over: {self.cancel_reason}")
+        return self._end_wait(wait, response)
+
 
 class AsyncRunningJob(BaseRunningJob[P]):
     """The argument of a handler that is defined with `async def`. The type parameter is the type of `payload`."""
@@ -267,6 +74,30 @@ class AsyncRunningJob(BaseRunningJob[P]):
         # Declaring it before the coroutine starts lets us notice a step that is never awaited.
         self._declare_step(name, work)
         return self._step(name, work)
+
+    def sleep(self, name: str, duration: Duration) -> Coroutine[Any, Any, None]:
+        """Like `RunningJob.sleep`, but must be awaited. A suspension cancels the handler's task."""
+        return self._wait(waits.sleep(name, duration))
+
+    def wait_for_signal(self, name: str, timeout: Duration | None = None) -> Coroutine[Any, Any, Any]:
+        """Like `RunningJob.wait_for_signal`, but must be awaited."""
+        return self._wait(waits.for_signal(name, timeout))
+
+    def wait_for_jobs(self, name: str, ids: Iterable[str]) -> Coroutine[Any, Any, list[FinishedJob]]:
+        """Like `RunningJob.wait_for_jobs`, but must be awaited."""
+        return self._wait(waits.for_jobs(name, ids))
+
+    def _wait(self, wait: Wait[T]) -> Coroutine[Any, Any, T]:
+        async def run() -> T:
+            if task := asyncio.current_task():
+                self._step_tasks.add(task)
+            # The request can't be called back, so its response must be handled even if this task is cancelled.
+            if (response := await asyncio.shield(asyncio.wrap_future(self._start_wait(wait)))) is None:
+                raise asyncio.CancelledError
+            return self._end_wait(wait, response)
+
+        self._declare_wait(wait.name)
+        return run()
 
     def _raise_unnoticed_error(self) -> None:
         """Raises the error of a task that has run a step, if nothing has retrieved it."""
@@ -287,33 +118,3 @@ class AsyncRunningJob(BaseRunningJob[P]):
                 if inspect.isawaitable(value):
                     value = await value
             return await asyncio.wrap_future(self._finish_step(name, value, jobs))
-
-
-def require_evaluated(value: T, source: str) -> T:
-    """Raises `Fatal` for a value that stands for work that hasn't been done yet."""
-    if inspect.iscoroutine(value):
-        value.close()
-    if inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
-        remedy = "await it in an `async def` handler" if inspect.isawaitable(value) else "don't use `yield`"
-        raise Fatal(f"{source} returned a {type(value).__name__} instead of doing its work; {remedy}")
-    return value
-
-
-class JobLogHandler(logging.Handler):
-    """Copies what a handler logs to its job's log: `logging.getLogger().addHandler(JobLogHandler())`."""
-
-    def emit(self, record: logging.LogRecord) -> None:
-        if attempt := current_attempt.get():
-            _log(attempt, self.format(record), _level(record.levelno))
-
-
-def _log(attempt: Attempt, message: str, level: Level) -> None:
-    attempt.lines.append({"level": level, "message": printable(message[:MAX_LOG_CHARS])})
-
-
-def _level(number: int) -> Level:
-    if number >= logging.ERROR:
-        return "error"
-    if number >= logging.WARNING:
-        return "warn"
-    return "info" if number >= logging.INFO else "debug"

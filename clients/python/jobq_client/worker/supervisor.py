@@ -58,11 +58,14 @@ class Supervisor:
         self._session = new_session()
         self._reporter = Reporter(Transport(settings.endpoint, self._session))
         self._claimer = Claimer(settings.endpoint, settings.name, handlers)
-        self._runner = Runner(handlers, settings.concurrency, self._reporter, io, handler_loop, self._on_end)
+        # Up to `concurrency` handlers that were suspended can be unwinding without holding a slot.
+        self._runner = Runner(handlers, 2 * settings.concurrency, self._reporter, io, handler_loop, self._on_end)
         # The attempts whose handler hasn't ended, each with the timer for its timeout.
         self._running: dict[Attempt, asyncio.TimerHandle] = {}
         # The attempts whose handler has ended, but whose report the daemon hasn't acknowledged.
         self._reporting: set[Attempt] = set()
+        # The running attempts that were suspended.
+        self._suspended: set[Attempt] = set()
         self._hung: set[Attempt] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         self._waiters: list[tuple[Callable[[], object], asyncio.Future[None]]] = []
@@ -101,9 +104,13 @@ class Supervisor:
         return bool(self._stop_requests or self._hung or self._error)
 
     def _free_slots(self) -> int:
-        """A slot is free as soon as its handler ends, unless `concurrency` reports are already outstanding."""
+        """A slot is free as soon as its handler ends or is suspended.
+
+        The exceptions are if `concurrency` reports are outstanding, or as many suspended handlers are still running.
+        """
         concurrency = self._settings.concurrency
-        return concurrency - len(self._running) - max(0, len(self._reporting) - concurrency)
+        in_use = len(self._running) - min(len(self._suspended), concurrency)
+        return concurrency - in_use - max(0, len(self._reporting) - concurrency)
 
     async def _claim(self) -> None:
         while True:
@@ -114,15 +121,21 @@ class Supervisor:
                 self._start(job)
 
     def _start(self, job: Claimed) -> None:
-        attempt = Attempt(job)
+        attempt = Attempt(job, self._on_suspended)
         timer = asyncio.get_running_loop().call_later(job.timeout_ms / 1000, attempt.cancel, "timed_out")
         self._running[attempt] = timer
         if self._hang_limit(attempt) < self._watchdog_limit:
             self._arm_watchdog()
         self._runner.start(attempt)
 
+    def _on_suspended(self, attempt: Attempt) -> None:
+        if attempt in self._running:
+            self._suspended.add(attempt)
+            self._notify()
+
     def _on_end(self, attempt: Attempt, report: Report) -> None:
         self._running.pop(attempt).cancel()
+        self._suspended.discard(attempt)
         if attempt.cancel_reason:
             log.info("%s has ended: %s", attempt, attempt.cancel_reason)
         else:

@@ -1,0 +1,332 @@
+"""What blocking and async jobs share: their fields, and the state of their steps, waits and follow-ups."""
+
+import asyncio
+import inspect
+import json
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Future
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Generic, TypeVar
+
+import msgspec
+from typing_extensions import Unpack
+
+from ..encoding import encode, printable
+from ..errors import EncodingError, JobqError, LeaseLost
+from ..http.transport import json_as, no_content
+from ..job import Progress
+from ..job_type import JobType, P
+from ..new_job import JobOptions, NewJob, json_array
+from ..outcomes import Fatal
+from ..threads import LoopThread
+from .attempt import Attempt, CancelReason, current_attempt
+from .follow_up import FollowUp
+from .job_log import Level, add_line
+from .report import Report, completed, raised
+from .reporter import Reporter, is_transient
+from .wait_gate import WaitGate
+from .waits import Response, Wait
+
+T = TypeVar("T")
+
+# The job and the name of the step whose work is running.
+_current_step: ContextVar["tuple[BaseRunningJob, str] | None"] = ContextVar("current_step", default=None)
+
+
+@dataclass
+class _Begun:
+    value: str | None
+    interrupted: int
+
+
+@dataclass
+class _Work:
+    """A step whose work is running."""
+
+    interrupted: int
+    follow_ups: list[FollowUp]
+
+
+_parse_begun = json_as(_Begun)
+
+
+class BaseRunningJob(Generic[P]):
+    def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
+        job = attempt.job
+        self.id: str = job.id
+        self.type: str = job.type
+        self.payload: P = payload
+        self.attempt: int = job.attempt
+        """The number of this attempt, starting at 1."""
+        self.max_attempts: int = job.max_attempts
+        self.created_at: datetime = job.created_at
+        self.scheduled_at: datetime = job.scheduled_at
+        self.group: str | None = job.group_key
+        self.tags: Mapping[str, str] = job.tags
+        self.traceparent: str | None = job.traceparent
+        """The W3C Trace Context of the trace that the job continues."""
+        self.cancelled: threading.Event = attempt.cancelled
+        """Set when the handler should stop, because its result will be discarded. See `cancel_reason`."""
+
+        self._attempt, self._reporter, self._io = attempt, reporter, io
+        self._lock = threading.Lock()
+        self._follow_ups: list[FollowUp] = []
+        self._uncommitted_ids: set[str] = set()
+        self._step_names: set[str] = set()
+        self._unfinished_steps: set[str] = set()
+        # One future for each step that has started, which is done when the step has ended.
+        self._started_steps: set[Future[None]] = set()
+        self._started_waits: set[Future[None]] = set()
+        self._gate = WaitGate(attempt, self._running_steps)
+        self._step_tasks: set[asyncio.Task[Any]] = set()
+        self._working: dict[str, _Work] = {}
+        # An error that ends the job even if the handler catches it.
+        self._fatal: Fatal | None = None
+        self._allows_steps = True
+        self._has_ended = False
+
+    @property
+    def cancel_reason(self) -> CancelReason | None:
+        """Why `cancelled` is set. After `lost` (the lease), `stopping` (the worker) and `suspended`, it runs again."""
+        return self._attempt.cancel_reason
+
+    @property
+    def interrupted(self) -> int:
+        """Inside a step: how many earlier attempts began it without finishing. Each may have had its effect."""
+        step, working = _current_step.get(), self._working.copy()
+        if step is not None and step[0] is self and step[1] in working:
+            return working[step[1]].interrupted
+        # A thread that a step has started doesn't inherit its context.
+        return max((work.interrupted for work in working.values()), default=0)
+
+    def log(self, message: object, level: Level = "info") -> None:
+        """Adds a line to the job's log. It is sent within about a second."""
+        if level not in ("debug", "info", "warn", "error"):
+            raise ValueError(f"{level!r} is not a log level: expected debug, info, warn or error")
+        add_line(self._attempt, str(message), level)
+
+    def progress(self, percent: float, message: str | None = None) -> None:
+        """Sets the progress that the dashboard shows, from 0 to 100."""
+        text = None if message is None else printable(str(message))
+        self._attempt.progress = Progress(max(0, min(100, int(percent))), text)
+
+    def enqueue(self, type: str | JobType[T], payload: T | None = None, **options: Unpack[JobOptions]) -> str:
+        """Adds a job in the transaction that finishes the current step or, outside steps, completes this job.
+
+        Returns its id. If another job holds the `key` by then, no job gets that id.
+
+        Raises `Fatal` if the step or the job has already ended, or if called from a thread without the job's context
+        while several steps are running.
+        """
+        job = FollowUp(NewJob(type, payload, ref=None, **options))
+        with self._lock:
+            self._pending_jobs().append(job)
+            self._uncommitted_ids.add(job.id)
+        return job.id
+
+    def _pending_jobs(self) -> list[FollowUp]:
+        running, step = [work.follow_ups for work in self._working.values()], _current_step.get()
+        if self._has_ended:
+            raise Fatal("a job was enqueued after the handler had returned; wait for everything that it starts")
+        if step is not None and step[0] is self:
+            if step[1] not in self._working:
+                raise Fatal(f"step `{step[1]}` enqueued a job after it had ended; wait for everything that it starts")
+            return self._working[step[1]].follow_ups
+        if not running or current_attempt.get() is self._attempt:
+            return self._follow_ups
+        # A thread that a step has started doesn't inherit its context.
+        if len(running) > 1:
+            raise Fatal(
+                "a thread enqueued a job while several steps were running; "
+                "start it with `contextvars.copy_context().run`, so that it belongs to one of them"
+            )
+        return running[0]
+
+    def _declare_step(self, name: str, work: object) -> None:
+        if not callable(work):
+            # The caller has probably done the work already, and a retry would repeat it.
+            raise Fatal(f"step `{name}` got a {type(work).__name__} value; pass a function, such as `lambda: work(…)`")
+        self._reserve(name)
+
+    def _reserve(self, name: str) -> None:
+        with self._lock:
+            if name in self._step_names:
+                raise Fatal(f"duplicate step: `{name}` was begun twice in this attempt; give each step its own name")
+            self._step_names.add(name)
+            self._unfinished_steps.add(name)
+
+    @contextmanager
+    def _step_started(self, name: str) -> Iterator[None]:
+        ended: Future[None] = Future()
+        with self._lock:
+            if not self._allows_steps:
+                raise _started_too_late(name)
+            self._started_steps.add(ended)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._started_steps.remove(ended)
+                self._unfinished_steps.discard(name)
+            ended.set_result(None)
+
+    def _running_steps(self) -> list[Future[None]]:
+        with self._lock:
+            return list(self._started_steps)
+
+    def _close_steps(self) -> list[Future[None]]:
+        """Refuses further steps and waits, and returns a future for the end of each running one."""
+        with self._lock:
+            self._allows_steps = False
+            return [*self._started_steps, *self._started_waits]
+
+    def _begin_step(self, name: str) -> Future[_Begun]:
+        return self._post_step("begin", name, {}, _parse_begun)
+
+    @contextmanager
+    def _step_work(self, name: str, begun: _Begun) -> Iterator[list[FollowUp]]:
+        """Collects the jobs that are enqueued while the step's work runs."""
+        if self.cancel_reason:
+            raise _attempt_is_over(self.cancel_reason)
+        with self._lock:
+            work = self._working[name] = _Work(begun.interrupted, [])
+        token = _current_step.set((self, name))
+        try:
+            yield work.follow_ups
+        finally:
+            _current_step.reset(token)
+            with self._lock:
+                del self._working[name]
+
+    def _finish_step(self, name: str, value: object, jobs: list[FollowUp]) -> Future[Any]:
+        """Stores the value. The future's result is the value as a later attempt would get it."""
+        try:
+            text = encode(require_evaluated(value, f"step `{name}`"), "its value")
+        except (EncodingError, Fatal) as error:
+            raise self._fail_for_good(name, error) from None
+
+        def parse(body: bytes | None) -> Any:
+            no_content(body)
+            with self._lock:
+                self._uncommitted_ids.difference_update(job.id for job in jobs)
+            return json.loads(text)
+
+        fields = {"value": msgspec.Raw(text), "enqueue": msgspec.Raw(json_array(jobs))}
+        return self._post_step("finish", name, fields, parse)
+
+    def _post_step(
+        self, action: str, name: str, fields: Mapping[str, object], parse: Callable[[bytes | None], T]
+    ) -> Future[T]:
+        body = msgspec.json.encode({"lease": self._attempt.job.lease, "name": name, **fields})
+
+        async def post() -> T:
+            await self._gate.admit_step()
+            if self.cancel_reason == "suspended":
+                raise _attempt_is_over(self.cancel_reason)
+            try:
+                return await self._reporter.post(self._attempt, f"step/{action}", body, parse)
+            except JobqError as error:
+                if isinstance(error, LeaseLost) or is_transient(error):
+                    raise
+                raise self._fail_for_good(name, error) from None
+
+        return self._io.submit(post())
+
+    def _fail_for_good(self, name: str, error: Exception) -> Fatal:
+        """A retry would repeat the step's effect, and then fail in the same way."""
+        self._fatal = Fatal(f"step `{name}` can't be stored: {error}")
+        return self._fatal
+
+    def _declare_wait(self, name: str) -> None:
+        """Its errors end the job even if they are caught, because the handler would otherwise skip the wait."""
+        try:
+            if (step := _current_step.get()) and step[0] is self and step[1] in self._working:
+                raise Fatal(f"the wait `{name}` is inside step `{step[1]}`, which would run again; move it out")
+            self._reserve(name)
+        except Fatal as error:
+            self._fatal = error
+            raise
+
+    def _start_wait(self, wait: Wait[T]) -> Future[Response | None]:
+        """The future's result is `None` if the attempt is over."""
+        ended: Future[None] = Future()
+        with self._lock:
+            response = self._io.submit(self._send_wait(wait))
+            self._started_waits.add(ended)
+        response.add_done_callback(lambda _: ended.set_result(None))
+        return response
+
+    async def _send_wait(self, wait: Wait[T]) -> Response | None:
+        attempt = self._attempt
+        async with self._gate.admit_wait():
+            if attempt.cancel_reason:
+                return None
+            self._check_wait(wait)
+            body = msgspec.json.encode({"lease": attempt.job.lease, "name": wait.name, **wait.fields})
+            await self._reporter.send_updates(attempt)
+            try:
+                response = await self._reporter.post(attempt, f"step/{wait.action}", body, wait.parse)
+            except JobqError as error:
+                if not isinstance(error, LeaseLost) and not is_transient(error):
+                    self._fatal = Fatal(f"the wait `{wait.name}` was refused: {error}")
+                    raise self._fatal from None
+                attempt.cancel("lost")
+            else:
+                if response.suspended:
+                    attempt.cancel("suspended")
+            return None if attempt.cancel_reason else response
+
+    def _check_wait(self, wait: Wait[T]) -> None:
+        if not self._allows_steps:
+            raise _started_too_late(wait.name)
+        for id in wait.fields.get("ids", ()):
+            if id in self._uncommitted_ids:
+                self._fatal = Fatal(
+                    f"`{wait.name}` can't wait for job {id}, which isn't committed yet; "
+                    "enqueue it inside a step, and wait for it after that step has finished"
+                )
+                raise self._fatal
+
+    def _end_wait(self, wait: Wait[T], response: Response) -> T:
+        """A wait that never gets here, for example because its task was cancelled, keeps the job from completing."""
+        with self._lock:
+            self._unfinished_steps.discard(wait.name)
+        return wait.outcome(response)
+
+    def _end(self, result: object, error: BaseException | None) -> Report:
+        """Returns the report for a handler that has returned `result` or raised `error`."""
+        with self._lock:
+            self._has_ended, self._allows_steps = True, False
+            unfinished = min(self._unfinished_steps, default=None)
+        # An exception can be falsy, for example if it is an empty collection of errors.
+        if (error := self._fatal or error) is not None:
+            return raised(error)
+        try:
+            require_evaluated(result, "the handler")
+            if unfinished is not None:
+                raise Fatal(f"the handler returned before step `{unfinished}` had finished; await every step")
+            return completed(encode(result, "result"), json_array(self._follow_ups) if self._follow_ups else None)
+        except Exception as problem:
+            return raised(Fatal(str(problem)))
+
+
+def _started_too_late(name: str) -> Fatal:
+    return Fatal(f"step `{name}` started after the handler had ended; wait for everything that it starts")
+
+
+def _attempt_is_over(reason: CancelReason) -> LeaseLost:
+    return LeaseLost(409, {"code": "lease_lost", "detail": f"the attempt is over: {reason}"})
+
+
+def require_evaluated(value: T, source: str) -> T:
+    """Raises `Fatal` for a value that stands for work that hasn't been done yet."""
+    if inspect.iscoroutine(value):
+        value.close()
+    if inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
+        remedy = "await it in an `async def` handler" if inspect.isawaitable(value) else "don't use `yield`"
+        raise Fatal(f"{source} returned a {type(value).__name__} instead of doing its work; {remedy}")
+    return value
