@@ -87,6 +87,11 @@ class Scenario(unittest.TestCase):
         rows = self.query("SELECT outcome FROM jobs__attempts WHERE seq = ? ORDER BY lease", self.ended(id)["seq"])
         return [outcome for (outcome,) in rows]
 
+    def suspended(self, id: str) -> None:
+        """Waits until an attempt of a job has ended in a sleep or a wait."""
+        sql = "SELECT 1 FROM jobs__attempts JOIN jobs USING (seq) WHERE id = ? AND outcome = 'snoozed'"
+        wait_until(f"job {id} is suspended", lambda: bool(self.query(sql, id)))
+
     def follow_ups(self, id: str) -> int:
         """Counts the jobs that a job has added with the action `enqueue`."""
         return len(self.query("SELECT id FROM jobs WHERE json_extract(payload, '$.parent') = ?", id))

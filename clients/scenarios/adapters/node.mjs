@@ -43,11 +43,13 @@ function gate(name) {
 
 const aborted = (signal) => signal.aborted || new Promise((resolve) => signal.addEventListener('abort', resolve))
 
-const outcome = (promise) =>
-  promise.then(
-    ({ id }) => ({ id }),
-    (error) => ({ error: error.name, message: error.message, may_have_been_added: error.mayHaveBeenAdded ?? null }),
-  )
+const failure = ({ name, message, mayHaveBeenAdded = null }) => ({
+  error: name,
+  message,
+  may_have_been_added: mayHaveBeenAdded,
+})
+
+const outcome = (promise) => promise.then(({ id }) => ({ id }), failure)
 
 const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
 
@@ -78,6 +80,9 @@ const commands = {
 
   cancel: ({ url, id }) => outcome(new Client(url, { timeout: '10m' }).cancel(id).then(() => ({ id }))),
 
+  signal: ({ url, timeout, job, name, value }) =>
+    new Client(url, { timeout }).sendSignal(job, name, native(value)).catch(failure),
+
   work({ url, types, concurrency, cancel_grace }) {
     const worker = new Worker(new Client(url, { timeout: '10m' }), { concurrency, grace: 0, cancelGrace: cancel_grace })
     gate('stop').signal.addEventListener('abort', () => worker.stop())
@@ -94,6 +99,11 @@ async function run(job, script, interrupted = 0) {
     step: async (name, inner) => (value = await job.step(name, (count) => run(job, inner, count))),
     together: async (...scripts) => (value = await Promise.all(scripts.map((inner) => run(job, inner)))),
     catch: async (inner) => (value = await run(job, inner).catch(() => value)),
+    catch_all: (inner) => actions.catch(inner),
+    sleep: (name, duration) => job.sleep(name, duration),
+    signal: async (name, timeout) => (value = await job.waitForSignal(name, { timeout: timeout ?? undefined })),
+    spawn: (...scripts) => void (value = scripts.map((script) => job.enqueue('work', { script }))),
+    join: async (name) => (value = await job.waitForJobs(name, value)),
     first_attempt: async (inner) => job.attempt === 1 && (value = await run(job, inner)),
     wait: (name) => aborted(gate(name).signal),
     wait_for_cancellation: () => aborted(job.signal),

@@ -9,13 +9,14 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing, suppress
+from dataclasses import asdict
 from datetime import date, datetime
 from decimal import Decimal
 from functools import partial
 from typing import Any
 from uuid import UUID
 
-from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, RunningJob, Worker
+from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, JobKey, RunningJob, Worker
 
 IS_ASYNC = sys.argv[1:] == ["asyncio"]
 
@@ -118,6 +119,16 @@ def cancel(url: str, id: str) -> object:
     return {"id": id}
 
 
+def signal(url: str, timeout: str, job: str | dict[str, str], name: str, value: str) -> object:
+    arguments = job if isinstance(job, str) else JobKey(**job), name, native(value)
+    try:
+        if IS_ASYNC:
+            return asdict(asyncio.run(AsyncClient(url, timeout=timeout).send_signal(*arguments)))
+        return asdict(Client(url, timeout=timeout).send_signal(*arguments))
+    except Exception as error:
+        return outcome(error)
+
+
 def work(url: str, types: list[str], concurrency: int, cancel_grace: str) -> None:
     worker = Worker(Client(url, timeout=600), concurrency=concurrency, grace=0, cancel_grace=cancel_grace)
     for type in types:
@@ -127,17 +138,23 @@ def work(url: str, types: list[str], concurrency: int, cancel_grace: str) -> Non
 
 
 def run(job: RunningJob, script: list[Any] | None = None) -> object:
-    value: object = None
+    value: Any = None
     for action in job.payload["script"] if script is None else script:
         match action:
             case ["step", name, inner]:
                 value = job.step(name, partial(run, job, inner))
+            case ["sleep", name, duration]:
+                job.sleep(name, duration)
+            case ["signal", name, timeout]:
+                value = job.wait_for_signal(name, timeout)
+            case ["join", name]:
+                value = list(map(asdict, job.wait_for_jobs(name, value)))
             case ["together", *scripts]:
                 threads = ThreadPoolExecutor()
                 futures = [threads.submit(run, job, inner) for inner in scripts]
                 value = [future.result() for future in wait(futures, return_when="FIRST_EXCEPTION").done]
-            case ["catch", inner]:
-                with suppress(Exception):
+            case ["catch" | "catch_all" as kind, inner]:
+                with suppress(Exception if kind == "catch" else BaseException):
                     value = run(job, inner)
             case ["first_attempt", inner]:
                 value = run(job, inner) if job.attempt == 1 else value
@@ -153,15 +170,21 @@ def run(job: RunningJob, script: list[Any] | None = None) -> object:
 
 
 async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> object:
-    value: object = None
+    value: Any = None
     for action in job.payload["script"] if script is None else script:
         match action:
             case ["step", name, inner]:
                 value = await job.step(name, partial(run_async, job, inner))
+            case ["sleep", name, duration]:
+                await job.sleep(name, duration)
+            case ["signal", name, timeout]:
+                value = await job.wait_for_signal(name, timeout)
+            case ["join", name]:
+                value = list(map(asdict, await job.wait_for_jobs(name, value)))
             case ["together", *scripts]:
                 value = await asyncio.gather(*(run_async(job, inner) for inner in scripts))
-            case ["catch", inner]:
-                with suppress(Exception):
+            case ["catch" | "catch_all" as kind, inner]:
+                with suppress(Exception if kind == "catch" else BaseException):
                     value = await run_async(job, inner)
             case ["first_attempt", inner]:
                 value = await run_async(job, inner) if job.attempt == 1 else value
@@ -191,6 +214,8 @@ def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> 
             job.log(line)
         case ["enqueue", type]:
             job.enqueue(type, {"parent": job.id})
+        case ["spawn", *scripts]:
+            return [job.enqueue("work", {"script": script}) for script in scripts]
         case ["throw", "falsy"]:
             raise FalsyError
         case ["throw", kind, message]:
@@ -207,7 +232,7 @@ def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> 
 
 def execute(command: str, ticket: int, arguments: dict[str, Any]) -> None:
     commands: dict[str, Callable[..., object]] = {
-        function.__name__: function for function in (enqueue, transaction, get, cancel, work)
+        function.__name__: function for function in (enqueue, transaction, get, cancel, signal, work)
     }
     commands["open"] = lambda name: gate(name).set_result(None)
     try:
