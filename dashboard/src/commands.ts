@@ -1,7 +1,7 @@
 /** A job as a command line and as an HTTP request, to enqueue it again elsewhere. */
 
 import type { JobDetails } from './api/schema';
-import { withPayload } from './json';
+import { withJson } from './json';
 import { SCHEDULE_TAG } from './schedule_health';
 
 /** The kernel refuses a longer argument. */
@@ -38,7 +38,7 @@ export function jobBody(job: JobDetails): string {
     group: job.group_key ?? undefined,
     tags: tags.length > 0 ? Object.fromEntries(tags) : undefined,
   };
-  return withPayload(fields, job.payload);
+  return withJson(fields, 'payload', job.payload);
 }
 
 /** A copy isn't a run of the original's schedule. */

@@ -9,10 +9,10 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** An object with `fields` and `payload`, which must be valid JSON and is inserted byte for byte. */
-export function withPayload(fields: object, payload: string): string {
+/** An object with `fields` and one more member, whose value `json` must be valid and is inserted byte for byte. */
+export function withJson(fields: object, name: 'payload' | 'value', json: string): string {
   const head = JSON.stringify(fields).slice(0, -1);
-  return `${head}${head === '{' ? '' : ','}"payload":${payload}}`;
+  return `${head}${head === '{' ? '' : ','}"${name}":${json}}`;
 }
 
 /** Invisible characters that reorder text, so that one address can be made to look like another. */

@@ -78,7 +78,7 @@ function Account() {
     <p class="account">
       <span class="cut wide">
         {name}
-        {!can('operate') && !can('enqueue') && ' (read-only)'}
+        {!can('operate') && !can('enqueue') && !can('signal') && ' (read-only)'}
       </span>
       <button type="button" class="link" onClick={() => switchToken(null)}>
         Sign out

@@ -35,20 +35,27 @@ const MAX_GAPS = 0.4;
 /** `rows` are oldest first. `earlierSteps` belong to attempts that are no longer in the job's log. */
 export function waterfall(job: JobDetails, now: number): { rows: Row[]; earlierSteps: Step[] } {
   const runs = runsOf(job, now);
-  const gap = Math.min(GAP, MAX_GAPS / runs.length);
+  // There is a gap before each run, and one for a wait that is still going on.
+  const gaps = runs.length + (job.wait ? 1 : 0);
+  const gap = Math.min(GAP, MAX_GAPS / gaps);
   // A run counts as at least a millisecond, so that instant ones share the axis.
   const total_ms = runs.reduce((sum, run) => sum + Math.max(1, run.duration_ms), 0);
-  const scale = (1 - gap * runs.length) / total_ms;
+  const scale = (1 - gap * gaps) / total_ms;
   let left = gap;
   let free = Date.parse(job.created_at);
 
-  const attempts = runs.map(({ lease, duration_ms, ...run }): AttemptRow => {
+  const attempts = runs.map(({ lease, duration_ms, ...run }, index): AttemptRow => {
     const start = Date.parse(run.at);
     const offset = (instant: string) => Math.min(Math.max(0, Date.parse(instant) - start), duration_ms);
+    const followsSnooze = runs[index - 1]?.ended?.outcome === 'snoozed';
     const steps = job.steps.filter((step) => step.lease === lease).map((step) => {
-      const from = offset(step.begun_at);
-      const took = (step.finished_at ? offset(step.finished_at) : duration_ms) - from;
-      return { step, span: { left: left + from * scale, width: took * scale, duration_ms: took } };
+      const begun = Date.parse(step.begun_at);
+      const [from, to] = [offset(step.begun_at), step.finished_at ? offset(step.finished_at) : duration_ms];
+      // A wait belongs to the latest attempt that reached it, and extends into the gaps during which it lasted.
+      const before = followsSnooze && begun < start ? gap : 0;
+      const after = job.wait && job.wait.name === step.name ? gap : 0;
+      const took = after ? Math.max(0, now - begun) : before ? start + to - begun : to - from;
+      return { step, span: { left: left + from * scale - before, width: (to - from) * scale + before + after, duration_ms: took } };
     });
     const span = { left, width: Math.max(1, duration_ms) * scale, duration_ms };
     const waited_ms = Math.max(0, start - free);

@@ -325,6 +325,16 @@ export interface components {
         EnqueuedJobs: {
             jobs: components["schemas"]["EnqueuedJob"][];
         };
+        /** @description How an awaited job ended. */
+        FinishedJob: {
+            /** @description Why the job is dead or cancelled, if that is known. */
+            error: string | null;
+            id: string;
+            /** @description JSON text; `null` if the job didn't complete or its result is empty or `null`. */
+            result: string | null;
+            /** @description `completed`, `dead` or `cancelled`. */
+            status: components["schemas"]["JobStatus"];
+        };
         /** @description A step that has done its work. */
         FinishedWorkStep: {
             /** @description Jobs to add in the same transaction. Needs the role `enqueue` too. */
@@ -347,6 +357,8 @@ export interface components {
             env: string[];
             /** @description The origins that it may send requests to. */
             http: string[];
+            /** @description The types of parents whose results it may read. */
+            read_results: string[];
             /** @description The names of its secrets. */
             secrets: string[];
             /** @description What it may connect to. */
@@ -501,6 +513,8 @@ export interface components {
             result: string | null;
             /** @description When it is or was due. */
             scheduled_at: components["schemas"]["Instant"];
+            /** @description The signals that it has received, oldest first. */
+            signals: components["schemas"]["Signal"][];
             /** @description By when its first attempt must start. */
             start_by: components["schemas"]["Instant"] | null;
             /** @description Start of the latest attempt. */
@@ -522,6 +536,8 @@ export interface components {
             unique_key: string | null;
             /** @description Until when it holds its key, even if it completes before. */
             unique_until: components["schemas"]["Instant"] | null;
+            /** @description The signal or the jobs that its handler is waiting for; `null` if it isn't waiting for any. */
+            wait: components["schemas"]["Wait"] | null;
             /** @description `null` unless the job is pending or failed. */
             waiting: components["schemas"]["WaitingFor"] | null;
             /** @description The daemon of the latest attempt. */
@@ -765,6 +781,8 @@ export interface components {
             at?: string | null;
             /** @description Jobs of a type take turns by group, and share the limits `per_group` of their group. */
             group?: string | null;
+            /** @description Only for the follow-ups of an external worker: the job's id, a new UUID in lower case. Default: one is generated. */
+            id?: string | null;
             /** @description Earliest start from now, such as `10s` or `2h`. */
             in?: string | null;
             /** @description Unique key: while an unfinished job of the same type holds it, nothing is added. */
@@ -810,6 +828,22 @@ export interface components {
             type: string;
             /** @description Hold the key for this long, even if the job completes before. */
             unique_for?: string | null;
+        };
+        /** @description A signal and the job that receives it. Give either `id`, or both `type` and `key`. */
+        NewSignal: {
+            /** @description The id of the job. */
+            id?: string | null;
+            /** @description The unique key of an unfinished job. */
+            key?: string | null;
+            /** @description The name that the handler waits for, 1 to 128 bytes. */
+            name: string;
+            /** @description The type of the job that holds `key`. */
+            type?: string | null;
+            /**
+             * @description Any JSON value, at most 256 KiB. Default `null`.
+             * @default null
+             */
+            value: unknown;
         };
         /** @description A trial that goes on. */
         OnTrial: {
@@ -1082,16 +1116,41 @@ export interface components {
             /** @description The `selection` of a dry run: change only those jobs, if they still match. */
             only?: components["schemas"]["JobSet"];
         };
+        /** @description A signal that the job has received. */
+        SentSignal: {
+            /** @description Whether the job already had a signal of this name. If so, it keeps the earlier value. */
+            duplicate: boolean;
+            /** @description The id of the job. */
+            id: string;
+            /** @description The name of the signal. */
+            name: string;
+        };
         /** @description The caller, as the daemon sees it. */
         Session: {
             /** @description The daemon's current time. */
             now: components["schemas"]["Instant"];
-            /** @description Any of `read`, `enqueue`, `work` and `operate`. */
+            /** @description Any of `read`, `enqueue`, `signal`, `work` and `operate`. */
             roles: string[];
             /** @description The name of the token; `null` if the daemon has no tokens. */
             token: string | null;
             /** @description The job types that the roles apply to; `null` for all types. */
             types: string[] | null;
+        };
+        /** @description A signal that a job has received. */
+        Signal: {
+            /** @description Its name, unique within the job. */
+            name: string;
+            /** @description The first 300 characters of its value as JSON text. */
+            preview: string;
+            /** @description When it was sent. */
+            sent_at: components["schemas"]["Instant"];
+            /** @description The user or token that sent it, such as `ana@web-1`; `null` if it was inserted by SQL. */
+            sent_by: string | null;
+            /**
+             * Format: uint64
+             * @description The size of the value in bytes.
+             */
+            size: number;
         };
         /** @description The state of the queue. */
         Status: {
@@ -1152,7 +1211,7 @@ export interface components {
              * @description The size of the stored value in bytes, or `null` if the step hasn't finished.
              */
             size_bytes: number | null;
-            /** @description `finished`, `running` or `interrupted`. */
+            /** @description `finished`, `running`, `waiting` or `interrupted`. */
             state: string;
         };
         /** @description What a step has stored. */
@@ -1253,6 +1312,32 @@ export interface components {
             since: components["schemas"]["Instant"];
             state: components["schemas"]["PluginVersionState"];
         };
+        /** @description A signal or other jobs that a handler is waiting for. */
+        Wait: {
+            /** @description Up to 100 of the unfinished jobs. */
+            jobs: components["schemas"]["JobLink"][];
+            /**
+             * @description What it is waiting for.
+             * @enum {string}
+             */
+            kind: "signal" | "jobs";
+            /** @description The name of the step, which is also the name of an awaited signal. */
+            name: string;
+            /** @description When the wait began. */
+            since: components["schemas"]["Instant"];
+            /**
+             * Format: uint
+             * @description How many jobs are awaited; `null` for a signal.
+             */
+            total: number | null;
+            /**
+             * Format: uint
+             * @description How many of them haven't finished; `null` for a signal.
+             */
+            unfinished: number | null;
+            /** @description When the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs. */
+            until: components["schemas"]["Instant"] | null;
+        };
         /** @enum {string} */
         WaitingFor: "due" | "scheduled" | "blocked";
         /** @description Why a job doesn't run, as JSON. */
@@ -1318,6 +1403,21 @@ export interface components {
         WorkJobs: {
             jobs: components["schemas"]["WorkJob"][];
         };
+        /** @description The outcome of a wait for other jobs. */
+        WorkJobsOutcome: {
+            /** @description The jobs in the order of `ids`; empty if the job is suspended. */
+            jobs: components["schemas"]["FinishedJob"][];
+            /** @description Whether the attempt has ended as snoozed. If so, drop the job without a report. */
+            suspended: boolean;
+        };
+        /** @description A wait for other jobs. */
+        WorkJobsWait: {
+            /** @description Up to 10,000 jobs that a finished step of this job created, or parents whose type is in `read_results`. */
+            ids: string[];
+            lease: components["schemas"]["WorkLease"];
+            /** @description The name of the step, 1 to 128 bytes. */
+            name: string;
+        };
         /** @description Names a job, an attempt and its worker: `ROW.TOKEN.WORKER`. */
         WorkLease: string;
         /** @description A line. */
@@ -1356,6 +1456,40 @@ export interface components {
         WorkResults: {
             /** @description At most 1,000. */
             completions: components["schemas"]["Completion"][];
+        };
+        /** @description The outcome of a wait for a signal. */
+        WorkSignalOutcome: {
+            /** @description Whether the attempt has ended as snoozed. If so, drop the job without a report. */
+            suspended: boolean;
+            /** @description The signal's value as JSON text; `null` if the job is suspended or the wait has timed out. */
+            value: string | null;
+        };
+        /** @description A wait for a signal. */
+        WorkSignalWait: {
+            lease: components["schemas"]["WorkLease"];
+            /** @description The name of the signal and of the step, 1 to 128 bytes. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description Counted from the first request with this name. Default: wait indefinitely.
+             */
+            timeout_ms?: number | null;
+        };
+        /** @description A durable sleep. */
+        WorkSleep: {
+            /**
+             * Format: uint64
+             * @description How long to sleep, counted from the first request with this name.
+             */
+            for_ms: number;
+            lease: components["schemas"]["WorkLease"];
+            /** @description The name of the step, 1 to 128 bytes. */
+            name: string;
+        };
+        /** @description The outcome of a sleep. */
+        WorkSleepOutcome: {
+            /** @description Whether the attempt has ended as snoozed. If so, drop the job without a report. */
+            suspended: boolean;
         };
         /** @description When a job runs again. */
         WorkSnooze: {
@@ -1425,6 +1559,7 @@ export type EndReason = components['schemas']['EndReason'];
 export type EndedLease = components['schemas']['EndedLease'];
 export type EnqueuedJob = components['schemas']['EnqueuedJob'];
 export type EnqueuedJobs = components['schemas']['EnqueuedJobs'];
+export type FinishedJob = components['schemas']['FinishedJob'];
 export type FinishedWorkStep = components['schemas']['FinishedWorkStep'];
 export type Grants = components['schemas']['Grants'];
 export type GroupRetry = components['schemas']['GroupRetry'];
@@ -1445,6 +1580,7 @@ export type LineSource = components['schemas']['LineSource'];
 export type LogLine = components['schemas']['LogLine'];
 export type Logs = components['schemas']['Logs'];
 export type NewJob = components['schemas']['NewJob'];
+export type NewSignal = components['schemas']['NewSignal'];
 export type OnTrial = components['schemas']['OnTrial'];
 export type Pause = components['schemas']['Pause'];
 export type PauseOptions = components['schemas']['PauseOptions'];
@@ -1464,7 +1600,9 @@ export type Schedule = components['schemas']['Schedule'];
 export type ScheduleRow = components['schemas']['ScheduleRow'];
 export type Schedules = components['schemas']['Schedules'];
 export type Selection = components['schemas']['Selection'];
+export type SentSignal = components['schemas']['SentSignal'];
 export type Session = components['schemas']['Session'];
+export type Signal = components['schemas']['Signal'];
 export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
 export type StepValue = components['schemas']['StepValue'];
@@ -1473,17 +1611,24 @@ export type TypeCounts = components['schemas']['TypeCounts'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];
 export type Version = components['schemas']['Version'];
+export type Wait = components['schemas']['Wait'];
 export type WaitingFor = components['schemas']['WaitingFor'];
 export type Why = components['schemas']['Why'];
 export type WorkFailure = components['schemas']['WorkFailure'];
 export type WorkJob = components['schemas']['WorkJob'];
 export type WorkJobs = components['schemas']['WorkJobs'];
+export type WorkJobsOutcome = components['schemas']['WorkJobsOutcome'];
+export type WorkJobsWait = components['schemas']['WorkJobsWait'];
 export type WorkLease = components['schemas']['WorkLease'];
 export type WorkLine = components['schemas']['WorkLine'];
 export type WorkLog = components['schemas']['WorkLog'];
 export type WorkProgress = components['schemas']['WorkProgress'];
 export type WorkResult = components['schemas']['WorkResult'];
 export type WorkResults = components['schemas']['WorkResults'];
+export type WorkSignalOutcome = components['schemas']['WorkSignalOutcome'];
+export type WorkSignalWait = components['schemas']['WorkSignalWait'];
+export type WorkSleep = components['schemas']['WorkSleep'];
+export type WorkSleepOutcome = components['schemas']['WorkSleepOutcome'];
 export type WorkSnooze = components['schemas']['WorkSnooze'];
 export type WorkStep = components['schemas']['WorkStep'];
 export type Worker = components['schemas']['Worker'];

@@ -3,7 +3,7 @@
 import { describeEnqueued, enqueuer } from '../actions';
 import { ApiError } from '../api/client';
 import type { Types } from '../api/schema';
-import { withPayload } from '../json';
+import { withJson } from '../json';
 import { jobHref } from '../links';
 import { useResource } from '../resource';
 import { go } from '../router';
@@ -29,7 +29,7 @@ function askEnqueue(type: string): void {
     run: async (form) => {
       const priority = textOf(form, 'priority');
       const fields = { type: textOf(form, 'type'), ...startOf(form), priority: priority ? Number(priority) : undefined, tags: tagsOf(form) };
-      const job = await enqueue(withPayload(fields, payloadOf(form)));
+      const job = await enqueue(withJson(fields, 'payload', payloadOf(form)));
       go(jobHref(job.id));
       return describeEnqueued(job);
     },

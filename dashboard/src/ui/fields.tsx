@@ -20,16 +20,16 @@ export function PayloadField({ initial }: { initial: string }) {
 }
 
 export function payloadOf(form: FormData): string {
-  return requireJson(textOf(form, 'payload'));
+  return requireJson(textOf(form, 'payload'), 'payload');
 }
 
-/** Returns `payload`, or throws an `ApiError` if it isn't JSON. */
-export function requireJson(payload: string): string {
+/** Returns `text`, or throws an `ApiError` that names the field if it isn't JSON. */
+export function requireJson(text: string, field: string): string {
   try {
-    JSON.parse(payload);
-    return payload;
+    JSON.parse(text);
+    return text;
   } catch (error) {
-    throw ApiError.invalid(`the payload is not JSON: ${(error as Error).message}`);
+    throw ApiError.invalid(`the ${field} is not JSON: ${(error as Error).message}`);
   }
 }
 

@@ -49,7 +49,7 @@ const OPERATE = [
   'Reschedule…', 'Resume', 'Retry', 'Retry 1…', 'Retry all…', 'Retry with edits…', 'Run now',
 ];
 
-for (const [role, expected] of Object.entries({ read: [], enqueue: ENQUEUE, operate: OPERATE })) {
+for (const [role, expected] of Object.entries({ read: [], enqueue: ENQUEUE, operate: OPERATE, signal: ['Send signal…'] })) {
   test(`the role ${role} shows only the buttons that it allows`, async ({ page, start }) => {
     const rest = '[jobs.sms]\nhandler = "external"\n[schedules.yearly]\ntype = "mail"\ncron = "0 0 1 1 *"';
     const daemon = await start({ settings: ADMIN + token('ana', [...new Set(['read', role])]) + rest });

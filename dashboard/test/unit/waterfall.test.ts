@@ -1,6 +1,6 @@
 import { expect, test } from '@playwright/test';
 
-import type { Attempt, JobDetails, Step } from '../../src/api/schema';
+import type { Attempt, JobDetails, Step, Wait } from '../../src/api/schema';
 import { type AttemptRow, waterfall } from '../../src/waterfall';
 
 const START = Date.parse('2026-12-01T03:00:00.000Z');
@@ -40,4 +40,19 @@ test('a step lies within the attempt of its lease, and an unfinished one lasts t
   const { attempts, earlierSteps } = layOut({ ...running, attempts_log: [attempt(2, 10)], steps }, 25);
   expect(attempts.map((row) => [row.number, row.steps.map(({ span }) => span.duration_ms)])).toEqual([[2, [1_000]], [3, [4_000]]]);
   expect(earlierSteps).toEqual([forgotten]);
+});
+
+test('a wait extends into the gap between attempts, and shows how long it really took', () => {
+  const snoozed = { ...attempt(1, 0), outcome: 'snoozed' } as Attempt;
+  const wait = { name: 'go' } as Wait;
+  const waiting = layOut({ attempts_log: [snoozed], steps: [{ ...step(1, 1, null), name: 'go' }], wait }, 60).attempts[0]!;
+  const open = waiting.steps[0]!.span;
+  expect(open.duration_ms).toBe(59_000);
+  expect(open.left + open.width).toBeCloseTo(1);
+  expect(waiting.span.left + waiting.span.width).toBeCloseTo(0.96);
+
+  const [first, second] = layOut({ attempts_log: [snoozed, attempt(2, 100)], steps: [step(2, 1, 101)] }).attempts;
+  const finished = second!.steps[0]!.span;
+  expect(finished.duration_ms).toBe(100_000);
+  expect(finished.left).toBeCloseTo(first!.span.left + first!.span.width);
 });

@@ -10,18 +10,25 @@ import { ENDED_STATUSES } from '../../filters';
 import { Action } from '../../ui/action';
 import { copy } from '../../ui/copy';
 import { askCancel, askDelete, askEdit, askReschedule, askRunAgain, reschedule } from './dialogs';
+import { askSignal } from './signals';
 
 export function JobActions({ job }: { job: JobDetails }) {
   const allows = (verb: Verb) => ALLOWED[verb].includes(job.status);
   const isPending = job.status === 'pending';
+  const hasEnded = ENDED_STATUSES.includes(job.status);
+  // A job that waits for a signal or for other jobs would only go back to waiting.
+  const canReschedule = job.waiting !== null && job.wait === null;
   return (
     <div class="actions">
       {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job)}>Retry</Action>}
-      {isPending && job.waiting === 'scheduled' && <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>}
-      {job.waiting && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
+      {isPending && canReschedule && job.waiting === 'scheduled' && (
+        <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>
+      )}
+      {!hasEnded && <Action needs="signal" primary={job.wait?.kind === 'signal'} run={() => askSignal(job)}>Send signal…</Action>}
+      {canReschedule && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
       {isPending && <Action needs="operate" run={() => askEdit(job)}>Edit payload…</Action>}
       {allows('retry') && <Action needs="operate" run={() => askEdit(job)}>Retry with edits…</Action>}
-      {ENDED_STATUSES.includes(job.status) && <Action needs="enqueue" run={() => askRunAgain(job)}>Run again…</Action>}
+      {hasEnded && <Action needs="enqueue" run={() => askRunAgain(job)}>Run again…</Action>}
       {allows('cancel') && <Action needs="operate" run={() => askCancel(job)}>Cancel…</Action>}
       {allows('delete') && <Action needs="operate" run={() => askDelete(job)}>Delete…</Action>}
       <CopyMenu job={job} />

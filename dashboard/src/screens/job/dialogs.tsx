@@ -5,7 +5,7 @@ import { jobPath, post, sendJson } from '../../api/client';
 import type { JobDetails } from '../../api/schema';
 import { jobBody } from '../../commands';
 import { localTime } from '../../format';
-import { isJson, pretty, withPayload } from '../../json';
+import { isJson, pretty, withJson } from '../../json';
 import { jobHref, jobsHref } from '../../links';
 import { go } from '../../router';
 import { ask } from '../../ui/dialog';
@@ -24,7 +24,7 @@ export function askEdit({ id, status, payload }: JobDetails): void {
     ),
     action: isPending ? 'Save payload' : 'Retry 1 job',
     run: async (form) => {
-      const body = withPayload({}, payloadOf(form));
+      const body = withJson({}, 'payload', payloadOf(form));
       await (isPending ? sendJson('PATCH', jobPath(id), body) : sendJson('POST', `${jobPath(id)}/retry`, body));
       return isPending ? 'Payload saved' : '1 job retried';
     },
@@ -57,7 +57,7 @@ export function askRunAgain(job: JobDetails): void {
     body: <p>A new job with the same payload and options is enqueued. It starts from the beginning, so everything it did happens again.</p>,
     action: 'Run again',
     run: async () => {
-      requireJson(job.payload);
+      requireJson(job.payload, 'payload');
       const copy = await enqueue(jobBody(job));
       if (copy.added) go(jobHref(copy.id));
       return describeEnqueued(copy);
@@ -83,6 +83,7 @@ export function askCancel(job: JobDetails): void {
     body: (
       <p>
         If it is running, its handler is asked to stop, and stopped after 5 seconds.
+        {job.wait?.kind === 'jobs' && ' The unfinished children that it is waiting for are cancelled too.'}
         {job.children.length > 0 && ' Jobs that need it to complete are cancelled too.'}
       </p>
     ),

@@ -16,7 +16,7 @@ export function Facts({ job }: { job: JobDetails }) {
           <a href={typeHref(job.type)}>{job.type}</a>
         </Fact>
         <Fact name="Created">{localTime(job.created_at)}</Fact>
-        <Fact name="Due">{localTime(job.scheduled_at)}</Fact>
+        {!job.wait && <Fact name="Due">{localTime(job.scheduled_at)}</Fact>}
         <Fact name="Priority">{job.priority}</Fact>
         <Fact name="Attempts">
           {count(job.attempts)}

@@ -8,13 +8,14 @@ import { useResource } from '../../resource';
 import { CopyButton } from '../../ui/copy';
 import { Loaded } from '../../ui/loaded';
 import { Prose } from '../../ui/problem';
-import { Status } from '../../ui/status';
+import { State, Status } from '../../ui/status';
 import { TextView } from '../../ui/text';
 import { When } from '../../ui/time';
 import { JobActions } from './actions';
 import { Facts } from './facts';
 import { Logs } from './logs';
 import { Related } from './related';
+import { Signals } from './signals';
 import { Waterfall } from './waterfall';
 
 /** The daemon's messages give instants in UTC. */
@@ -35,7 +36,7 @@ function Details({ job }: { job: JobDetails }) {
       <header class="head">
         <div>
           <h1>{job.type}</h1>
-          <Status status={job.status} waiting={job.waiting} />
+          {job.wait ? <State icon="paused" tone="quiet" text="waiting" /> : <Status status={job.status} waiting={job.waiting} />}
           <span class="id">
             <code>{job.id}</code>
             <CopyButton text={job.id} what="the id" />
@@ -63,6 +64,7 @@ function Details({ job }: { job: JobDetails }) {
         <div>
           <TextView title="Payload" text={job.payload} file={`${job.id}-payload.json`} />
           {job.result !== null && <TextView title="Result" text={job.result} file={`${job.id}-result.json`} />}
+          <Signals job={job} />
           <Related job={job} />
           <Facts job={job} />
         </div>

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, JobStatus } from '../../api/schema';
-import { shortId } from '../../format';
+import { count, shortId } from '../../format';
 import { jobHref, jobsHref } from '../../links';
 import { useResource } from '../../resource';
 import { Status } from '../../ui/status';
@@ -19,13 +19,18 @@ interface RelatedJob {
   dependency?: string;
 }
 
-export function Related({ job: { id, enqueued_by, follow_ups, parents, children } }: { job: JobDetails }) {
-  if (!enqueued_by && follow_ups.length + parents.length + children.length === 0) return null;
+export function Related({ job: { id, enqueued_by, follow_ups, parents, children, wait } }: { job: JobDetails }) {
+  const awaited = wait?.jobs ?? [];
+  const unlisted = (wait?.unfinished ?? 0) - awaited.length;
+  if (!enqueued_by && awaited.length + follow_ups.length + parents.length + children.length === 0) return null;
   return (
     <section>
       <h2>Related jobs</h2>
       <dl class="facts">
         {enqueued_by && <Origin id={enqueued_by} />}
+        <Group name="Still awaited" jobs={awaited}>
+          {unlisted > 0 && <span class="muted">and {count(unlisted)} more</span>}
+        </Group>
         <Group name="Follow-ups" jobs={follow_ups}>
           {follow_ups.length > VISIBLE && <a href={jobsHref({ enqueued_by: id })}>Show all in the job list</a>}
         </Group>

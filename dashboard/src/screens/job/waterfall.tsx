@@ -4,9 +4,9 @@ import type { ComponentChildren } from 'preact';
 
 import { ALLOWED } from '../../actions';
 import { jobPath } from '../../api/client';
-import type { AttemptOutcome, JobDetails, Step, StepValue, StepValues } from '../../api/schema';
+import type { AttemptOutcome, JobDetails, Step, StepValue, StepValues, Wait } from '../../api/schema';
 import { now, tickingNow } from '../../clock';
-import { bytes, capitalize, duration, plural, shortCount, shortDigest, workerName } from '../../format';
+import { bytes, capitalize, count, duration, plural, shortCount, shortDigest, workerName } from '../../format';
 import { isJson, pretty } from '../../json';
 import { useResource } from '../../resource';
 import { Action } from '../../ui/action';
@@ -36,13 +36,13 @@ const OUTCOMES: Record<AttemptOutcome, Look> = {
   given_back: { icon: 'failed', tone: 'quiet' },
 };
 
-const STEP_STATES: Record<string, Look> = { finished: DONE, running: RUNNING, interrupted: INTERRUPTED };
+const STEP_STATES: Record<string, Look> = { finished: DONE, running: RUNNING, waiting: { icon: 'paused', tone: 'quiet' }, interrupted: INTERRUPTED };
 
 /** Characters of a step's value that are shown before it is expanded. */
 const PREVIEW_LENGTH = 200;
 
 export function Waterfall({ job }: { job: JobDetails }) {
-  const { rows, earlierSteps } = waterfall(job, job.status === 'running' ? tickingNow() : now());
+  const { rows, earlierSteps } = waterfall(job, job.status === 'running' || job.wait ? tickingNow() : now());
   const stored = useResource<StepValues>(job.steps.length > 0 ? `${jobPath(job.id)}/steps` : null, 2_000);
   const values = new Map(stored.data.value?.steps.map((value) => [value.name, value]));
   const step = (step: Step, span?: Span) => <StepLine key={step.name} job={job} step={step} span={span} stored={values.get(step.name)} />;
@@ -64,7 +64,7 @@ export function Waterfall({ job }: { job: JobDetails }) {
             </Line>
           ),
         )}
-        {job.waiting && job.waiting !== 'blocked' && (
+        {job.waiting && job.waiting !== 'blocked' && !job.wait && (
           <Line look={WAITING} title={job.status === 'failed' ? 'Next attempt' : 'Due'} at={job.scheduled_at}>
             <p class="muted">
               <When at={job.scheduled_at} />
@@ -144,6 +144,7 @@ function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; sp
   return (
     <Line look={STEP_STATES[state] ?? UNKNOWN} title={name} at={step.begun_at} span={span} isStep>
       {interrupted > 0 && <p class="warn">Interrupted {times}, so its effect may have happened already</p>}
+      {job.wait?.name === name && <WaitNote wait={job.wait} />}
       <details>
         <summary class="cut muted">{value === null ? state : <code>{value.slice(0, PREVIEW_LENGTH)}</code>}</summary>
         {value !== null && (
@@ -159,4 +160,9 @@ function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; sp
       </details>
     </Line>
   );
+}
+
+function WaitNote({ wait: { kind, until, total, unfinished } }: { wait: Wait }) {
+  if (kind === 'jobs') return <p>Waits for {count(unfinished ?? 0)} of {plural(total ?? 0, 'job')}</p>;
+  return <p>Waits for this signal, {until ? <>and times out <When at={until} /></> : 'without a timeout'}</p>;
 }

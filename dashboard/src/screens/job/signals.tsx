@@ -1,0 +1,67 @@
+/** The signals that a job has received, and the dialog that sends it one. */
+
+import { ApiError, sendJson } from '../../api/client';
+import type { JobDetails, SentSignal, Signal } from '../../api/schema';
+import { bytes } from '../../format';
+import { withJson } from '../../json';
+import { ask } from '../../ui/dialog';
+import { requireJson, textOf } from '../../ui/fields';
+import { When } from '../../ui/time';
+
+export function Signals({ job: { signals } }: { job: JobDetails }) {
+  if (signals.length === 0) return null;
+  return (
+    <section>
+      <h2>Signals</h2>
+      <ul class="signals" aria-label="Signals">
+        {signals.map((signal) => (
+          <Received key={signal.name} signal={signal} />
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function Received({ signal: { name, preview, size, sent_at, sent_by } }: { signal: Signal }) {
+  const isCut = new Blob([preview]).size < size;
+  return (
+    <li>
+      <b>{name}</b>{' '}
+      <span class="muted">
+        <When at={sent_at} /> {sent_by === null ? 'by SQL' : `by ${sent_by}`}
+      </span>
+      <p class="message">
+        {preview}
+        {isCut && <span class="muted">… ({bytes(size)})</span>}
+      </p>
+    </li>
+  );
+}
+
+export function askSignal({ id, wait }: JobDetails): void {
+  ask({
+    title: 'Send a signal',
+    body: (
+      <>
+        <p>The job keeps the first signal of each name, even if it isn't waiting for it yet. A signal can't be changed or withdrawn.</p>
+        <label>
+          Name
+          <input name="name" required autocomplete="off" spellcheck={false} defaultValue={wait?.kind === 'signal' ? wait.name : ''} />
+        </label>
+        <label>
+          Value (JSON)
+          <textarea name="value" rows={6} spellcheck={false} placeholder="null" />
+        </label>
+      </>
+    ),
+    action: 'Send signal',
+    run: async (form) => {
+      // Not trimmed, because the name must match the handler's exactly.
+      const name = String(form.get('name'));
+      const value = requireJson(textOf(form, 'value') || 'null', 'value');
+      const { duplicate } = await sendJson<SentSignal>('POST', 'v1/signals', withJson({ id, name }, 'value', value));
+      if (duplicate) throw ApiError.invalid(`the job already has the signal \`${name}\`, so nothing was changed`);
+      return `Signal ${name} sent`;
+    },
+  });
+}

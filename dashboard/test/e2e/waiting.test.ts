@@ -1,0 +1,68 @@
+import { randomUUID } from 'node:crypto';
+
+import type { Daemon } from './daemon';
+import { confirm, expect, test } from './fixtures';
+
+/** Adds a job that waits for the signal `approved`, and returns its id. */
+async function awaitingApproval(daemon: Daemon, timeout_ms?: number): Promise<string> {
+  const id = await daemon.enqueue({}, { type: 'mail' });
+  await daemon.post('/v1/work/step/wait-for-signal', { lease: (await daemon.claim()).lease, name: 'approved', timeout_ms });
+  return id;
+}
+
+test('a job says which signal it waits for, and is sent it', async ({ page, start }) => {
+  const daemon = await start();
+  await page.goto(`${daemon.url}/#/jobs/${await awaitingApproval(daemon, 3.5 * 86_400_000)}`);
+  await expect(page.locator('.summary')).toContainText(/waits for the signal approved until \d{4}-/);
+  await expect(page.locator('.step')).toContainText('Waits for this signal, and times out in 3d');
+  await expect(page.getByRole('button', { name: 'Run now' })).toHaveCount(0);
+
+  await page.getByRole('button', { name: 'Send signal…' }).click();
+  await expect(page.getByRole('textbox', { name: 'Name' })).toHaveValue('approved');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await value.fill('{"by":');
+  await confirm(page, 'Send signal');
+  await expect(page.getByRole('alert')).toContainText('The value is not JSON');
+  const json = '{"by":"<b>ana</b>","limit":12345678901234567891}';
+  await value.fill(json);
+  await confirm(page, 'Send signal');
+  await expect(page.getByRole('list', { name: 'Signals' })).toContainText(json);
+
+  const { lease } = await daemon.claim();
+  expect(await daemon.post('/v1/work/step/wait-for-signal', { lease, name: 'approved' })).toEqual({ suspended: false, value: json });
+  await expect(page.locator('.step summary')).toContainText(json);
+});
+
+test('a duplicate and a refused signal are reported', async ({ page, start }) => {
+  const daemon = await start();
+  const id = await awaitingApproval(daemon);
+  await page.goto(`${daemon.url}/#/jobs/${id}`);
+  await expect(page.locator('.step')).toContainText('without a timeout');
+  await expect(page.getByRole('heading', { name: 'Due' })).toHaveCount(0);
+  await page.getByRole('button', { name: 'Send signal…' }).click();
+  await daemon.post('/v1/signals', { id, name: 'approved' });
+  await confirm(page, 'Send signal');
+  await expect(page.getByRole('alert')).toContainText('already has the signal approved');
+  await daemon.post(`/v1/jobs/${id}/cancel`, {});
+  await confirm(page, 'Send signal');
+  await expect(page.getByRole('alert')).toContainText('cancelled');
+});
+
+test('a job links the children that it waits for, and is cancelled with them', async ({ page, start }) => {
+  const daemon = await start();
+  const id = await daemon.enqueue({}, { type: 'mail' });
+  const { lease } = await daemon.claim();
+  const ids = [randomUUID(), randomUUID()];
+  await daemon.post('/v1/work/step/begin', { lease, name: 'spawn' });
+  await daemon.post('/v1/work/step/finish', { lease, name: 'spawn', enqueue: ids.map((id) => ({ id, type: 'mail' })) });
+  await daemon.post('/v1/work/step/wait-for-jobs', { lease, name: 'sent', ids });
+  await daemon.post(`/v1/jobs/${ids[0]}/cancel`, {});
+
+  await page.goto(`${daemon.url}/#/jobs/${id}`);
+  await expect(page.getByText('Waits for 1 of 2 jobs', { exact: true })).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Still awaited' }).getByRole('link')).toHaveAttribute('href', `#/jobs/${ids[1]}`);
+  await page.getByRole('button', { name: 'Cancel…' }).click();
+  await expect(page.getByRole('dialog')).toContainText('children that it is waiting for are cancelled too');
+  await confirm(page, 'Cancel the job');
+  await expect(page.getByRole('list', { name: 'Follow-ups' }).getByText('cancelled')).toHaveCount(2);
+});
