@@ -39,7 +39,7 @@ pub(crate) enum Command {
     Dev(dev::Args),
     /// Run a plugin on one or more payloads, without a daemon or a queue
     #[command(after_help = run::HELP)]
-    Run(run::Args),
+    Run(Box<run::Args>),
     /// Show what a plugin imports, and what its type is granted
     #[command(after_help = inspect::HELP)]
     Inspect(inspect::Args),

@@ -22,8 +22,6 @@ use crate::config::Settings;
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewJob")]
 pub struct JobFields {
-    /// Only for the follow-ups of an external worker: the job's id, a new UUID in lower case. Default: one is generated.
-    pub id: Option<String>,
     /// The job type.
     pub r#type: String,
     /// The input of its handler: any JSON value, kept byte for byte. Default `{}`.
@@ -67,6 +65,8 @@ pub struct JobFields {
     pub after_settled: Vec<String>,
     /// The trace that the job continues, as W3C Trace Context writes it.
     pub traceparent: Option<String>,
+    /// Only for the follow-ups of an external worker: the job's id, a new UUID in lower case. Default: one is generated.
+    pub id: Option<String>,
 }
 
 /// Tells `null` from an absent value.
