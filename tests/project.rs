@@ -172,6 +172,24 @@ impl TestProject {
         eventually(&format!("job {id} to be {status}"), || Some(self.show(id)).filter(|job| job["status"] == status))
     }
 
+    /// Waits until a job is suspended in the wait `name`, and returns what `show` prints.
+    pub(crate) fn await_wait(&self, id: &str, name: &str) -> Value {
+        let is_suspended = |job: &Value| job["status"] == "pending" && job["wait"]["name"] == name;
+        eventually(&format!("job {id} to wait for {name}"), || Some(self.show(id)).filter(is_suspended))
+    }
+
+    /// Waits until a job of the guest `steps` has completed, and returns the string that each operation gave.
+    pub(crate) fn await_operations(&self, id: &str) -> Vec<String> {
+        serde_json::from_str(self.await_status(id, "completed")["result"].as_str().unwrap()).unwrap()
+    }
+
+    /// Runs a command, and asserts its exit code and a part of its stderr.
+    #[track_caller]
+    pub(crate) fn assert_exit(&self, args: &[&str], code: i32, message: &str) {
+        let output = self.jobq(args);
+        assert!(output.code == code && output.stderr.contains(message), "expected {code}, {message:?}: {output:?}");
+    }
+
     /// A connection to the database, as another program opens it.
     pub(crate) fn sql(&self) -> Connection {
         assert!(self.server.is_none(), "this test looks into the SQLite file");

@@ -56,6 +56,16 @@ fn first(project: &TestProject, args: &[&str]) -> Value {
     serde_json::from_str(line).unwrap()
 }
 
+/// The `wait` of a job whose child no worker serves.
+fn wait_for_a_child() -> Value {
+    let project = TestProject::new("[jobs.steps]\nenqueue = ['stuck']\n[jobs.stuck]\nhandler = 'external'");
+    project.plugin("steps", "steps");
+    let ops = r#"[{"op": "spawn", "name": "s", "type": "stuck", "payloads": [1]}, {"op": "join", "name": "all"}]"#;
+    let id = project.enqueue("steps", ops, &[]);
+    project.jobq(&["run", "--drain"]);
+    project.show(&id)["wait"].take()
+}
+
 #[test]
 fn every_documented_object_has_the_keys_that_are_printed() {
     let (project, jobs) = fixture::project();
@@ -77,6 +87,9 @@ fn every_documented_object_has_the_keys_that_are_printed() {
     add("Change", one(&project, &["show", &jobs.pending])["changes"][0].take());
     project.enqueue("report", "1", &["--after-settled", &jobs.dead]);
     add("Parent or child", one(&project, &["show", &jobs.dead])["children"][0].take());
+    add("Sent signal", one(&project, &["signal", &jobs.pending, "go"]));
+    add("Signal", one(&project, &["show", &jobs.pending])["signals"][0].take());
+    add("Wait", wait_for_a_child());
     add("Why", one(&project, &["why", &jobs.pending]));
     add("Dead jobs", one(&project, &["dead"]));
     add("Log line", first(&project, &["logs", &jobs.dead]));
@@ -134,14 +147,16 @@ fn every_documented_object_has_the_keys_that_are_printed() {
 }
 
 /// The keys that a job has in `jobq show` alone.
-const ONLY_SHOWN: [&str; 6] = ["attempts_log", "steps", "parents", "children", "follow_ups", "changes"];
+const ONLY_SHOWN: [&str; 8] =
+    ["attempts_log", "steps", "wait", "signals", "parents", "children", "follow_ups", "changes"];
 
 #[test]
 fn a_job_has_the_same_keys_wherever_it_is_printed() {
     let (project, jobs) = fixture::project();
     let mut shown = one(&project, &["show", &jobs.running]);
     for key in ONLY_SHOWN {
-        assert_eq!(shown.as_object_mut().unwrap().remove(key), Some(Value::Array(vec![])), "{key}");
+        let empty = if key == "wait" { Value::Null } else { Value::Array(vec![]) };
+        assert_eq!(shown.as_object_mut().unwrap().remove(key), Some(empty), "{key}");
     }
     assert_eq!(one(&project, &["list", "--status", "running"])[0], shown);
     assert_eq!(first(&project, &["list", "--status", "running"]), shown);
@@ -155,7 +170,7 @@ fn a_job_has_the_same_keys_wherever_it_is_printed() {
         keys_of(&awaited),
         keys_of(&one(&project, &["show", &jobs.cancelled]))
             .into_iter()
-            .filter(|key| !ONLY_SHOWN.iter().any(|other| key.starts_with(other)))
+            .filter(|key| !ONLY_SHOWN.iter().any(|other| key.split(['.', '[']).next() == Some(other)))
             .collect()
     );
     assert_eq!(first(&project, &["wait", &jobs.completed]), awaited);

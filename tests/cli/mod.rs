@@ -27,6 +27,7 @@ mod plugin_add;
 mod plugin_build;
 mod plugin_job;
 mod plugin_steps;
+mod plugin_waits;
 mod read;
 mod read_only;
 mod terminal;

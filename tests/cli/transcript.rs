@@ -94,6 +94,7 @@ const COMMANDS: &[&[&str]] = &[
     &["logs"],
     &["retry"],
     &["cancel"],
+    &["signal"],
     &["edit"],
     &["pause"],
     &["resume"],

@@ -147,6 +147,28 @@ fn a_queue_moves_from_sqlite_by_command() {
 }
 
 #[test]
+fn waits_and_signals_move_with_the_queue() {
+    let settings = "[jobs.steps]\nenqueue = ['stuck']\n[jobs.stuck]\nhandler = 'external'";
+    let (file, target) = (TestProject::at(None, settings), TestProject::new(settings));
+    let ops = r#"[{"op": "spawn", "name": "s", "type": "stuck", "payloads": [1]}, {"op": "join", "name": "all"},
+                  {"op": "signal", "name": "early"}]"#;
+    file.plugin("steps", "steps");
+    target.plugin("steps", "steps");
+    let parent = file.enqueue("steps", ops, &[]);
+    let waiter = file.enqueue("steps", r#"[{"op": "signal", "name": "go", "timeout_ms": 3600000}]"#, &[]);
+    file.assert_exit(&["signal", &parent, "early", "[1]"], 0, "sent");
+    file.assert_exit(&["run", "--drain"], 0, "drained");
+    target.assert_exit(&["move", "--from", &file.path("jobq.db").display().to_string()], 0, "");
+    for (id, key) in [(&parent, "wait"), (&parent, "signals"), (&waiter, "wait")] {
+        assert_eq!(target.show(id)[key], file.show(id)[key]);
+    }
+    let _daemon = target.daemon();
+    target.jobq(&["cancel", "--type", "stuck"]);
+    target.jobq(&["signal", &waiter, "go", "2"]);
+    assert_eq!([&target.await_operations(&parent)[2], &target.await_operations(&waiter)[0]], ["[1]", "2"]);
+}
+
+#[test]
 fn a_pushed_plugin_serves_on_all_hosts() {
     let first = TestProject::new("");
     let second = TestProject::at(first.server.clone(), "");

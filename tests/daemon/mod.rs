@@ -1,5 +1,6 @@
 //! The daemon as a black box: real processes, signals and files.
 
+mod awaited_jobs;
 mod cancel;
 mod compile;
 mod crash;
@@ -25,6 +26,7 @@ mod settings;
 mod shipped;
 mod shortage;
 mod shutdown;
+mod signals;
 mod step_follow_ups;
 mod steps;
 mod suspects;

@@ -16,6 +16,8 @@ mod reads;
 mod scope;
 mod security;
 mod shutdown;
+mod signals;
 mod tokens;
 mod work;
+mod work_waits;
 mod writes;

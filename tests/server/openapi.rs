@@ -38,6 +38,7 @@ const OPERATIONS: &[&str] = &[
     "post /v1/schedules/{name}/resume",
     "post /v1/schedules/{name}/run",
     "get /v1/session",
+    "post /v1/signals",
     "get /v1/status",
     "get /v1/types",
     "post /v1/types/{type}/pause",
@@ -52,6 +53,9 @@ const OPERATIONS: &[&str] = &[
     "post /v1/work/snooze",
     "post /v1/work/step/begin",
     "post /v1/work/step/finish",
+    "post /v1/work/step/sleep",
+    "post /v1/work/step/wait-for-jobs",
+    "post /v1/work/step/wait-for-signal",
     "get /v1/workers",
 ];
 
@@ -110,6 +114,7 @@ fn every_route_is_described_and_responds_as_described() {
     for operation in ["quiet", "resume"] {
         check("post", &format!("/v1/daemons/{{worker}}/{operation}"), &format!("/v1/daemons/{worker}/{operation}"), "");
     }
+    check("post", "/v1/signals", "/v1/signals", &json!({ "id": waiting, "name": "go" }).to_string());
     for id in [&dead, &waiting] {
         check("get", "/v1/jobs/{id}", &format!("/v1/jobs/{id}"), "");
         check("get", "/v1/jobs/{id}/logs", &format!("/v1/jobs/{id}/logs"), "");

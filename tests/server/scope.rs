@@ -7,7 +7,7 @@ use super::client::{Served, token};
 
 /// A daemon with the tokens `root`, `limited` (to `mine` and `ours`) and `blind` (no `read`).
 fn start() -> Served {
-    let all = "'read', 'enqueue', 'work', 'operate'";
+    let all = "'read', 'enqueue', 'signal', 'work', 'operate'";
     let settings = [
         "[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'\n",
         &["mine", "ours", "hidden"].map(|name| format!("[jobs.{name}]\nhandler = 'external'\n")).concat(),
@@ -77,6 +77,9 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/jobs/bulk", r#"[{"type": "mine"}, {"type": "hidden"}]"#, 403),
     ("POST /v1/jobs/bulk", r#"[{"type": "hiden"}]"#, 403),
     ("POST /v1/jobs/bulk", r#"[{"type": "mine", "after": ["{id}"]}]"#, 400),
+    ("POST /v1/signals", r#"{"id": "{id}", "name": "a"}"#, 404),
+    ("POST /v1/signals", r#"{"type": "hidden", "key": "k", "name": "a"}"#, 403),
+    ("POST /v1/signals", r#"{"type": "mine", "key": "k", "name": "a"}"#, 404),
     ("POST /v1/dead/{fingerprint}/retry", "", 404),
     ("POST /v1/types/{type}/pause", "", 403),
     ("POST /v1/types/*/pause", "", 403),
@@ -91,6 +94,10 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/work/progress", r#"{"lease": "{lease}", "percent": 1}"#, 403),
     ("POST /v1/work/step/begin", r#"{"lease": "{lease}", "name": "a"}"#, 403),
     ("POST /v1/work/step/finish", r#"{"lease": "{lease}", "name": "a"}"#, 403),
+    ("POST /v1/work/step/sleep", r#"{"lease": "{lease}", "name": "a", "for_ms": 1}"#, 403),
+    ("POST /v1/work/step/wait-for-signal", r#"{"lease": "{lease}", "name": "a"}"#, 403),
+    ("POST /v1/work/step/wait-for-jobs", r#"{"lease": "{lease}", "name": "a", "ids": []}"#, 403),
+    ("POST /v1/work/step/wait-for-jobs", r#"{"lease": "{own}", "name": "a", "ids": ["{id}"]}"#, 400),
     ("POST /v1/work/fail", r#"{"lease": "{lease}", "error": ""}"#, 403),
     ("POST /v1/work/snooze", r#"{"lease": "{lease}", "for_ms": 1}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{lease}"}"#, 403),

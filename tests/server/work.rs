@@ -16,11 +16,11 @@ const SETTINGS: &str = "[jobs.invoice]\nhandler = \"external\"\n";
 
 /// A worker that does exactly what a test says.
 impl Served {
-    fn external(settings: &str) -> Self {
+    pub(super) fn external(settings: &str) -> Self {
         Self::start(TestProject::new(&format!("{settings}\n{SETTINGS}")))
     }
 
-    fn add(&self, fields: &Value) -> String {
+    pub(super) fn add(&self, fields: &Value) -> String {
         let mut job = json!({ "type": "invoice" });
         job.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
         let response = self.post("/v1/jobs", &job.to_string());
@@ -36,17 +36,17 @@ impl Served {
     }
 
     /// Claims the next job, and returns its lease.
-    fn lease(&self) -> Value {
+    pub(super) fn lease(&self) -> Value {
         self.claim("60s", 1)[0]["lease"].clone()
     }
 
-    fn report(&self, operation: &str, lease: &Value, fields: &Value) -> Response {
+    pub(super) fn report(&self, operation: &str, lease: &Value, fields: &Value) -> Response {
         let mut body = json!({ "lease": lease });
         body.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
         self.post(&format!("/v1/work/{operation}"), &body.to_string())
     }
 
-    fn done(&self, operation: &str, lease: &Value, fields: &Value) {
+    pub(super) fn done(&self, operation: &str, lease: &Value, fields: &Value) {
         let response = self.report(operation, lease, fields);
         assert_eq!((response.status, &*response.body), (204, ""), "{operation}: {response:?}");
     }
@@ -55,11 +55,11 @@ impl Served {
         self.post("/v1/work/renew", &json!({ "leases": leases }).to_string()).json()
     }
 
-    fn job(&self, id: &str) -> Value {
+    pub(super) fn job(&self, id: &str) -> Value {
         self.get(&format!("/v1/jobs/{id}"))
     }
 
-    fn outcomes(&self, id: &str) -> Vec<Value> {
+    pub(super) fn outcomes(&self, id: &str) -> Vec<Value> {
         let job = self.job(id);
         job["attempts_log"].as_array().unwrap().iter().map(|attempt| attempt["outcome"].clone()).collect()
     }

@@ -1,0 +1,142 @@
+//! External workers sleep, and wait for signals and for other jobs.
+
+use serde_json::{Value, json};
+
+use super::client::Served;
+
+const CHILDREN: [&str; 2] = ["0193a5c2-7f3b-7c1e-9d0a-000000000001", "0193a5c2-7f3b-7c1e-9d0a-000000000002"];
+
+/// Leases outlast a slow test, which never renews them.
+fn start() -> Served {
+    Served::external("[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'")
+}
+
+/// Sends a step's request twice, as after a lost response, and returns the response that both get.
+fn step(served: &Served, operation: &str, lease: &Value, fields: &Value) -> Value {
+    let [first, second] = [(); 2].map(|()| served.report(&format!("step/{operation}"), lease, fields));
+    assert_eq!((first.status, &first.body), (200, &second.body), "{first:?} {second:?}");
+    first.json()
+}
+
+fn enqueue(served: &Served, lease: &Value, name: &str, jobs: &Value) {
+    assert_eq!(served.report("step/begin", lease, &json!({ "name": name })).status, 200);
+    for _ in 0..2 {
+        served.done("step/finish", lease, &json!({ "name": name, "enqueue": jobs }));
+    }
+}
+
+#[test]
+fn a_sleep_suspends_the_job_until_its_time() {
+    let served = start();
+    let id = served.add(&json!({}));
+    let (nap, night) = (json!({ "name": "nap", "for_ms": 0 }), json!({ "name": "night", "for_ms": 3_600_000 }));
+    let lease = served.lease();
+    assert_eq!(step(&served, "sleep", &lease, &nap), json!({ "suspended": false }));
+    assert_eq!(step(&served, "sleep", &lease, &night), json!({ "suspended": true }));
+    served.report("complete", &lease, &json!({})).problem(409, "lease_lost");
+    assert_eq!((served.outcomes(&id), &served.job(&id)["waiting"]), (vec![json!("snoozed")], &json!("scheduled")));
+}
+
+#[test]
+fn a_signal_resumes_the_job_and_one_during_an_attempt_is_kept() {
+    let served = start();
+    let id = served.add(&json!({ "max_attempts": 1 }));
+    let send = |name: &str| served.post("/v1/signals", &json!({ "id": id, "name": name }).to_string()).status;
+    let wait = |lease: &Value, fields: Value| step(&served, "wait-for-signal", lease, &fields);
+    let received = json!({ "suspended": false, "value": "null" });
+    let first = served.lease();
+    assert_eq!(send("early"), 200);
+    assert_eq!(wait(&first, json!({ "name": "early" })), received);
+    assert_eq!(wait(&first, json!({ "name": "go" })), json!({ "suspended": true, "value": null }));
+    assert_eq!(send("go"), 200);
+
+    let second = served.lease();
+    assert_eq!(
+        [wait(&second, json!({ "name": "early" })), wait(&second, json!({ "name": "go" }))],
+        [received.clone(), received]
+    );
+    let timed_out = wait(&second, json!({ "name": "never", "timeout_ms": 0 }));
+    assert_eq!(timed_out, json!({ "suspended": false, "value": null }));
+    served.done("complete", &second, &json!({}));
+    assert_eq!(served.outcomes(&id), ["snoozed", "completed"]);
+}
+
+#[test]
+fn a_worker_chooses_the_ids_of_its_children_and_gets_their_outcomes() {
+    let served = start();
+    served.add(&json!({}));
+    let lease = served.lease();
+    enqueue(&served, &lease, "spawn", &json!(CHILDREN.map(|id| json!({ "type": "invoice", "id": id }))));
+    let wait = json!({ "name": "all", "ids": [CHILDREN[1], CHILDREN[0]] });
+    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait), json!({ "suspended": true, "jobs": [] }));
+    served.done("complete", &served.lease(), &json!({ "result": { "n": 1 } }));
+    served.done("fail", &served.lease(), &json!({ "error": "no", "retry": false }));
+
+    let lease = served.lease();
+    let jobs = json!([
+        { "id": CHILDREN[1], "status": "dead", "result": null, "error": "no" },
+        { "id": CHILDREN[0], "status": "completed", "result": r#"{"n":1}"#, "error": null },
+    ]);
+    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait), json!({ "suspended": false, "jobs": jobs }));
+    served.report("step/wait-for-jobs", &lease, &json!({ "name": "all", "ids": CHILDREN })).problem(400, "bad_request");
+}
+
+#[test]
+fn an_external_type_can_be_granted_the_results_of_its_parents() {
+    let served = start();
+    let parent = served.add(&json!({}));
+    served.add(&json!({ "after": [parent] }));
+    served.done("complete", &served.lease(), &json!({ "result": 7 }));
+    let (lease, wait) = (served.lease(), json!({ "name": "parent", "ids": [parent] }));
+    served.report("step/wait-for-jobs", &lease, &wait).problem(400, "bad_request");
+    served.reload(
+        "[worker]\nlease = '5m'\n[jobs.invoice]\nhandler = 'external'\ntimeout = '5m'\nread_results = ['invoice']",
+    );
+    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait)["jobs"][0]["result"], "7");
+}
+
+#[test]
+fn a_completion_with_a_follow_up_whose_id_is_taken_makes_the_job_dead() {
+    let served = start();
+    let id = served.add(&json!({}));
+    served.done("complete", &served.lease(), &json!({ "enqueue": [{ "type": "invoice", "id": id }] }));
+    assert_eq!(served.job(&id)["status"], "dead");
+}
+
+#[test]
+fn a_refused_request_leaves_the_attempt_running() {
+    let served = start();
+    let id = served.add(&json!({}));
+    let (lease, other) = (served.lease(), served.add(&json!({ "in": "1h", "key": "k" })));
+    let follow_ups = json!([
+        { "type": "invoice", "id": CHILDREN[0], "key": "k" },
+        { "type": "invoice", "id": CHILDREN[1], "after": [id] },
+    ]);
+    enqueue(&served, &lease, "spawn", &follow_ups);
+    served.report("step/begin", &lease, &json!({ "name": "open" }));
+    let with_ids = |ids: &[&str]| ids.iter().map(|id| json!({ "type": "invoice", "id": id })).collect::<Vec<_>>();
+    let unused = "0193a5c2-7f3b-7c1e-9d0a-000000000003";
+    for (operation, fields) in [
+        ("step/wait-for-jobs", json!({ "name": "foreign", "ids": [other] })),
+        ("step/wait-for-jobs", json!({ "name": "held", "ids": [CHILDREN[0]] })),
+        ("step/wait-for-jobs", json!({ "name": "cycle", "ids": [CHILDREN[1]] })),
+        ("step/wait-for-jobs", json!({ "name": "itself", "ids": [id] })),
+        ("step/wait-for-jobs", json!({ "name": "many", "ids": vec![CHILDREN[1]; 10_001] })),
+        ("step/wait-for-signal", json!({ "name": "" })),
+        ("step/wait-for-signal", json!({ "name": "spawn" })),
+        ("step/sleep", json!({ "name": "spawn", "for_ms": 1 })),
+        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&["order-1"]) })),
+        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&[&other]) })),
+        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&[unused, unused]) })),
+    ] {
+        let response = served.report(operation, &lease, &fields);
+        assert_eq!(response.status, 400, "{operation} {}: {response:?}", fields["name"]);
+    }
+    served.post("/v1/jobs", &with_ids(&[unused])[0].to_string()).problem(400, "bad_request");
+    served.post("/v1/jobs/bulk", &json!(with_ids(&[unused])).to_string()).problem(400, "bad_request");
+    let job = served.job(&id);
+    assert_eq!((&job["status"], job["steps"].as_array().unwrap().len()), (&json!("running"), 2));
+
+    served.post(&format!("/v1/jobs/{id}/cancel"), "");
+    served.report("step/wait-for-signal", &lease, &json!({ "name": "go" })).problem(409, "lease_lost");
+}
