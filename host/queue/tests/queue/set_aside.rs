@@ -314,8 +314,16 @@ async fn other_jobs_are_deleted() {
         it.application.execute(&sqlite, &postgres).await;
         it.wait(DAY).await;
         let (deleted, obstacles) = if by_retention {
-            let pruned = store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
-            (pruned.deleted, pruned.obstacles)
+            // A call may stop early if it takes long.
+            let (mut deleted, mut obstacles) = (0, BTreeSet::new());
+            loop {
+                let pruned = store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
+                deleted += pruned.deleted;
+                obstacles.extend(pruned.obstacles);
+                if !pruned.more {
+                    break (deleted, obstacles);
+                }
+            }
         } else {
             let deleted = store.delete_many(jobs, vec![Status::Cancelled]).await.unwrap();
             (deleted.deleted, deleted.obstacles)
