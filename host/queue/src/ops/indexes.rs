@@ -5,9 +5,9 @@ use crate::sql::Sql;
 
 /// `FROM … WHERE …` for the rows of one index, with the table named `job`.
 ///
-/// A waiting job is in one of four. `blocked` has those that wait for a parent. On SQLite, `deferred` has those that are
-/// due later. Of the rest, `claim` has those without a group and `grouped` those with one. `start_by`
-/// overlaps with these: it has the jobs that may miss their own start deadline.
+/// A waiting job is in one of four. `blocked` has those that wait for a parent, and `deferred` those that are
+/// [due later](super::dispatch::deferred). Of the rest, `claim` has those without a group and `grouped` those with one.
+/// `start_by` overlaps with these: it has the jobs that may miss their own start deadline.
 macro_rules! from_index {
     (claim) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__claim"}
@@ -17,10 +17,12 @@ macro_rules! from_index {
     (grouped) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__grouped"}
             WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL
-              AND {sqlite: deferred = 0 AND blocked = 0} {postgres: NOT blocked} "#
+              AND {sqlite: deferred = 0 AND blocked = 0} {postgres: NOT deferred AND NOT blocked} "#
     };
     (deferred) => {
-        r#" FROM "jobs" AS job INDEXED BY "jobs__deferred" WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 "#
+        r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__deferred"}
+            WHERE status IN ('pending', 'failed')
+              AND {sqlite: deferred = 1 AND blocked = 0} {postgres: group_key IS NOT NULL AND deferred AND NOT blocked} "#
     };
     (blocked) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__blocked"}
@@ -48,7 +50,7 @@ macro_rules! of_unblocked {
         [
             $crate::sql::sql!($select, $crate::ops::indexes::from_index!(claim), $rest),
             $crate::sql::sql!($select, $crate::ops::indexes::from_index!(grouped), $rest),
-            $crate::sql::sql!("{sqlite:", $select, $crate::ops::indexes::from_index!(deferred), $rest, "}"),
+            $crate::sql::sql!($select, $crate::ops::indexes::from_index!(deferred), $rest),
             $($more),*
         ]
     };

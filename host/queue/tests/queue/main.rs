@@ -5,6 +5,7 @@
 #[macro_use]
 extern crate jobq_harness;
 
+mod idle_groups;
 mod model;
 mod postgres;
 mod set_aside;
@@ -21,6 +22,7 @@ fn main() -> std::process::ExitCode {
         ("store", &[Sqlite, Postgres, Memory]),
         ("set_aside", &[Sqlite, Postgres]),
         ("sql_signals", &[Sqlite, Postgres]),
+        ("idle_groups", &[Sqlite, Postgres]),
     ]);
     #[cfg(debug_assertions)]
     statements::assert_all_were_executed();

@@ -33,8 +33,7 @@ const FAIL: Sql = sql!(
 
 const SNOOZE: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'pending', started_at = $4, scheduled_at = $5, lease_until = NULL, crashes = 0
-        {sqlite: , deferred = 1}
+    UPDATE "jobs" SET status = 'pending', started_at = $4, scheduled_at = $5, lease_until = NULL, crashes = 0, deferred = true
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 

@@ -36,7 +36,7 @@ const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
 /// The index has the groups before the time, so this reads the entries of the whole type.
 const GROUPED: Sql = sql!(by_type!(grouped, ""));
 
-const DEFERRED: Sql = sql!("{sqlite:", by_type!(deferred, ""), "}");
+const DEFERRED: Sql = sql!(by_type!(deferred, ""));
 
 /// Checks again, because the job may have changed since it was found. A claim that has locked it keeps it.
 const LOCK: Sql = sql!(

@@ -24,7 +24,7 @@ const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND 
 
 const WAKE: Sql = sql!(
     r#"
-    UPDATE "jobs" SET scheduled_at = $now {sqlite: , deferred = 0} WHERE seq = $1 AND EXISTS (
+    UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND EXISTS (
         SELECT 1 FROM "jobs__signals" AS signal CROSS JOIN "jobs__steps" AS step
         WHERE signal.seq = $1 AND step.seq = $1 AND step.name = signal.name
           AND step.lease = $2 AND step.waits_for = 'signal' AND step.finished_at IS NULL)"#

@@ -16,7 +16,7 @@ use super::present::Present;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
 use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
-use crate::ops::dispatch::rates;
+use crate::ops::dispatch::{deferred, rates};
 use crate::ops::lifecycle::children;
 use crate::ops::locks;
 use crate::ops::set_aside::{self, not_set_aside};
@@ -76,9 +76,12 @@ pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
     if present.changed_parents {
         has_more_children = children::update(db).await?;
         present = Present::read(db, &wanted).await?;
-        if !is_locked {
-            lock_if_needed(db, &present).await?;
-        }
+    }
+    if promote_due(db, claim, &present).await? {
+        present = Present::read(db, &wanted).await?;
+    }
+    if !is_locked {
+        lock_if_needed(db, &present).await?;
     }
     let mut types = Wanted::open(db, claim, &present).await?;
     let jobs = types.lease(db, claim).await?;
@@ -87,6 +90,18 @@ pub(crate) async fn claim(db: &Session, claim: &Claim) -> Result<Claims> {
         claims.exhausted.clear();
     }
     Ok(claims)
+}
+
+/// Makes the deferred jobs that are now due ready to be claimed. Returns whether there were any.
+async fn promote_due(db: &Session, claim: &Claim, present: &Present) -> Result<bool> {
+    let mut is_any_due = false;
+    for Want { job_type, .. } in &claim.wants {
+        if present.next_deferred.get(job_type.as_str()).is_some_and(|time| *time <= db.now()) {
+            deferred::promote(db, job_type, claim.wants.len()).await?;
+            is_any_due = true;
+        }
+    }
+    Ok(is_any_due)
 }
 
 /// Waits for the other claims that count against limits or serve groups. Returns whether that was necessary.
@@ -189,6 +204,7 @@ impl Wanted {
             }
             exhausted.extend(found.exhausted(db, present).await?);
             if let Some(round_robin) = &found.round_robin {
+                deferred::defer(db, round_robin.not_due()).await?;
                 db.set_round_robin_position(found.want.job_type, round_robin.end());
             }
         }
@@ -284,7 +300,8 @@ impl TypeClaim {
         }
         let groups = self.round_robin.as_ref().map_or(Gate::Closed(None), GroupRoundRobin::gate);
         let Gate::Closed(next_of_groups) = groups else { return Ok(None) };
-        let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
+        let next = [self.scan.next_due, next_of_groups, present.next_deferred.get(job_type.as_str()).copied()];
+        let next = next.into_iter().flatten().min();
         let has_none_now =
             self.scan.is_exhausted && self.scan.ready.is_empty() && next.is_none_or(|next| next > db.now());
         let is_held = self.round_robin.as_ref().is_some_and(GroupRoundRobin::is_held);

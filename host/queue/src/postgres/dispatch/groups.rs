@@ -62,6 +62,11 @@ impl GroupRoundRobin {
         Ok(self.groups.of_type.start(db, job, usage).await?)
     }
 
+    /// Jobs that were met although they aren't due.
+    pub(crate) fn not_due(&self) -> impl Iterator<Item = JobRef> {
+        self.round_robin.not_due.iter().map(|head| head.job)
+    }
+
     /// Whether another job may start now.
     pub(crate) fn gate(&self) -> Gate {
         self.round_robin.gate()

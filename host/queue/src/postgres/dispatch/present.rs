@@ -1,7 +1,12 @@
 //! What a claim has to look at besides due jobs. Usually there is nothing, so one short statement asks for all of it.
 
+use std::collections::HashMap;
+
 use tokio_postgres::Row;
 
+use crate::Timestamp;
+use crate::ops::indexes::from_index;
+use crate::ops::set_aside::not_set_aside;
 use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
@@ -11,12 +16,17 @@ const PRESENT: Sql = sql!(
     SELECT EXISTS (SELECT 1 FROM "jobs__types"),
         ARRAY(SELECT type FROM unnest($2::text[]) AS wanted (type) WHERE EXISTS (
             SELECT 1 FROM "jobs"
-            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND NOT blocked AND type = wanted.type COLLATE "C")),
+            WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND NOT deferred AND NOT blocked
+              AND type = wanted.type COLLATE "C")),
         EXISTS (SELECT 1 FROM "jobs__changed_parents"),
         EXISTS (SELECT 1 FROM "jobs__holds" WHERE held_until > $1),
         EXISTS (SELECT 1 FROM "jobs__rates" WHERE updated_at > $1),
         EXISTS (SELECT 1 FROM "jobs__types"
-                WHERE type = ANY ($2) AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NOT NULL)"#
+                WHERE type = ANY ($2) AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NOT NULL),
+        ARRAY(SELECT (SELECT (extract(epoch FROM scheduled_at) * 1000)::bigint"#,
+    from_index!(deferred),
+    not_set_aside!(postgres),
+    r#"AND type = wanted.type COLLATE "C" ORDER BY scheduled_at LIMIT 1) FROM unnest($2::text[]) AS wanted (type))"#
 );
 
 #[derive(Clone, Debug, Default)]
@@ -25,6 +35,8 @@ pub(super) struct Present {
     pub(super) states: bool,
     /// The wanted types with a waiting job that has a group.
     pub(super) grouped: Vec<String>,
+    /// When the first deferred job of each wanted type is due.
+    pub(super) next_deferred: HashMap<String, Timestamp>,
     /// The children of a parent have to be updated.
     pub(super) changed_parents: bool,
     /// A group is held.
@@ -44,7 +56,10 @@ impl Present {
     pub(super) async fn read(db: &Session, wanted: &[&str]) -> Result<Self> {
         let read = |row: &Row| {
             let (states, grouped) = (row.try_get(0)?, row.try_get(1)?);
+            let times = wanted.iter().zip(row.try_get::<_, Vec<Option<i64>>>(6)?);
+            let times = times.filter_map(|(name, time)| Some(((*name).to_owned(), Timestamp::from_millis(time?))));
             Ok(Self {
+                next_deferred: times.collect(),
                 states,
                 grouped,
                 changed_parents: row.try_get(2)?,

@@ -5,6 +5,15 @@ ALTER TABLE "jobs__steps"
 -- Whether the child's handler added the dependency, for the duration of a wait.
 ALTER TABLE "jobs__after" ADD COLUMN awaited boolean NOT NULL DEFAULT false;
 
+-- Whether the job was due later when jobq last looked. It keeps the round-robin from visiting groups that have nothing due.
+ALTER TABLE "jobs" ADD COLUMN deferred boolean NOT NULL DEFAULT false;
+
+DROP INDEX "jobs__grouped";
+CREATE INDEX "{jobs}__grouped" ON "jobs" (type, priority DESC, group_key, scheduled_at, seq) INCLUDE (status)
+  WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND NOT deferred AND NOT blocked;
+CREATE INDEX "{jobs}__deferred" ON "jobs" (type, scheduled_at, seq) INCLUDE (status)
+  WHERE status IN ('pending', 'failed') AND group_key IS NOT NULL AND deferred AND NOT blocked;
+
 -- Signals. An application sends one by inserting seq, name and value.
 CREATE TABLE "jobs__signals" (
   seq     bigint NOT NULL,
@@ -36,7 +45,7 @@ BEGIN
   IF (SELECT count(*) FROM "jobs__signals" WHERE seq = new.seq) >= 100 THEN
     RAISE check_violation USING MESSAGE = 'too many signals: a job can receive at most 100';
   END IF;
-  UPDATE "jobs" SET scheduled_at = new.sent_at
+  UPDATE "jobs" SET scheduled_at = new.sent_at, deferred = false
   WHERE seq = new.seq AND status = 'pending' AND scheduled_at > new.sent_at AND lease = step.lease;
   -- Idle daemons poll this sequence to notice the writes of other programs.
   IF found THEN PERFORM nextval('"jobs_seq_seq"'); END IF;

@@ -18,14 +18,14 @@ const MIGRATIONS: [&str; 11] = [
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0008_requests.sql")),
     include_str!("0009_origins.sql"),
     include_str!("0010_type_check.sql"),
-    include_str!("0011_waits.sql"),
+    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0011_waits.sql")),
 ];
 
 const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
 
 /// The oldest version whose jobq works on the tables as the migrations leave them, so that daemons can be upgraded one by one. To
 /// take away or change what an older jobq uses, first release one that does without it, then raise this.
-const COMPATIBLE_WITH: i64 = 8;
+const COMPATIBLE_WITH: i64 = 11;
 
 /// Creates the schema, and the registry with the version of each queue in it.
 ///

@@ -3,9 +3,8 @@
 //! The index is by type, priority and time, so that a scan stops at the first job that is not due and never reads one of
 //! another type. A [`TypeScan`] reads one type; the claim merges the scans and leases the first job of all, one by one.
 //!
-//! Jobs that are not due are `deferred` and have an index of their own, by time. A claim first promotes those that are due
-//! now. Another process can't defer what it adds for later, so a scan meets such jobs, at most one for each priority.
-//! If a scan meets many, the claim defers them.
+//! Jobs that are not due are [`deferred`]. Another process can't defer what it adds for later, so a scan meets such jobs,
+//! at most one for each priority.
 //!
 //! Jobs with a group have their own index and are served by [`RoundRobin`]. Pauses and limits are checked in the
 //! claim's transaction ([`Admission`]), so they are exact across daemons.
@@ -17,6 +16,7 @@ use rusqlite::{Result, Row, params};
 use super::groups::Lookup;
 use super::present::Present;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
+use crate::ops::dispatch::deferred::{self, MAX_MOVED, TOLERATED};
 use crate::ops::dispatch::gates::{Admission, Limited};
 use crate::ops::dispatch::groups::GroupsOfType;
 use crate::ops::dispatch::rates;
@@ -48,15 +48,6 @@ WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group
     r#"ORDER BY scheduled_at, seq LIMIT ?3"#
 );
 
-/// Deferred jobs that are due.
-const DEFERRED_DUE: Sql = sql!(
-    r#"
-SELECT seq FROM "jobs" AS job INDEXED BY "jobs__deferred"
-WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type = ?1 AND scheduled_at <= ?2"#,
-    not_set_aside!(sqlite),
-    r#"ORDER BY scheduled_at, seq LIMIT ?3"#
-);
-
 /// When the first deferred job is due.
 const NEXT_DEFERRED: Sql = sql!(
     r#"
@@ -65,16 +56,6 @@ WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type 
     not_set_aside!(sqlite),
     r#"ORDER BY scheduled_at LIMIT 1"#
 );
-
-/// The row keeps its size, so SQLite overwrites it in place.
-const SET_DEFERRED: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = $1"#);
-
-/// The most jobs that one claim promotes or defers, earliest first: some milliseconds. If more are due at once, the order of
-/// claims holds among those promoted.
-const MAX_MOVED: usize = 1000;
-
-/// A claim defers jobs that are not due if the scan of a type meets more than this.
-const TOLERATED: usize = 16;
 
 const READ: Sql = sql!(
     "SELECT max(lease + 1, $now) AS token, started_at IS NOT NULL AS has_started, ",
@@ -119,8 +100,10 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
             None => misses += 1,
         }
     }
-    defer_not_due(db, &types.open)?;
-    types.open.iter().try_for_each(|found| found.store_usage(db))?;
+    for found in &types.open {
+        block_on(deferred::defer(db, found.not_due().map(JobRef::from_seq)))?;
+        found.store_usage(db)?;
+    }
     let mut claims = types.reply(db, jobs, present)?;
     if has_more_children {
         claims.exhausted.clear();
@@ -215,31 +198,13 @@ fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestam
 
 /// Makes deferred jobs of the wanted types that are due now ready to be claimed. Returns whether there were any.
 fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
-    let limit = i64::try_from(MAX_MOVED.div_ceil(wanted.len().max(1))).unwrap_or(i64::MAX);
-    let mut is_any_due = false;
+    let (types, mut is_any_due) = (wanted.len(), false);
     for opening in wanted.iter_mut().filter(|it| it.next_deferred.is_some_and(|instant| instant <= db.now())) {
-        let (name, now) = (opening.want.job_type.as_str(), db.now().as_millis());
-        for seq in db.all(DEFERRED_DUE, params![name, now, limit], |row| row.get::<_, i64>(0))? {
-            set_deferred(db, seq, false)?;
-        }
+        block_on(deferred::promote(db, &opening.want.job_type, types))?;
         opening.next_deferred = next_deferred(db, &opening.want.job_type)?;
         is_any_due = true;
     }
     Ok(is_any_due)
-}
-
-/// Defers the jobs that a scan met although they are not due, if there are many.
-fn defer_not_due(db: &Session<'_>, types: &[TypeClaim]) -> Result<()> {
-    let many = types.iter().filter(|found| found.not_due().count() > TOLERATED);
-    for seq in many.flat_map(|found| found.not_due()).take(MAX_MOVED) {
-        set_deferred(db, seq, true)?;
-    }
-    Ok(())
-}
-
-fn set_deferred(db: &Session<'_>, seq: i64, is_deferred: bool) -> Result<()> {
-    let set = async { <dyn Tx>::execute_on(db, 1, SET_DEFERRED, &[&seq, &is_deferred]).await };
-    block_on(set_aside::one(db, "schedule it", JobRef::from_seq(seq), set)).map(drop)
 }
 
 /// The type whose first job comes next, among those that may take one with this many free slots.

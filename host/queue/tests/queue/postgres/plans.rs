@@ -8,7 +8,8 @@ use jobq_harness::postgres::{Server, encode};
 use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
-    ChangeCursor, DropSteps, Due, Edit, Filter, NewJob, Next, OpenMode, Order, PauseScope, Retention, Status,
+    ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, NewJob, Next, OpenMode, Order, PauseScope, Recipient,
+    Retention, Signal, Status, StepBegin, StepWait, WaitCondition,
 };
 
 use super::external::connect;
@@ -24,6 +25,7 @@ const ROWS: usize = 20_000;
 
 const FILL: &str = "
 INSERT INTO queue.jobs (type, priority, scheduled_at) SELECT 'work', n % 3, now() + interval '1 day' FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs (type, group_key, deferred, scheduled_at) SELECT 'work', n, true, now() + interval '1 day' FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs (type) SELECT 'other' FROM generate_series(1, ROWS);
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', now() - n * interval '1 s' FROM generate_series(1, 2 * ROWS) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
@@ -86,11 +88,13 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.complete(receipt(&claimed[1]), "done".into(), vec![job("work")]).await.unwrap();
     store.fail(receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
     store.fail(receipt(&claimed[3]), failure(Next::Dead)).await.unwrap();
+    wait_for_a_child_and_a_signal(store, &claimed[4]).await;
     store.snooze(receipt(&claimed[4]), DAY).await.unwrap();
     store.requeue(receipt(&claimed[5])).await.unwrap();
     store.unclaim(vec![claimed[6].lease.clone()]).await.unwrap();
     store.retry(&claimed[3].id, policies(), DropSteps::All).await.unwrap();
     store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
+    store.waits(&claimed[4].id).await.unwrap();
     store.cancel(&claimed[4].id).await.unwrap();
     store.rescue(policies(), Some(DAY), 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
@@ -119,6 +123,17 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
         store.list(filter.clone()).await.unwrap();
         store.summaries(Filter { job_type: Some("work".into()), ..filter.clone() }).await.unwrap();
         store.list(Filter { order: Order::Ended, ..filter }).await.unwrap();
+    }
+}
+
+async fn wait_for_a_child_and_a_signal(store: &PostgresStore, parent: &Claimed) {
+    let child = NewJob { enqueued_by: Some(parent.id.clone()), ..job("child") };
+    let jobs = WaitCondition::Jobs { ids: vec![child.id.clone()], readable: [].into() };
+    store.enqueue(vec![child]).await.unwrap();
+    store.signal(Recipient::Id(parent.id.clone()), Signal::new("go".into(), "1".into()).unwrap()).await.unwrap();
+    for (name, condition) in [("go", WaitCondition::Signal { timeout: None }), ("children", jobs)] {
+        let step = StepBegin { lease: parent.lease.clone(), attempt: 1, digest: None, name: name.into(), position: 0 };
+        store.wait(StepWait { step, condition, max_size: 99 }).await.unwrap();
     }
 }
 

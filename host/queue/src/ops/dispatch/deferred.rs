@@ -1,0 +1,48 @@
+//! Keeps jobs that aren't due out of the way of claims.
+//!
+//! Such jobs are marked as `deferred`, which moves them to an index that is ordered by time. The mark is only a hint: a
+//! claim first promotes the deferred jobs that are due, and defers any others that it meets in large numbers.
+//!
+//! PostgreSQL ignores the mark on jobs without a group, because its scan of those stops at the first that isn't due.
+
+use crate::ops::indexes::from_index;
+use crate::ops::locks;
+use crate::ops::set_aside::{self, not_set_aside};
+use crate::sql::{Result, Sql, Tx, sql};
+use crate::{JobRef, JobType};
+
+/// The most jobs that one claim promotes or defers, which takes some milliseconds. If more are due at once, the order of
+/// claims holds among the earliest.
+pub(crate) const MAX_MOVED: usize = 1000;
+
+/// A claim defers jobs that aren't due if the scan of a type meets more than this.
+pub(crate) const TOLERATED: usize = 16;
+
+const DUE: Sql = sql!(
+    "SELECT seq",
+    from_index!(deferred),
+    not_set_aside!(),
+    "AND type = $1 AND scheduled_at <= $now ORDER BY scheduled_at, seq LIMIT $2"
+);
+
+/// The row keeps its size, so SQLite overwrites it in place.
+const MARK: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = ANY ($1)"#);
+
+/// Makes the deferred jobs of a type that are now due ready to be claimed. The claim's `types` share its budget.
+pub(crate) async fn promote(tx: &dyn Tx, job_type: &JobType, types: usize) -> Result<()> {
+    let due = tx.all(DUE, &[job_type, &MAX_MOVED.div_ceil(types.max(1))], |row| row.get("seq")).await?;
+    mark(tx, due, false).await
+}
+
+/// Defers the jobs that the scan of a type has met although they aren't due, if there are many.
+pub(crate) async fn defer(tx: &dyn Tx, not_due: impl Iterator<Item = JobRef>) -> Result<()> {
+    let jobs: Vec<JobRef> = not_due.take(MAX_MOVED).collect();
+    if jobs.len() > TOLERATED { mark(tx, jobs, true).await } else { Ok(()) }
+}
+
+async fn mark(tx: &dyn Tx, mut jobs: Vec<JobRef>, is_deferred: bool) -> Result<()> {
+    let locked = locks::try_lock_jobs(tx, &jobs).await?;
+    jobs.retain(|job| !locked.contains(job));
+    let mark = async |jobs: &[JobRef]| tx.execute_on(jobs.len(), MARK, &[&jobs, &is_deferred]).await.map(|()| vec![()]);
+    set_aside::each(tx, "schedule it", &jobs, |job| *job, mark).await.map(drop)
+}
