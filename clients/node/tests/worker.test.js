@@ -292,6 +292,8 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
     [(job) => job.step('a', () => new Set()).catch(() => 'ignored'), /step `a` has run.*value has the type Set/],
     [(job) => job.step('b', () => 'x'.repeat(300_000)), /step `b` has run/],
     [(job) => void job.step('c', () => 1), /before step `c` had finished/],
+    // @ts-expect-error: it takes no options
+    [(job) => job.waitForJobs('d', [], { timeout: '1s' }).catch(() => 'ignored'), /a wait for jobs has no timeout/],
     [function* () {}, /result has the type Generator/],
     [() => () => {}, /result is a function/],
     [() => ({ sent: Promise.resolve() }), /result\.sent has the type Promise/],
@@ -354,11 +356,46 @@ test('a handler waits for an approval and for its children, with one slot', asyn
 
 test('a wait hides neither the failure of a concurrent step nor a missing await', async (t) => {
   start(t, (job) => {
+    const step = job.payload === 'step' && job.step('charge', () => Promise.reject(new Fatal('declined')))
     const sleep = job.sleep('nap', '1d')
-    if (job.payload === 'step') return Promise.all([sleep, job.step('charge', () => Promise.reject(new Fatal('declined')))])
+    if (step) return Promise.all([step, sleep])
   })
   assert.equal((await ended((await client.enqueue('work', 'step')).id)).error, 'declined')
   assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /returned before step `nap`/)
+})
+
+test('a step is held back by the waits that were called before it, even without an await', async (t) => {
+  /** @type {string[]} */
+  const ran = []
+  start(t, async (job) => {
+    const steps = ['pay', 'ship'].map((name) => {
+      job.waitForSignal(`may-${name}`)
+      return job.step(name, () => ran.push(name))
+    })
+    for (const step of steps) await step
+  })
+  const { id } = await client.enqueue('work')
+  for (const [index, name] of ['pay', 'ship'].entries()) {
+    await waitUntil('the job is suspended', async () => {
+      const { status, raw } = await client.get(id)
+      return status === 'pending' && raw.attempts_log.length > index
+    })
+    assert.deepEqual(ran, ['pay'].slice(0, index))
+    await client.sendSignal(id, `may-${name}`)
+  }
+  assert.deepEqual([(await ended(id)).status, ran], ['completed', ['pay', 'ship']])
+})
+
+test('a step does not run after a wait that is refused or abandoned', async (t) => {
+  let paid = 0
+  start(t, async (job) => {
+    const wait = job.waitForJobs('checks', ['stranger'])
+    job.step('pay', () => paid++)
+    if (job.payload === 'refused') await wait
+  })
+  assert.match((await ended((await client.enqueue('work', 'refused')).id)).error ?? '', /`checks` was refused/)
+  assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /returned before step `checks`/)
+  assert.equal(paid, 0)
 })
 
 test('a suspension rejects no wait unhandled, even if the handler would have awaited it later', async (t) => {

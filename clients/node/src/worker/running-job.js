@@ -2,6 +2,7 @@ import { EncodedJob } from '../enqueue/new-job.js'
 import { decode } from '../json.js'
 import { checkOptions } from '../options.js'
 import { FollowUp } from './follow-up.js'
+import { Fatal } from './outcomes.js'
 import * as waits from './waits.js'
 
 /** @import { Duration } from '../duration.js' */
@@ -128,9 +129,18 @@ export class RunningJob {
    * @template [Result=any]
    * @param {string} name
    * @param {readonly string[]} ids
+   * @param {never} [options] throws `Fatal` if given, because a wait for jobs has no timeout
    * @returns {Promise<FinishedJob<Result>[]>}
    */
-  waitForJobs(name, ids) {
+  waitForJobs(name, ids, options) {
+    if (options !== undefined) {
+      return this.#attempt.steps.refuse(
+        new Fatal(
+          `the wait \`${name}\` takes no options: a wait for jobs has no timeout; ` +
+            'give the jobs a `timeout` and a `start_within` instead',
+        ),
+      )
+    }
     return this.#attempt.steps.wait(waits.forJobs(name, ids))
   }
 

@@ -22,12 +22,10 @@ export class Steps {
   #working = new Set()
   /** The steps and waits that haven't settled. @type {Map<string, Promise<unknown>>} */
   #pending = new Map()
-  /** The names of the waits. @type {Set<string>} */
-  #waits = new Set()
-  /** Resolves when the latest wait has settled. @type {Promise<unknown>} */
+  /** The waits, and the steps that a wait is holding back. @type {Set<string>} */
+  #waiting = new Set()
+  /** Resolves when all waits so far are over. Rejects if one is suspended or refused. @type {Promise<unknown>} */
   #lastWait = Promise.resolve()
-  /** Set while a wait is being sent, which may end the attempt. @type {Promise<unknown> | undefined} */
-  #waitInFlight
   /** The ids of the follow-up jobs that haven't been added. @type {Set<string>} */
   #uncommitted = new Set()
   #isClosed = false
@@ -65,18 +63,35 @@ export class Steps {
    */
   wait(wait) {
     const { name } = wait
-    const step = currentStep.getStore()
-    const error =
-      step?.owner === this && this.#working.has(step.name)
-        ? new Fatal(`the wait \`${name}\` is inside step \`${step.name}\`, which would run again; move it out`)
-        : this.#reserve(name)
-    if (error) return Promise.reject((this.fatal ??= error))
+    const step = this.#enclosingStep()
+    const error = step
+      ? new Fatal(`the wait \`${name}\` is inside step \`${step.name}\`, which would run again; move it out`)
+      : this.#reserve(name)
+    if (error) return this.refuse(error)
     const response = this.#lastWait.then(() => this.#sendWhenIdle(wait))
-    this.#lastWait = response.catch(() => {})
+    this.#lastWait = response
+    response.catch(() => {
+      // The handler may never get to await these, and an unhandled rejection would end the process.
+      for (const pending of this.#pending.values()) pending.catch(() => {})
+    })
     const outcome = response.finally(() => this.#pending.delete(name)).then(wait.outcome)
-    this.#waits.add(name)
+    this.#waiting.add(name)
     this.#pending.set(name, outcome)
     return outcome
+  }
+
+  /**
+   * Rejects a wait, and makes the job dead even if the handler catches the error.
+   * @param {Fatal} error
+   */
+  refuse(error) {
+    return Promise.reject((this.fatal ??= error))
+  }
+
+  /** The running step whose work made the current call, if any. */
+  #enclosingStep() {
+    const step = currentStep.getStore()
+    return step?.owner === this && this.#working.has(step.name) ? step : undefined
   }
 
   /**
@@ -96,17 +111,15 @@ export class Steps {
    * @param {Wait} wait
    */
   async #sendWhenIdle(wait) {
-    const running = () => [...this.#pending].filter(([name]) => !this.#waits.has(name)).map(([, step]) => step)
+    const running = () => [...this.#pending].filter(([name]) => !this.#waiting.has(name)).map(([, step]) => step)
     do {
       await this.#settled(running())
-      // Lets the handler react to a step that has just ended, by starting the next one or by failing.
+      // Lets the handler react to a step that has just ended, for example by failing.
       await setImmediate()
       this.#attempt.signal.throwIfAborted()
       if (!this.#allowsWaits) throw startedTooLate(wait.name)
     } while (running().length > 0)
-    const response = this.#send(wait)
-    this.#waitInFlight = response.catch(() => {}).then(() => (this.#waitInFlight = undefined))
-    return response
+    return this.#send(wait)
   }
 
   /** @param {Wait} wait */
@@ -129,8 +142,6 @@ export class Steps {
         throw (this.fatal ??= new Fatal(`the wait \`${name}\` was refused: ${/** @type {Error} */ (error).message}`))
       }
     }
-    // The handler may never get to await these, and an unhandled rejection would end the process.
-    for (const pending of this.#pending.values()) pending.catch(() => {})
     throw this.#attempt.signal.reason
   }
 
@@ -141,7 +152,10 @@ export class Steps {
   async #run(name, work) {
     const step = { owner: this, name, jobs: [] }
     try {
-      await this.#waitInFlight
+      this.#waiting.add(name)
+      // Holding back a nested step would deadlock, because the wait isn't sent until the outer step has finished.
+      await (this.#enclosingStep() ? undefined : this.#lastWait)
+      this.#waiting.delete(name)
       this.#attempt.signal.throwIfAborted()
       const begun = await this.#attempt.request('step/begin', `"name":${JSON.stringify(name)}`)
       if (begun.value !== null) return decode(begun.value)
