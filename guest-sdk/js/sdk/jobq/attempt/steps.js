@@ -55,7 +55,7 @@ export class Steps {
     forgetStep: (name) => void call(name, () => this.#host.forget(name)),
     sleep: (name, duration) => this.#sleep(name, duration),
     waitForSignal: (name, options) => this.#wait(name, 'waitForSignal', () => this.#signal(name, options)),
-    waitForJobs: (name, ids) => this.#wait(name, 'waitForJobs', () => this.#jobs(name, ids)),
+    waitForJobs: (name, ids, options) => this.#wait(name, 'waitForJobs', () => this.#jobs(name, ids, options)),
   }
 
   constructor(host) {
@@ -164,7 +164,13 @@ export class Steps {
     return parseJson(json)
   }
 
-  #jobs(name, ids) {
+  #jobs(name, ids, options) {
+    if (options !== undefined) {
+      throw invalid(
+        name,
+        'takes no options: a wait for jobs has no timeout; give the jobs a `timeout` and a `start_within` instead',
+      )
+    }
     // The copy has no holes, and other work can't change it during the wait.
     const copy = Array.isArray(ids) ? [...ids] : undefined
     if (!copy?.every((id) => typeof id === 'string' && id.isWellFormed())) {

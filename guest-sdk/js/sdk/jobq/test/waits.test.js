@@ -84,6 +84,7 @@ test('a refused wait is fatal, says why, and stores nothing', async () => {
     [(ctx) => ctx.waitForJobs('w', Array(10_001).fill('a')), /at most 10000 jobs/],
     [(ctx) => ctx.waitForJobs('w', 'id'), /needs an array of job ids/],
     [(ctx) => ctx.waitForJobs('w', Array(1)), /needs an array of job ids/],
+    [(ctx) => ctx.waitForJobs('w', [], { timeout: '1s' }), /a wait for jobs has no timeout/],
     [(ctx) => ctx.waitForSignal('w', '3d'), /has invalid options/],
     [(ctx) => ctx.waitForSignal('w', { timeoutMs: 5 }), /has invalid options/],
     [(ctx) => ctx.waitForSignal(''), /its name has 0 bytes/],
