@@ -132,10 +132,15 @@ async fn an_application_enqueues_but_neither_reads_payloads_nor_forges_state() {
         ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')";
     assert!(app.may(&format!("{enqueue} DO NOTHING RETURNING id")).await);
     assert!(!app.may(&format!("{enqueue} DO UPDATE SET payload = '2'")).await);
-    assert_eq!(app.columns("SELECT $column FROM $table").await.join(" "), "id status type unique_key unique_until");
+    assert!(
+        app.may("INSERT INTO jobs__signals (seq, name, value) SELECT seq, 'go', '1' FROM jobs WHERE unique_key = 'k'")
+            .await
+    );
+    assert_eq!(app.columns("SELECT $column FROM $table").await.join(" "), "id seq status type unique_key unique_until");
     assert_eq!(
         app.columns(INSERT).await.join(" "),
-        "group_key max_attempts payload priority scheduled_at start_by tags timeout_ms traceparent type unique_key unique_until"
+        "group_key max_attempts payload priority scheduled_at start_by tags timeout_ms traceparent type unique_key unique_until \
+         jobs__signals.name jobs__signals.seq jobs__signals.value"
     );
     app.assert_cannot_change_rows().await;
     app.assert_cannot_change_the_schema().await;
