@@ -1,7 +1,7 @@
 //! Cancel: pending, failed, running → cancelled.
 
-use jobq_queue::model::manual_change::cancel_detail;
-use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status, Timestamp};
+use jobq_queue::policy::wait::abandoned_error;
+use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, Job, JobRef, Outcome, Status, Timestamp};
 
 use crate::table::Table;
 
@@ -25,18 +25,25 @@ impl Table {
     }
 
     fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
-        let cancelled = self.cancel_alone(job, None, now);
+        let cancelled = self.cancel_alone(job, now);
         let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some(job));
         while let Some(waiter) = waiters.pop() {
-            let id = self.rows[&waiter].job.id.clone();
-            for child in self.awaited(waiter).map(|job| job.reference).collect::<Vec<_>>() {
-                waiters.extend(matches!(self.cancel_alone(child, Some(&id), now), Cancelled::From(_)).then_some(child));
+            let error = abandoned_error(&self.rows[&waiter].job.id);
+            let is_cancellable =
+                |job: &&Job| !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent);
+            let children = self.awaited(waiter).filter(is_cancellable).map(|job| (job.reference, job.status));
+            for (child, status) in children.collect::<Vec<_>>() {
+                if status == Status::Running {
+                    self.cancel_alone(child, now);
+                }
+                self.cancel_by(child, CancelledBy::Operator, &error, now);
+                waiters.push(child);
             }
         }
         cancelled
     }
 
-    fn cancel_alone(&mut self, job: JobRef, waiter: Option<&Id>, now: Timestamp) -> Cancelled {
+    fn cancel_alone(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
         let Some(row) = self.rows.get(&job) else { return Cancelled::NotFound };
         let status = row.job.status;
         if status.after(Event::Cancel).is_none() && row.job.cancelled_by != Some(CancelledBy::Parent) {
@@ -49,7 +56,7 @@ impl Table {
             if status == Status::Running {
                 row.end_attempt_without_receipt(Outcome::Cancelled, None, now);
             }
-            row.history.changed("cancelled", cancel_detail(status, waiter), now);
+            row.history.changed("cancelled", format!("was {status}"), now);
             (row.job.status, row.job.cancelled_by) = (Status::Cancelled, Some(CancelledBy::Operator));
             row.job.error.take_if(|_| status == Status::Cancelled);
             row.job.completed_at.get_or_insert(now);

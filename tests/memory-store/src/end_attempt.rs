@@ -76,10 +76,11 @@ impl Table {
     pub fn snooze(&mut self, receipt: Receipt, delay: Duration, now: Timestamp) -> AttemptWrite {
         self.complete_cancelled(&receipt, now);
         self.count_end(&receipt, Outcome::Snoozed, now);
+        let skips_delay = self.skips_snooze(receipt.lease.job);
         let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
-            row.job.scheduled_at = if row.is_signalled() { now } else { now.after(snooze_delay(delay)) };
+            row.job.scheduled_at = if skips_delay { now } else { now.after(snooze_delay(delay)) };
             row.job.crashes = Crashes::default();
             row.job.lease_until = None;
             row.end_attempt(receipt, Outcome::Snoozed, None, now);

@@ -76,6 +76,13 @@ impl Table {
         reply
     }
 
+    /// Whether the latest attempt waits for jobs, or for a signal that has arrived.
+    pub(crate) fn skips_snooze(&self, job: JobRef) -> bool {
+        let has_awaited = self.dependencies.parents_of(job).any(|(_, entry)| entry.is_awaited);
+        let waits_for_jobs = |row: &Row| has_awaited && row.open_waits().any(|step| step.signal_deadline.is_none());
+        self.rows.get(&job).is_some_and(|row| row.is_signalled() || waits_for_jobs(row))
+    }
+
     /// Removes the dependencies that a wait has added.
     pub(crate) fn release_awaited(&mut self, job: JobRef) {
         self.dependencies.remove(job, |entry| entry.is_awaited);

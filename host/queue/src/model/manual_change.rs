@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{DropSteps, Due, Group, Id, Payload, Priority, Status, Timestamp};
+use crate::{DropSteps, Due, Group, Payload, Priority, Status, Timestamp};
 
 /// A manual change to a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,12 +20,6 @@ pub struct ManualChange {
 impl ManualChange {
     /// How many of a job are kept: the latest ones.
     pub const KEPT: usize = 100;
-}
-
-/// Describes the cancellation of a job that had this status. `waiter` is the cancelled job that was waiting for it.
-pub fn cancel_detail(was: Status, waiter: Option<&Id>) -> String {
-    waiter
-        .map_or_else(|| format!("was {was}"), |waiter| format!("was {was}, and awaited by the cancelled job {waiter}"))
 }
 
 /// What a manual retry does to a job that `was` in this state.

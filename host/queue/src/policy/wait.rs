@@ -8,6 +8,11 @@ use crate::{Delivery, Id, JobType, Signal, Status, Timestamp, WaitOutcome, WaitR
 /// Why retention keeps a job that its creator could still wait for.
 pub const CREATOR_REMAINS: &str = "the jobs that enqueued them haven't completed, and may still read their results";
 
+/// Returns the error message for a job that was cancelled together with the job that awaited it.
+pub fn abandoned_error(waiter: &Id) -> String {
+    format!("job {waiter} was cancelled while waiting for this one")
+}
+
 /// What a job has stored about one signal name.
 #[derive(Clone, Copy, Debug)]
 pub struct Inbox {

@@ -99,7 +99,7 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     ///
-    /// If the attempt is [waiting](Self::wait) for a signal that has arrived in the meantime, the job is due immediately.
+    /// If the attempt is [waiting](Self::wait) for jobs, or for a signal that has since arrived, `delay` is ignored.
     async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError>;
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.

@@ -57,8 +57,10 @@ macro_rules! of_awaited {
 }
 
 /// Includes jobs that retrying one of their own dependencies would revive.
-const CANCELLABLE: Sql =
-    sql!(of_awaited!("job.id", "AND (job.completed_at IS NULL OR job.cancelled_by = 'parent') ORDER BY after.parent"));
+const CANCELLABLE: Sql = sql!(of_awaited!(
+    r#"job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter"#,
+    "AND (job.completed_at IS NULL OR job.cancelled_by = 'parent') ORDER BY after.parent {postgres: FOR NO KEY UPDATE OF job}"
+));
 
 const COUNT: Sql = sql!(of_awaited!("count(*) AS total, count(*) - count(job.completed_at) AS unfinished", ""));
 
@@ -119,9 +121,21 @@ pub(super) async fn release(tx: &dyn Tx, job: JobRef) -> Result<()> {
     Ok(())
 }
 
-/// Returns the awaited jobs that are cancelled together with `job`.
-pub(super) async fn cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Id>> {
-    tx.all(CANCELLABLE, &[&job], |row| row.get("id")).await
+/// An awaited job that is cancelled together with the job that waits for it.
+pub(super) struct Cancellable {
+    pub(super) job: JobRef,
+    pub(super) id: Id,
+    pub(super) status: Status,
+    /// Whether it awaits jobs of its own.
+    pub(super) is_waiter: bool,
+}
+
+pub(super) async fn lock_cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Cancellable>> {
+    tx.all(CANCELLABLE, &[&job], |row| {
+        let (status, is_waiter) = (row.get("status")?, row.get("is_waiter")?);
+        Ok(Cancellable { job: row.get("seq")?, id: row.get("id")?, status, is_waiter })
+    })
+    .await
 }
 
 /// Returns the jobs that `job` is waiting for, or `None` if they have all finished.

@@ -2,10 +2,10 @@
 
 use super::attempts::Interrupted;
 use super::target::Target;
-use super::{awaited, changes, dependencies};
-use crate::model::manual_change::cancel_detail;
+use super::{awaited, changes, children, dependencies};
 use crate::ops::set_aside;
-use crate::sql::{Result, Sql, Tx, sql};
+use crate::policy::wait::abandoned_error;
+use crate::sql::{Result, Sql, Tx, column, sql};
 use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
 
 const CANCEL: Sql = sql!(
@@ -32,21 +32,24 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
 /// Cancels a job and, recursively, the children that it is waiting for.
 async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     let Some(target) = target else { return Ok(Cancelled::NotFound) };
-    let cancelled = cancel_alone(tx, &target, None).await?;
-    let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some(target));
-    while let Some(waiter) = waiters.pop() {
-        for id in awaited::cancellable(tx, waiter.job).await? {
-            let Some(child) = Target::by_id(tx, &id).await? else { continue };
-            if let Cancelled::From(_) = cancel_alone(tx, &child, Some(&waiter.id)).await? {
-                waiters.push(child);
+    let cancelled = cancel_alone(tx, &target).await?;
+    let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some((target.job, target.id)));
+    while let Some((waiter, id)) = waiters.pop() {
+        let awaited = awaited::lock_cancellable(tx, waiter).await?;
+        for child in awaited.iter().filter(|child| child.status == Status::Running) {
+            if let Some(running) = Target::by_id(tx, &child.id).await? {
+                cancel_alone(tx, &running).await?;
             }
         }
+        children::cancel(tx, &column(&awaited, |child| child.job), CancelledBy::Operator, &abandoned_error(&id))
+            .await?;
+        waiters.extend(awaited.into_iter().filter(|child| child.is_waiter).map(|child| (child.job, child.id)));
     }
     Ok(cancelled)
 }
 
 /// Also ends a running attempt, whose worker then finds its lease stale.
-async fn cancel_alone(tx: &dyn Tx, target: &Target, waiter: Option<&Id>) -> Result<Cancelled> {
+async fn cancel_alone(tx: &dyn Tx, target: &Target) -> Result<Cancelled> {
     let Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. } = *target;
     // Cancelling a job that its parent has cancelled keeps it from being revived.
     if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
@@ -57,6 +60,6 @@ async fn cancel_alone(tx: &dyn Tx, target: &Target, waiter: Option<&Id>) -> Resu
     if status == Status::Running {
         Interrupted { job, job_type, token, attempts, started_at }.add(tx, Outcome::Cancelled, None).await?;
     }
-    changes::add(tx, job, "cancelled", &cancel_detail(status, waiter)).await?;
+    changes::add(tx, job, "cancelled", &format!("was {status}")).await?;
     Ok(Cancelled::From(status))
 }

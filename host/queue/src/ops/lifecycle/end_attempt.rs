@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{attempts, dependencies, enqueue, fence, signals, steps};
+use super::{attempts, dependencies, enqueue, fence, steps, waits};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::{incidents, versions};
 use crate::ops::padding::{make_room, text_size};
@@ -118,7 +118,7 @@ pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> R
     let is_held =
         fence::update(tx, SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
     if is_held {
-        signals::wake_if_received(tx, &receipt.lease).await?;
+        waits::snoozed(tx, &receipt.lease).await?;
     }
     record(tx, is_held, receipt, Outcome::Snoozed, None).await
 }

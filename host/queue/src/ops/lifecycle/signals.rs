@@ -7,7 +7,7 @@ use super::holders;
 use super::target::Target;
 use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{Delivery, Id, JobRef, Lease, Recipient, Signal, SignalRecord};
+use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord};
 
 const INBOX: Sql = sql!(
     r#"
@@ -21,14 +21,6 @@ const INSERT: Sql =
     sql!(r#"INSERT INTO "jobs__signals" (seq, name, value, sent_at, sent_by) VALUES ($1, $2, $3::json, $now, $4)"#);
 
 const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND name = $2"#);
-
-const WAKE: Sql = sql!(
-    r#"
-    UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND EXISTS (
-        SELECT 1 FROM "jobs__signals" AS signal CROSS JOIN "jobs__steps" AS step
-        WHERE signal.seq = $1 AND step.seq = $1 AND step.name = signal.name
-          AND step.lease = $2 AND step.waits_for = 'signal' AND step.finished_at IS NULL)"#
-);
 
 const INHERIT: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1"#);
 
@@ -61,11 +53,6 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
 /// Returns the value of a signal, if the job has received it.
 pub(super) async fn value(tx: &dyn Tx, job: JobRef, name: &str) -> Result<Option<String>> {
     tx.first(VALUE, &[&job, &AnyText(name)], |row| row.get("value")).await
-}
-
-/// Makes a job that was just snoozed due now, if the signal that it waits for arrived while its attempt was ending.
-pub(super) async fn wake_if_received(tx: &dyn Tx, lease: &Lease) -> Result<()> {
-    tx.execute(WAKE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
 /// Moves the signals of a superseded job to its successor.

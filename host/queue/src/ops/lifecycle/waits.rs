@@ -3,7 +3,7 @@
 use super::{awaited, signals, steps};
 use crate::policy::wait;
 use crate::sql::{AnyText, Blob, Params, Result, Row, Sql, Tx, sql};
-use crate::{Id, JobRef, StepBegin, StepWait, Timestamp, Wait, WaitCondition, WaitReply, WaitTarget, Waits};
+use crate::{Id, JobRef, Lease, StepBegin, StepWait, Timestamp, Wait, WaitCondition, WaitReply, WaitTarget, Waits};
 
 const STORED: Sql = sql!(r#"SELECT waits_for, deadline, value FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
 
@@ -22,6 +22,16 @@ const CURRENT: Sql = sql!(
     SELECT job.seq, step.name, step.begun_at, step.waits_for, step.deadline FROM "jobs" AS job CROSS JOIN "jobs__steps" AS step
     WHERE job.id = $1 AND job.status IN ('pending', 'failed')
       AND step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL"#
+);
+
+const SKIP_SNOOZE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND (
+        EXISTS (SELECT 1 FROM "jobs__signals" AS signal CROSS JOIN "jobs__steps" AS step
+                WHERE signal.seq = $1 AND step.seq = $1 AND step.name = signal.name
+                  AND step.lease = $2 AND step.waits_for = 'signal' AND step.finished_at IS NULL)
+        OR EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND awaited)
+        AND EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND lease = $2 AND waits_for = 'jobs' AND finished_at IS NULL))"#
 );
 
 /// The values of the `waits_for` column.
@@ -60,6 +70,12 @@ pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &S
         &[&job, &AnyText(name), position, attempt, &lease.token, digest, &kind, &deadline, &finished_at, &value];
     tx.execute(STORE, row).await?;
     Ok(reply)
+}
+
+/// Removes the delay of a job that was just snoozed, if its signal arrived while the attempt was ending, or if it waits
+/// for jobs, which block it instead.
+pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
+    tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Dependency, DropSteps, Id, ManualClock, NewJob, Next, OnHeldKey, Retention, Status, StepFinish, StepWait,
+    Claimed, Dependency, DropSteps, Id, NewJob, Next, OnHeldKey, Retention, Status, StepFinish, StepWait,
     WaitCondition, WaitReply, WaitTarget,
 };
 use serde_json::{Value, json};
@@ -29,11 +29,10 @@ async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
     queue.store.wait(request(job, ids, &[])).await.unwrap()
 }
 
-/// Waits and ends the attempt, as a worker does. Only the wait delays the job afterwards.
-async fn suspend(queue: &Queue, clock: &ManualClock, job: &Claimed, ids: &[Id]) {
+/// Waits and ends the attempt, as a worker does.
+async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
     let WaitReply::Suspend(delay) = wait(queue, job, ids).await else { panic!("the wait is over") };
     queue.store.snooze(receipt(job), delay).await.unwrap();
-    clock.set(clock.now().after(Duration::from_secs(1)));
 }
 
 async fn claim_children(queue: &Queue) -> Vec<Claimed> {
@@ -56,11 +55,11 @@ fn refusal(reply: WaitReply) -> String {
 
 #[test]
 async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
-    let (queue, clock) = Queue::with_clock();
+    let (queue, _clock) = Queue::with_clock();
     let parent = queue.running().await;
     let [a, b, c] = spawn(&queue, &parent, vec![job("child"), job("child"), job("child")]).await.try_into().unwrap();
     let ids = [c.clone(), a.clone(), b.clone(), a.clone()];
-    suspend(&queue, &clock, &parent, &ids).await;
+    suspend(&queue, &parent, &ids).await;
     let children = claim_children(&queue).await;
     complete(&queue, &children[0], "[1]").await;
     queue.store.fail(receipt(&children[1]), failure(Next::Dead)).await.unwrap();
@@ -92,14 +91,13 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
 
 #[test]
 async fn a_child_that_finishes_before_the_attempt_has_ended_wakes_the_parent() {
-    let (queue, clock) = Queue::with_clock();
+    let (queue, _clock) = Queue::with_clock();
     let parent = queue.running().await;
     let ids = spawn(&queue, &parent, vec![job("child")]).await;
     let WaitReply::Suspend(delay) = wait(&queue, &parent, &ids).await else { panic!() };
     complete(&queue, &claim_children(&queue).await[0], "1").await;
     assert!(queue.claim(1).await.is_empty());
     queue.store.snooze(receipt(&parent), delay).await.unwrap();
-    clock.set(clock.now().after(Duration::from_secs(1)));
     assert_eq!(queue.claim(1).await.len(), 1);
 }
 
@@ -147,20 +145,20 @@ async fn results_that_exceed_the_limit_are_refused_and_repeats_count() {
 
 #[test]
 async fn cancelling_cascades_to_awaited_children_only() {
-    let (queue, clock) = Queue::with_clock();
+    let (queue, _clock) = Queue::with_clock();
     let parent = queue.running().await;
     let ids = spawn(&queue, &parent, vec![job("child"), job("child"), job("child"), job("child")]).await;
-    suspend(&queue, &clock, &parent, &ids[..3]).await;
+    suspend(&queue, &parent, &ids[..3]).await;
     let children = claim_children(&queue).await;
     complete(&queue, &children[0], "1").await;
     let grandchildren = spawn(&queue, &children[1], vec![job("grandchild")]).await;
-    suspend(&queue, &clock, &children[1], &grandchildren).await;
+    suspend(&queue, &children[1], &grandchildren).await;
 
     queue.store.cancel(&parent.id).await.unwrap();
     let statuses: Vec<Status> = queue.all().await.iter().rev().map(|job| job.status).collect();
     let cancelled = Status::Cancelled;
     assert_eq!(statuses, [cancelled, Status::Completed, cancelled, cancelled, Status::Running, cancelled]);
-    assert!(queue.store.manual_changes(&ids[2]).await.unwrap()[0].detail.contains(parent.id.as_str()));
+    assert!(queue.job(&ids[2]).await.error.unwrap().contains(parent.id.as_str()));
 }
 
 #[test]
@@ -188,12 +186,12 @@ async fn retention_keeps_children_until_their_creator_completes() {
 
 #[test]
 async fn a_superseded_child_is_reported_as_cancelled() {
-    let (queue, clock) = Queue::with_clock();
+    let (queue, _clock) = Queue::with_clock();
     let parent = queue.running().await;
     let child =
         || NewJob { job_type: job_type("child"), on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("k") };
     let ids = spawn(&queue, &parent, vec![child()]).await;
-    suspend(&queue, &clock, &parent, &ids).await;
+    suspend(&queue, &parent, &ids).await;
     queue.store.fail(receipt(&claim_children(&queue).await[0]), failure(Next::Retry(HOUR))).await.unwrap();
     queue.add(child()).await;
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "cancelled");
