@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
-use jobq_queue::{DropSteps, Filter, Id, Job, JobType, NewJob, Outcome, Payload, RetryPolicy, Status};
+use jobq_queue::{
+    DropSteps, Filter, Id, Job, JobType, NewJob, Outcome, Payload, Recipient, RetryPolicy, Signal, Status,
+};
 use jobq_sandbox::{FollowUp, Limits};
 use jobq_worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio_util::sync::CancellationToken;
@@ -46,6 +48,7 @@ impl App {
             .on("fatal", |_| async { Err(JobError::Fatal("no such account".into())) })
             .on("parent", parent)
             .on("two_steps", two_steps)
+            .on("waits", waits)
             .on("pay_once", |job: NativeJob| async move {
                 job.step_once("pay", || async {
                     if job.call.attempt == 1 { panic!("no change") } else { Ok::<_, JobError>(()) }
@@ -254,4 +257,24 @@ async fn step_once_does_not_repeat_an_interrupted_step() {
     app.pool.waker().wake();
     let job = app.until(&id, |job| job.status == Status::Dead && job.attempts == 2).await;
     assert!(job.error.as_deref().unwrap().contains("step `pay` was interrupted"), "{job:?}");
+}
+
+async fn waits(job: NativeJob) -> Result<String, JobError> {
+    let payload = job.wait_for_signal::<u32>("go", None).await?.unwrap().to_string();
+    let (job_type, options) = ("echo".to_owned(), "{}".to_owned());
+    let child =
+        FollowUp { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None, options };
+    let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child).await.unwrap()) }).await?;
+    Ok(job.wait_for_jobs("join", &[id]).await?.remove(0).result.unwrap().to_string())
+}
+
+#[tokio::test]
+async fn a_function_waits_for_a_signal_and_for_its_child() {
+    let app = App::new();
+    let id = app.enqueue("waits").await;
+    app.until(&id, |job| job.status == Status::Pending && job.started_at.is_some()).await;
+    app.store.signal(Recipient::Id(id.clone()), Signal::new("go".into(), "42".into()).unwrap()).await.unwrap();
+    app.pool.waker().wake();
+    let job = app.until(&id, |job| job.status.is_terminal()).await;
+    assert_eq!((job.result.as_deref(), job.attempts), (Some("42"), 1));
 }
