@@ -53,7 +53,7 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
         Delivery::Finished(status) => {
             let hint = match status {
                 Status::Completed => "only pending, running and failed jobs can",
-                _ => "retry the job, and then send the signal again",
+                _ => "retry the job, with `--from STEP` if its wait has timed out, and then send the signal again",
             };
             ("job_finished", format!("job {id} is {status} and cannot receive signals"), hint.to_owned())
         }

@@ -207,7 +207,10 @@ fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     let waits = format!("it waits for {}", wait.describe(*now));
     Some(match wait.kind {
         WaitKind::Signal => {
-            let (id, name) = (cell(job.id.as_str(), 255), cell(&wait.name, 128));
+            // A handler chooses the name, and the command may be pasted into a shell.
+            let is_word = !wait.name.starts_with('-')
+                && wait.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
+            let (id, name) = (cell(job.id.as_str(), 255), if is_word { &wait.name } else { "NAME" });
             let message = format!("{waits}: `jobq signal {id} {name}` sends it");
             Reason { until: wait.until.map(|until| until.0), ..Reason::new("signal", message) }
         }
