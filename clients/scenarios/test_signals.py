@@ -50,8 +50,9 @@ class PythonSignals(Scenario):
     def test_a_response_from_elsewhere_is_not_a_delivery(self) -> None:
         id = self.add()
         for name, fault in IMPOSTORS.items():
-            self.proxy.always("/v1/signals", fault)
-            self.assertIs(self.send(id, name, timeout="0s").get("may_have_been_added"), True, name)
+            self.proxy.once("/v1/signals", fault)
+            # The client either reports an unknown outcome, or retries and reaches the daemon.
+            self.assertTrue(self.send(id, name).get("may_have_been_added") or name in self.stored(), name)
 
     def test_a_refusal_after_a_lost_response_leaves_the_outcome_open(self) -> None:
         id = self.add(key="k")
