@@ -6,12 +6,8 @@ cd "$(dirname "$0")"
 JOBQ=$(realpath "$JOBQ")
 export JOBQ
 
-tools=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/clients
-if ! cmp --silent python/requirements-dev.txt "$tools/installed.txt" || ! "$tools/bin/mypy" --version >/dev/null; then
-  python3 -m venv --clear "$tools"
-  "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement python/requirements-dev.txt
-  cp python/requirements-dev.txt "$tools/installed.txt"
-fi
+source ../ci/venv.sh
+need_venv clients "$(<python/requirements-dev.txt)"
 
 (
   cd python
