@@ -1,5 +1,6 @@
-//! Completions and manual pages: made for every shell and every command, from the command line as it is.
+//! Shell completions and man pages.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
@@ -53,6 +54,21 @@ fn each_command_has_a_manual_page() {
 }
 
 #[test]
+fn a_man_page_has_each_section_once() {
+    let project = TestProject::new("");
+    assert_eq!(project.jobq(&["man", "--dir", "man"]).code, 0);
+    let mut with_notes = 0;
+    for entry in fs::read_dir(project.path("man")).unwrap() {
+        let path = entry.unwrap().path();
+        let page = fs::read_to_string(&path).unwrap();
+        let headings: Vec<&str> = page.lines().filter(|line| line.starts_with(".SH ")).collect();
+        assert_eq!(headings.len(), BTreeSet::from_iter(&headings).len(), "{}: {headings:?}", path.display());
+        with_notes += usize::from(headings.contains(&".SH NOTES"));
+    }
+    assert!(with_notes > 0);
+}
+
+#[test]
 fn check_prints_the_schema_that_is_committed() {
     let project = TestProject::new("");
     let output = project.jobq(&["check", "--schema"]);
@@ -60,6 +76,6 @@ fn check_prints_the_schema_that_is_committed() {
     assert_eq!(output.code, 0);
     assert!(
         output.stdout == fs::read_to_string(copy).unwrap(),
-        "BLESS=1 cargo test -p jobq-daemon --test config writes the copy anew"
+        "BLESS=1 cargo test -p jobq-daemon --test config updates it"
     );
 }
