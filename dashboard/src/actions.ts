@@ -1,4 +1,4 @@
-/** Requests that change the queue. Each returns a sentence that says what it did. */
+/** Requests that modify the queue. Each returns a message that describes the result. */
 
 import { ApiError, get, jobPath, post, send, sendJson } from './api/client';
 import type { DryRun, EnqueuedJob, Job, JobStatus } from './api/schema';
@@ -14,12 +14,12 @@ export const ALLOWED: Record<Verb, JobStatus[]> = {
   delete: [...WAITING_STATUSES, ...ENDED_STATUSES],
 };
 
-/** What a filter without a status means, as on the command line. */
+/** The default states for a filter without a status, as in the CLI. */
 const DEFAULT: Record<Verb, JobStatus[]> = { retry: ['dead'], cancel: ALLOWED.cancel, delete: ENDED_STATUSES };
 
 export const DONE: Record<Verb, string> = { retry: 'retried', cancel: 'cancelled', delete: 'deleted' };
 
-/** The most jobs that a dry run can pin. */
+/** The maximum number of jobs that a dry run can select. */
 export const MAX_SELECTION = 100_000;
 
 const CONCURRENT_REQUESTS = 4;
@@ -68,7 +68,7 @@ export interface Counted {
 }
 
 const SKIPPED: Record<string, string> = {
-  key_taken: 'another job holds their key',
+  key_taken: 'another job holds their unique key',
   kept: 'the application refers to them',
 };
 

@@ -1,4 +1,4 @@
-/** What needs attention now, in words. Each job type gets at most one alert. */
+/** Builds the overview's alerts. Each job type gets at most one alert. */
 
 import type { DeadGroup, Pause, Plugin, ScheduleRow, Status, TypeRow } from './api/schema';
 import { age, duration, percent, plural, shortDigest } from './format';
@@ -15,7 +15,7 @@ interface Symptom {
   detail?: string | null | undefined;
   /** A command that fixes it. */
   command?: string;
-  /** A pause that can be ended. */
+  /** The pause that the Resume button lifts. */
   pause?: Pause;
   /** Dead jobs that can be retried together. */
   group?: DeadGroup | undefined;
@@ -25,7 +25,7 @@ interface Symptom {
 export interface Alert extends Symptom {
   /** A job type, a daemon or the whole queue. */
   subject: string;
-  /** The texts of its other symptoms. */
+  /** The messages for its other symptoms. */
   also: string[];
 }
 
@@ -44,7 +44,7 @@ export interface Observed {
 const LONG_WAIT_MS = 60_000;
 /** A daemon reports at least every 30 s. */
 const SILENT_MS = 45_000;
-/** A new version reaches the daemons one by one. */
+/** Daemons load a new version at different times. */
 const SWAP_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -53,7 +53,7 @@ const ORDER = { bad: 0, warn: 1, info: 2 };
 
 const bySeverity = (a: Symptom, b: Symptom) => ORDER[a.severity] - ORDER[b.severity];
 
-/** The most severe first. */
+/** Sorted by severity, highest first. */
 export function alerts(observed: Observed): Alert[] {
   const { status, types, schedules } = observed;
   const names = new Set([...types, ...schedules].map(({ type }) => type));
@@ -85,8 +85,8 @@ function ofQueue({ status, error, now }: Observed): Symptom[] {
 function ofDaemon({ seen_at, drained_at }: Status['daemons'][number], now: number): Symptom[] {
   const href = '#/daemons';
   const silent = now - Date.parse(seen_at);
-  if (silent >= SILENT_MS) return [{ severity: 'bad', text: `Silent for ${age(silent)}`, href }];
-  return drained_at ? [{ severity: 'warn', text: `Quiet for ${age(now - Date.parse(drained_at))}, claiming no jobs`, href }] : [];
+  if (silent >= SILENT_MS) return [{ severity: 'bad', text: `Last seen ${age(silent)} ago`, href }];
+  return drained_at ? [{ severity: 'warn', text: `Quiet for ${age(now - Date.parse(drained_at))}, not claiming jobs`, href }] : [];
 }
 
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
@@ -112,9 +112,9 @@ function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
   // A quarantined version is refused too, which `version` reports.
   if (row.version === 'quarantined' && !row.external) return [];
   const plugin = plugins.find(({ type, state }) => type === row.type && ['broken', 'refused', 'missing'].includes(state));
-  if (!plugin) return row.unserved ? [{ severity: 'bad', text: `Nothing runs this type${backlog(row)}`, detail: row.unserved }] : [];
+  if (!plugin) return row.unserved ? [{ severity: 'bad', text: `No handler is serving this type${backlog(row)}`, detail: row.unserved }] : [];
   const { state, digest, reason: detail } = plugin;
-  if (digest) return [{ severity: 'warn', text: `The plugin file is ${state}; version ${shortDigest(digest)} still serves`, detail }];
+  if (digest) return [{ severity: 'warn', text: `The plugin file is ${state}; version ${shortDigest(digest)} is still serving`, detail }];
   const severity = row.pending + row.failed > 0 || state === 'broken' ? 'bad' : 'warn';
   return [{ severity, text: `The plugin is ${state}${backlog(row)}`, detail }];
 }
@@ -125,16 +125,16 @@ function version(row: TypeRow, { plugins, now }: Observed): Symptom[] {
   if (quarantined) {
     const crashed = `${shortDigest(quarantined.digest)} crashed`;
     if (isRolledBack) return [{ severity: 'info', text: `Rolled back to ${serving.map(shortDigest).join(', ')} after ${crashed}` }];
-    const outcome = serving.length > 0 ? 'still serves' : `is out of service${backlog(row)}`;
+    const outcome = serving.length > 0 ? 'is still serving' : `is out of service${backlog(row)}`;
     return [{ severity: 'bad', text: `Version ${crashed} and ${outcome}` }];
   }
   const own = plugins.filter(({ type }) => type === row.type);
   const settled = own.filter(({ digest, since }) => digest && since && now - Date.parse(since) >= SWAP_MS);
   const mixed = new Map(settled.map(({ digest, worker }) => [digest, `${shortDigest(digest ?? '')} on ${worker}`]));
-  if (mixed.size > 1) return [{ severity: 'warn', text: `The daemons serve ${mixed.size} versions`, detail: [...mixed.values()].join('; ') }];
-  // The first version of a plugin isn't news.
+  if (mixed.size > 1) return [{ severity: 'warn', text: `Daemons are serving ${mixed.size} different versions`, detail: [...mixed.values()].join('; ') }];
+  // A plugin's first version doesn't need an alert.
   const trial = own.find(({ trial, versions }) => trial && versions.length > 1)?.trial;
-  return trial ? [{ severity: 'info', text: `A new version is on trial, ${plural(trial.good, 'good attempt')} so far` }] : [];
+  return trial ? [{ severity: 'info', text: `A new version is on trial, ${plural(trial.good, 'completed attempt')} so far` }] : [];
 }
 
 function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
@@ -146,7 +146,7 @@ function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
   const errors = groups.length > 1 ? ` with ${groups.length} different errors` : '';
   return [{
     severity: ago < HOUR_MS ? 'bad' : 'warn',
-    text: `${plural(jobs, 'job')} died${errors}${jobs > 1 ? ', the last' : ''} ${age(ago)} ago`,
+    text: `${plural(jobs, 'job')} died${errors}${jobs > 1 ? ', most recently' : ''} ${age(ago)} ago`,
     detail: latest.error,
     href: jobsHref({ type, status: ['dead'] }),
     group: groups.length === 1 ? latest : undefined,
@@ -159,14 +159,14 @@ function failing(row: TypeRow, { plugins, now }: Observed): Symptom[] {
   return severity ? [{ severity, text, href: jobsHref({ type: row.type, status: ['failed', 'dead'] }) }] : [];
 }
 
-/** Due jobs wait although their type is served. */
+/** Due jobs are waiting even though their type is being served. */
 function delayed(row: TypeRow, { status, now }: Observed): Symptom[] {
   const waited = row.oldest_due ? now - Date.parse(row.oldest_due) : 0;
   if (waited < LONG_WAIT_MS || row.unserved || row.pause) return [];
   const causes = [
-    row.max_running !== null && row.running >= row.max_running && `: at the limit of ${row.max_running} at once`,
+    row.max_running !== null && row.running >= row.max_running && `: at the concurrency limit of ${row.max_running}`,
     row.starts_left === 0 && `: at the rate limit of ${row.rate}`,
-    !row.external && status.daemons.every(({ busy, slots }) => busy >= slots) && ': every slot is busy',
+    !row.external && status.daemons.every(({ busy, slots }) => busy >= slots) && ': all slots are busy',
   ];
   const text = `A job has been due for ${age(waited)}${causes.find(Boolean) || ''}`;
   return [{ severity: 'warn', text, href: jobsHref({ type: row.type, waiting: 'due' }) }];

@@ -1,4 +1,4 @@
-/** The frame around each screen, and the choice of the screen. */
+/** The page layout and the routes. */
 
 import type { ComponentType } from 'preact';
 import { useEffect } from 'preact/hooks';
@@ -40,13 +40,13 @@ export function App() {
   return (
     <>
       <a class="skip" href="#main" onClick={skip}>
-        Skip to the content
+        Skip to content
       </a>
       <Sidebar />
       <main id="main" tabIndex={-1}>
         {!isReachable.value && (
           <div class="lost" role="alert">
-            <b>The daemon isn't responding.</b> What you see may be out of date. <Command text="jobq run" />
+            <b>The daemon isn't responding.</b> This page may be out of date. <Command text="jobq run" />
           </div>
         )}
         <Loaded from={session}>{() => <Screen />}</Loaded>
@@ -85,7 +85,7 @@ function jobIdOf(path: string): string | null {
 
 function NotFound() {
   return (
-    <Empty title="There is nothing at this address">
+    <Empty title="Page not found">
       <a href="#/">Go to the overview</a>
     </Empty>
   );

@@ -1,4 +1,4 @@
-/** The server's time. The browser's clock may be wrong, so it is never compared with an instant from the API. */
+/** The server's time. The browser's clock may be wrong, so it is never compared with a timestamp from the API. */
 
 import { signal } from '@preact/signals';
 

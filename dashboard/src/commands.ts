@@ -4,7 +4,7 @@ import type { JobDetails } from './api/schema';
 import { withJson } from './json';
 import { SCHEDULE_TAG } from './schedule_health';
 
-/** The kernel refuses a longer argument. */
+/** The kernel rejects longer arguments. */
 const MAX_ARGUMENT_LEN = 100_000;
 
 export function commandLine(job: JobDetails): string {
@@ -26,7 +26,7 @@ export function curl(job: JobDetails, url: string, hasToken: boolean): string {
   return withInput(`curl ${quote(url)}${token} -H 'Content-Type: application/json'`, '--data-binary ', jobBody(job), '');
 }
 
-/** The body that enqueues a job like this one. The payload stays as it is, byte for byte. */
+/** The body that enqueues a job like this one. The payload is preserved byte for byte. */
 export function jobBody(job: JobDetails): string {
   const tags = ownTags(job);
   const fields = {

@@ -1,8 +1,8 @@
-/** The filter of a job list. The address, the search field and the API use the same names. */
+/** The filter of a job list. The URL, the search field and the API use the same names. */
 
 import type { JobStatus } from './api/schema';
 
-/** The filters whose value is one text, with their labels. */
+/** The filters that take a single string, with their labels. */
 const LABELS = {
   search: 'Contains',
   type: 'Type',
@@ -37,7 +37,7 @@ export const WAITING = ['due', 'scheduled', 'blocked'];
 
 export const NO_FILTERS = { ...Object.fromEntries(TEXT_NAMES.map((name) => [name, ''])), status: [], tag: [] } as unknown as Filters;
 
-/** A filter that can't be understood. Ignoring it would list, and offer to delete, jobs that nobody asked for. */
+/** An invalid filter. Ignoring it would list, and offer to delete, jobs that nobody asked for. */
 export class FilterError extends Error {
   readonly hint: string;
 
@@ -50,7 +50,7 @@ export class FilterError extends Error {
 function withFilter(filters: Filters, name: string, value: string): Filters {
   if (name === 'status') return withStatus(filters, value.toLowerCase());
   if (name === 'tag') {
-    if (!value.includes('=')) throw new FilterError(`the tag \`${value}\` has no value`, 'write it like `tag:customer=42`');
+    if (!value.includes('=')) throw new FilterError(`the tag \`${value}\` has no value`, 'use the form `tag:customer=42`');
     return { ...filters, tag: [...filters.tag.filter((tag) => splitTag(tag)[0] !== splitTag(value)[0]), value] };
   }
   if (!isName(name)) {
@@ -58,7 +58,7 @@ function withFilter(filters: Filters, name: string, value: string): Filters {
     throw new FilterError(`\`${name}\` is not a filter`, `put the text in double quotes to search for it, or use one of: ${names}`);
   }
   if (name === 'waiting' && !WAITING.includes(value)) {
-    throw new FilterError(`\`${value}\` is not a way of waiting`, `use one of: ${WAITING.join(', ')}`);
+    throw new FilterError(`\`${value}\` is not a valid value for \`waiting\``, `use one of: ${WAITING.join(', ')}`);
   }
   return { ...filters, [name]: value };
 }
@@ -124,7 +124,7 @@ export function withTyped(filters: Filters, typed: string): Filters {
     const value = quoted ?? plain;
     // A word such as `refused:` belongs to an error message.
     if (name === undefined || (!value && !isName(name))) return term;
-    if (!value) throw new FilterError(`\`${name}:\` has no value`, 'write it right after the colon, or put the text in double quotes');
+    if (!value) throw new FilterError(`\`${name}:\` has no value`, 'put the value right after the colon, or put the text in double quotes');
     found = withFilter(found, name, value);
     return '';
   });
@@ -140,7 +140,7 @@ export interface Chip {
   without: Filters;
 }
 
-/** What narrows the list, each with the filters that remain without it. */
+/** The active filters, each with the filters that remain when it is removed. */
 export function chips(filters: Filters): Chip[] {
   const texts = TEXT_NAMES.filter((name) => filters[name]).map((name) => ({
     name,

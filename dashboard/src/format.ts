@@ -1,4 +1,4 @@
-/** Numbers, sizes and times as people read them. Durations look as in `jobq.toml`. */
+/** Formats numbers, sizes and times for display. Durations use the same format as `jobq.toml`. */
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;
@@ -11,7 +11,7 @@ export function count(value: number): string {
   return whole.format(value);
 }
 
-/** `1,234` as `1.2k`, for narrow places. */
+/** `1,234` as `1.2k`, where space is tight. */
 export function shortCount(value: number): string {
   if (value < 10_000) return whole.format(value);
   const power = Math.min(4, Math.floor(Math.log10(value) / 3));
@@ -61,7 +61,7 @@ function two(ms: number, unit: number, name: string, part: number, partName: str
   return `${Math.floor(ms / unit)}${name}${rest > 0 ? ` ${rest}${partName}` : ''}`;
 }
 
-/** One unit, for ages that change while one reads: `12s`, `3m`, `2h`, `5d`. */
+/** One unit, for ages that update live: `12s`, `3m`, `2h`, `5d`. */
 export function age(ms: number): string {
   if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / SECOND))}s`;
   if (ms < HOUR) return `${Math.floor(ms / MINUTE)}m`;
@@ -107,7 +107,7 @@ export function isUuid(text: string): boolean {
 
 /**
  * The random end of a UUID of version 4 or 7. The start of the latter is a timestamp that a whole batch shares.
- * Other ids can differ anywhere, so they stay whole.
+ * Other ids can differ anywhere, so they aren't shortened.
  */
 export function shortId(id: string): string {
   return isUuid(id) && '47'.includes(id.charAt(14)) ? `…${id.slice(-8)}` : id;

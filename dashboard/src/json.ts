@@ -20,7 +20,7 @@ const BIDI_CONTROL = /[\u202a-\u202e\u2066-\u2069]/g;
 
 /**
  * Indents JSON without changing its value: numbers keep all their digits, strings their escapes, objects their order.
- * Stops after the token with which the result is longer than `limit`.
+ * Stops after the first token that takes the output past `limit`.
  */
 export function pretty(text: string, limit = Infinity): string {
   const out: string[] = [];

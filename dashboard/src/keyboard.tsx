@@ -1,4 +1,4 @@
-/** Keys that work everywhere, and the dialog that lists them. */
+/** Global keyboard shortcuts, and the dialog that lists them. */
 
 import { signal } from '@preact/signals';
 
@@ -14,7 +14,7 @@ const PLACES: Record<string, [string, string]> = {
   w: ['#/daemons', 'Workers'],
 };
 
-/** How long the second key after `g` may take. */
+/** How long to wait for the second key after `g`. */
 const SEQUENCE_MS = 1_500;
 
 const isHelpOpen = signal(false);
@@ -36,7 +36,7 @@ export function startKeyboard(): void {
   });
 }
 
-/** Returns whether the key means something here. */
+/** Returns whether the key was handled. */
 function press(key: string): boolean {
   if (performance.now() < goUntil) {
     goUntil = 0;
@@ -97,15 +97,15 @@ export function KeyboardHelp() {
   };
   const keys: [string, string][] = [
     ['/', 'Search jobs'],
-    ['j k', 'Next and previous row'],
+    ['j k', 'Next or previous row'],
     ['Enter', 'Open the row'],
     ['x', 'Select the row'],
     ['u', 'Show new jobs'],
     ...Object.entries(PLACES).map(([key, [, name]]): [string, string] => [`g ${key}`, name]),
-    ['?', 'This list'],
+    ['?', 'Show this help'],
   ];
   return (
-    <Modal title="Keyboard" onClose={close}>
+    <Modal title="Keyboard shortcuts" onClose={close}>
       <dl class="keys">
         {keys.map(([key, what]) => (
           <div key={key}>

@@ -22,7 +22,7 @@ export const isStreaming = signal(false);
 /** Whether the latest request got a response. */
 export const isReachable = signal(true);
 
-/** Grows whenever something may have changed. */
+/** Incremented whenever something may have changed. */
 export const revision = signal(0);
 
 /** The latest events, newest first. */
@@ -41,7 +41,7 @@ export function startPolling(): void {
   }, POLL_MS);
 }
 
-/** Keeps a stream open whenever it is this tab's turn. Returns a function that stops doing so. */
+/** Keeps a stream open while this tab owns it. Returns a cleanup function. */
 export function followEvents(): () => void {
   return effect(() => {
     if (!holdsStream()) return undefined;

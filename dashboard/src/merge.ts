@@ -1,4 +1,4 @@
-/** How a list of jobs takes in what has changed, without moving under the reader. */
+/** Merges updates into a job list without shifting the visible rows. */
 
 import type { JobSummary, Jobs } from './api/schema';
 import type { Sort } from './filters';
@@ -6,7 +6,7 @@ import type { Sort } from './filters';
 export type Page = Pick<Jobs, 'jobs' | 'next' | 'searched_to'>;
 
 export interface Merged {
-  /** The rows that were shown, in their places, with their new contents. */
+  /** The visible rows, in the same order, with updated contents. */
   rows: JobSummary[];
   /** Jobs that belong above or between them. */
   arrived: number;
@@ -20,7 +20,7 @@ export interface Merged {
 export function merge(shown: JobSummary[], fresh: Page, sort: Sort): Merged {
   const byId = new Map(fresh.jobs.map((job) => [job.id, job]));
   const known = new Set(shown.map((job) => job.id));
-  // What follows the last known row has only moved up.
+  // Rows after the last known one aren't new; they have only moved up.
   const lastKnown = fresh.jobs.findLastIndex((job) => known.has(job.id));
   const above = lastKnown < 0 ? fresh.jobs : fresh.jobs.slice(0, lastKnown);
   const last = fresh.jobs.at(-1);

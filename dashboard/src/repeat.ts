@@ -1,4 +1,4 @@
-/** When a screen loads its data. */
+/** Schedules data reloads. */
 
 import { isUnauthorized } from './api/client';
 import { revision } from './live';

@@ -8,12 +8,12 @@ import { isReachable } from './live';
 import { STALE_MS, repeat } from './repeat';
 
 export interface Resource<T> {
-  /** The latest response, which stays while a newer one loads. */
+  /** The latest response, which is kept while a newer one loads. */
   data: Signal<T | undefined>;
   error: Signal<ApiError | undefined>;
 }
 
-/** Returns after how many milliseconds the data is stale. */
+/** Returns how long the data stays fresh, in milliseconds. */
 type Staleness<T> = (data: T) => number;
 
 const usual = () => STALE_MS;
@@ -29,7 +29,7 @@ export function useResource<T>(path: string | null, pace_ms = 1_000, staleAfter:
   return resource;
 }
 
-/** Loads `path`, and again after each change, but at most once in `pace_ms`. Returns a function that stops it. */
+/** Loads `path`, and again after each change, but at most once every `pace_ms`. Returns a function that stops it. */
 export function follow<T>({ data, error }: Resource<T>, path: string, pace_ms: number, staleAfter: Staleness<T> = usual): () => void {
   return repeat(async (signal) => {
     const response = await tryGet<T>(path, error, signal);

@@ -1,4 +1,4 @@
-/** The address as a signal. Routes live in the fragment (`#/jobs?status=dead`), so the page works at any sub-path. */
+/** The current location as a signal. Routes live in the fragment (`#/jobs?status=dead`), so the page works at any sub-path. */
 
 import { signal } from '@preact/signals';
 

@@ -1,4 +1,4 @@
-/** How a schedule is doing, judged by its latest jobs. */
+/** A schedule's health, based on its most recent jobs. */
 
 import type { ScheduleRow } from './api/schema';
 

@@ -21,14 +21,14 @@ export function can(role: Role): boolean {
 
 /** Why the dashboard can't work with a valid token, or `null` if it can. */
 export function unsuitable({ token, roles, types }: Session): ApiError | null {
-  if (!roles.includes('read')) return ApiError.invalid(`the token \`${token}\` lacks the role \`read\``, 'use one that has it');
+  if (!roles.includes('read')) return ApiError.invalid(`the token \`${token}\` doesn't have the \`read\` role`, 'use one that has it');
   if (types === null) return null;
-  return ApiError.invalid(`the token \`${token}\` is limited to some job types`, 'the dashboard needs one without `types`');
+  return ApiError.invalid(`the token \`${token}\` is limited to specific job types`, 'the dashboard needs a token without `types`');
 }
 
 /** Checks the token and starts using it. Throws an `ApiError` that says why it was rejected. */
 export async function signIn(token: string): Promise<void> {
-  const unknown = ApiError.invalid("the daemon doesn't know this token", 'check that you copied all of it');
+  const unknown = ApiError.invalid("the daemon doesn't recognise this token", 'check that you copied all of it');
   // Other characters can't be sent in a header.
   if (!/^[ -~]+$/.test(token)) throw unknown;
   const found = await get<Session>('v1/session', { headers: { Authorization: `Bearer ${token}` } }).catch((error: unknown) => {

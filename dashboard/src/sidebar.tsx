@@ -1,4 +1,4 @@
-/** The navigation, the state of the connection, and the user's settings. */
+/** The navigation, the connection status, and the user's settings. */
 
 import type { ComponentChildren } from 'preact';
 
@@ -89,7 +89,7 @@ function Account() {
 
 function Connection() {
   const state = !isReachable.value ? 'offline' : isStreaming.value ? 'live' : 'polling';
-  const why = 'Another tab holds the event stream, or it is disconnected. This tab refreshes every 5 seconds.';
+  const why = 'The event stream is disconnected or in use by another tab. This tab refreshes every 5 seconds.';
   return (
     <span class={`connection ${state}`} role="status" title={state === 'polling' ? why : undefined}>
       {capitalize(state)}

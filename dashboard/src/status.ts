@@ -1,4 +1,4 @@
-/** The state of the queue, of which every screen shows a part. */
+/** The queue status, shared by all screens. */
 
 import type { Status } from './api/schema';
 import { sharedResource } from './resource';

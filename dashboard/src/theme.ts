@@ -1,4 +1,4 @@
-/** Light, dark, or what the system says. */
+/** Light, dark, or the system preference. */
 
 import { effect, signal } from '@preact/signals';
 

@@ -1,4 +1,4 @@
-/** Which version of a type's plugin serves, and what became of the newest one. */
+/** Which version of a type's plugin is serving, and the state of the newest one. */
 
 import type { Plugin, TypeRow, Version } from './api/schema';
 
@@ -12,7 +12,7 @@ export interface Versions {
   quarantined: Version | undefined;
   /** Whether an earlier version has taken over from the quarantined one. */
   isRolledBack: boolean;
-  /** Whether the error rate includes the crashes of a version that no longer serves. */
+  /** Whether the error rate includes the crashes of a version that is no longer serving. */
   isErrorRateOutdated: boolean;
 }
 

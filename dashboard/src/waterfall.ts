@@ -1,7 +1,7 @@
 /**
  * Lays out a job's attempts and steps on one time axis.
  *
- * A backoff of an hour would make attempts of a second invisible, so only running time is to scale. Each wait gets the same small gap.
+ * A one-hour backoff would make one-second attempts invisible, so only running time is to scale. Each wait gets the same small gap.
  */
 
 import type { Attempt, Change, JobDetails, Step } from './api/schema';

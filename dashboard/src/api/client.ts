@@ -7,7 +7,7 @@ import type { Problem } from './schema';
 /** Several queues can share an origin behind a proxy, and each must get only its own token. */
 const tokenKey = () => `jobq.token:${location.pathname}`;
 
-/** The statuses with which a reverse proxy reports that the daemon is down. */
+/** The status codes that a reverse proxy returns when the daemon is down. */
 const GATEWAY_ERRORS = [502, 503, 504];
 
 /** Whether the daemon has responded with 401. */
@@ -89,7 +89,7 @@ export function post<T>(path: string, body: unknown = {}): Promise<T> {
   return sendJson('POST', path, JSON.stringify(body));
 }
 
-/** Sends JSON text as it is. Payloads take this route, because parsing them would round large integers. */
+/** Sends JSON text verbatim. Used for payloads, because parsing them would round large integers. */
 export async function sendJson<T>(method: Method, path: string, json: string, headers: Record<string, string> = {}): Promise<T> {
   return bodyOf(await send(method, path, { body: json, headers: { ...headers, 'Content-Type': 'application/json' } }));
 }

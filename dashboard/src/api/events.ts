@@ -1,8 +1,8 @@
-/** The data of the events of `/v1/events`, which OpenAPI can't describe. */
+/** The event payloads of `/v1/events`, which OpenAPI can't describe. */
 
 import type { AttemptOutcome, JobStatus } from './schema';
 
-/** `event: job`: a job that has ended, or whose attempt has failed. */
+/** `event: job`: a job that has finished, or whose attempt has failed. */
 export interface JobEvent {
   id: string;
   type: string;
@@ -13,7 +13,7 @@ export interface JobEvent {
   at: string;
 }
 
-/** `event: plugin`: a plugin in another state. */
+/** `event: plugin`: a plugin's state has changed. */
 export interface PluginEvent {
   type: string;
   state: string;

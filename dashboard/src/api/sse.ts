@@ -1,15 +1,15 @@
-/** Server-sent events by `fetch`, because `EventSource` can't send a token. */
+/** Server-sent events over `fetch`, because `EventSource` can't send a token. */
 
 import { send } from './client';
 
 export interface ServerEvent {
   name: string;
   data: string;
-  /** The latest id, with which a new connection resumes. */
+  /** The last event id, used to resume after reconnecting. */
   id: string | null;
 }
 
-/** Splits a stream of text into events. Keeps what is incomplete for the next piece. */
+/** Splits a stream of text into events. Buffers incomplete input until the next chunk. */
 export class EventParser {
   #rest = '';
   #name = '';
@@ -41,13 +41,13 @@ export class EventParser {
 export interface StreamOptions {
   signal: AbortSignal;
   lastId: string | null;
-  /** A stream that is silent for so long is dead. The server sends a comment every 15 s. */
+  /** The idle timeout. The server sends a comment every 15 s. */
   silence_ms: number;
   onOpen: () => void;
   onEvent: (event: ServerEvent) => void;
 }
 
-/** Reads one stream until it ends. Throws when it breaks. */
+/** Reads one stream until it ends. Throws if the connection fails. */
 export async function readStream(path: string, options: StreamOptions): Promise<void> {
   const headers: Record<string, string> = { Accept: 'text/event-stream' };
   if (options.lastId !== null) headers['Last-Event-ID'] = options.lastId;

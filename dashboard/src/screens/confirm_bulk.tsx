@@ -1,4 +1,4 @@
-/** Confirmations of changes to many jobs. Each changes only the jobs that its title counts. */
+/** Confirmation dialogs for bulk actions. Each affects only the jobs counted in its title. */
 
 import type { ComponentChildren } from 'preact';
 
@@ -11,9 +11,9 @@ import { ask } from '../ui/dialog';
 import { toast } from '../ui/toast';
 
 const CONSEQUENCES: Record<Verb, string> = {
-  retry: "They run again as soon as a slot is free. Finished steps aren't repeated.",
-  cancel: 'Running handlers are asked to stop, and stopped after 5 seconds. Jobs that depend on these are cancelled too.',
-  delete: 'Their payloads, results, attempts and logs are deleted permanently.',
+  retry: "These jobs will run again as soon as a slot is free. Finished steps won't be repeated.",
+  cancel: 'Running handlers are notified, then stopped after 5 seconds. Dependent jobs are cancelled too.',
+  delete: 'Their payloads, results, attempts and logs will be permanently deleted.',
 };
 
 function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildren): void {
@@ -22,7 +22,7 @@ function confirm(verb: Verb, { matched, apply }: Counted, which: ComponentChildr
   const body = (
     <>
       <p>{which}</p>
-      {matched === MAX_SELECTION && <p>This is the most that can be changed at once. Repeat the action for any others.</p>}
+      {matched === MAX_SELECTION && <p>This is the limit for one bulk action. Repeat it for any remaining jobs.</p>}
       <p>{CONSEQUENCES[verb]}</p>
     </>
   );
@@ -36,7 +36,7 @@ export async function confirmMatching(verb: Verb, filters: Filters): Promise<voi
   const narrowed = chips(filters).map((chip) => `${chip.label.toLowerCase()} ${chip.value}`).join(', ');
   const which = (
     <>
-      The jobs that are <b>{status.join(' or ')}</b> right now{narrowed && <> and match: <b>{narrowed}</b></>}. Later ones aren't affected.
+      This applies to jobs that are currently <b>{status.join(' or ')}</b>{narrowed && <> and match: <b>{narrowed}</b></>}. Jobs that arrive later aren't affected.
     </>
   );
   confirm(verb, counted, which);
@@ -48,13 +48,13 @@ export function confirmSelected(verb: Verb, jobs: Seen[], onDone: () => void): v
     onDone();
     return done;
   };
-  confirm(verb, { matched: jobs.length, apply }, `The selected jobs that can be ${DONE[verb]}.`);
+  confirm(verb, { matched: jobs.length, apply }, `This applies to the selected jobs that can be ${DONE[verb]}.`);
 }
 
 export function RetryGroup({ group }: { group: DeadGroup }) {
   const run = async () => {
     const counted = await countJobs('retry', `v1/dead/${encodeURIComponent(group.fingerprint)}/retry`, {});
-    confirm('retry', counted, <>The dead {group.type} jobs with the error <code>{group.pattern}</code></>);
+    confirm('retry', counted, <>This applies to dead {group.type} jobs with the error <code>{group.pattern}</code></>);
   };
   return (
     <Action needs="operate" run={run}>

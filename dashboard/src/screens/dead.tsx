@@ -18,7 +18,7 @@ export function Dead() {
         <h1>Dead jobs</h1>
         {dead.data.value && dead.data.value.counted > 0 && (
           <small>
-            {dead.data.value.more && 'the newest '}
+            {dead.data.value.more && 'most recent '}
             {plural(dead.data.value.counted, 'job')}
           </small>
         )}
@@ -28,7 +28,7 @@ export function Dead() {
       <Loaded from={dead}>
         {({ groups }) =>
           groups.length === 0 ? (
-            <Empty title="No dead jobs">Jobs that have used up their attempts, or failed permanently, appear here.</Empty>
+            <Empty title="No dead jobs">Jobs that run out of attempts or fail permanently appear here.</Empty>
           ) : (
             <div class="scroll">
               <table class="dead">
@@ -37,8 +37,8 @@ export function Dead() {
                     <th class="number">Jobs</th>
                     <th>Type</th>
                     <th class="wide">Error</th>
-                    <th class="number wide">Last</th>
-                    <th class="number wide">First</th>
+                    <th class="number wide">Last seen</th>
+                    <th class="number wide">First seen</th>
                     <th>
                       <span class="offscreen">Actions</span>
                     </th>
@@ -95,7 +95,7 @@ function Row({ group }: { group: DeadGroup }) {
   );
 }
 
-/** The jobs of a group, or its only one. */
+/** Links to the group's jobs, or directly to the job if there is only one. */
 function hrefOf({ count, example, fingerprint }: DeadGroup): string {
   return count === 1 ? jobHref(example) : jobsHref({ status: ['dead'], dead_group: fingerprint });
 }

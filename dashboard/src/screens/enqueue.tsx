@@ -58,7 +58,7 @@ function Fields({ type }: { type: string }) {
         </label>
         <label>
           Priority
-          <input name="priority" type="number" min={-32_768} max={32_767} placeholder="The type's default" />
+          <input name="priority" type="number" min={-32_768} max={32_767} placeholder="Default for this type" />
         </label>
       </div>
     </>
@@ -69,8 +69,8 @@ function tagsOf(form: FormData): Record<string, string> {
   const tags = new Map<string, string>();
   for (const tag of textOf(form, 'tags').split(/\s*,\s*/).filter(Boolean)) {
     const [, name, value] = /^([^=]+?)\s*=\s*(.*)$/.exec(tag) ?? [];
-    if (name === undefined || value === undefined) throw ApiError.invalid(`the tag \`${tag}\` has no value`, 'write it like `customer=42`');
-    if (tags.has(name)) throw ApiError.invalid(`the tag \`${name}\` is given twice`, 'remove one of them');
+    if (name === undefined || value === undefined) throw ApiError.invalid(`the tag \`${tag}\` has no value`, 'use the form `customer=42`');
+    if (tags.has(name)) throw ApiError.invalid(`the tag \`${name}\` appears twice`, 'remove one of them');
     tags.set(name, value);
   }
   return Object.fromEntries(tags);

@@ -1,4 +1,4 @@
-/** Jobs that are enqueued regularly. */
+/** Schedules for recurring jobs. */
 
 import { post } from '../api/client';
 import type { EnqueuedJob, ScheduleRow } from '../api/schema';
@@ -54,9 +54,9 @@ function Table({ schedules }: { schedules: ScheduleRow[] }) {
             <th>State</th>
             <th class="wide">Recent runs</th>
             <th class="wide">Type</th>
-            <th class="wide">Times</th>
-            <th class="number wide">Next</th>
-            <th class="number wide">Last</th>
+            <th class="wide">Frequency</th>
+            <th class="number wide">Next run</th>
+            <th class="number wide">Last run</th>
             <th>
               <span class="offscreen">Actions</span>
             </th>

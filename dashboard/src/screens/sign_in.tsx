@@ -9,7 +9,7 @@ import { Problem } from '../ui/problem';
 
 const REVOKED = ApiError.invalid('your token is no longer valid', 'sign in with another one');
 
-/** `problem` says why the current token is of no use. */
+/** `problem` says why the current token can't be used. */
 export function SignIn({ problem }: { problem: ApiError | null }) {
   const error = useSignal(problem ?? (hasToken() ? REVOKED : null));
   const submit = (event: SubmitEvent) => {
@@ -31,7 +31,7 @@ export function SignIn({ problem }: { problem: ApiError | null }) {
           Sign in
         </button>
         <p class="muted">
-          Create a token with <code>jobq token new</code>. This tab keeps it until you sign out or close the tab.
+          Create a token with <code>jobq token new</code>. It is stored in this tab until you sign out or close the tab.
         </p>
       </form>
     </main>

@@ -39,13 +39,13 @@ function Daemons({ daemons }: { daemons: Daemon[] }) {
         <thead>
           <tr>
             <th>Name</th>
-            <th class="number">Slots busy</th>
+            <th class="number">Busy slots</th>
             <th class="load wide">
               <span class="offscreen">Load</span>
             </th>
             <th class="number">Last seen</th>
             <th class="number wide">Started</th>
-            <th class="number wide">Process</th>
+            <th class="number wide">PID</th>
             <th class="wide">Versions</th>
             <th>
               <span class="offscreen">Actions</span>
@@ -109,11 +109,11 @@ async function resume(name: string): Promise<string> {
 function askQuiet(name: string): void {
   ask({
     title: `Quiet ${name}?`,
-    body: <p>It finishes its running jobs and claims no others until it is resumed or restarted.</p>,
+    body: <p>The daemon will finish its running jobs, but won't claim new ones until you resume or restart it.</p>,
     action: 'Quiet',
     run: async () => {
       await post(`${daemonPath(name)}/quiet`);
-      return `${name} claims no more jobs`;
+      return `${name} has stopped claiming jobs`;
     },
   });
 }
@@ -127,7 +127,7 @@ export function ExternalWorkers({ type }: { type?: string }) {
       <Loaded from={listed}>
         {(data) => {
           const workers = data.workers.filter(({ types }) => type === undefined || types.includes(type));
-          if (workers.length === 0) return <p class="nothing">None has connected in the last few minutes.</p>;
+          if (workers.length === 0) return <p class="nothing">No workers have connected in the last few minutes.</p>;
           return <WorkerTable workers={workers} />;
         }}
       </Loaded>

@@ -13,7 +13,7 @@ import { toast } from './toast';
 interface Props {
   /** The role that the change needs. Without it, there is no button. */
   needs: Role;
-  /** Makes the change and says what it did, or opens a dialog. */
+  /** Makes the change and returns a message for the toast, or opens a dialog. */
   run: () => Promise<string | void> | void;
   primary?: boolean;
   children: ComponentChildren;

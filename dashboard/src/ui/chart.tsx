@@ -14,7 +14,7 @@ export interface Series {
   values: (number | null)[];
   /** Numbers that add up, drawn as bars instead of a line. */
   bars?: boolean;
-  /** What is drawn instead of the values, so that bars stand on others. */
+  /** What is drawn instead of the values, so that bars stack. */
   drawn?: (number | null)[];
 }
 
@@ -37,13 +37,13 @@ interface Props {
   axis: Axis;
   series: Series[];
   format: (value: number) => string;
-  /** Said instead of an empty chart. */
+  /** The message shown instead of an empty chart. */
   empty: string;
 }
 
 const HEIGHT = 150;
 
-/** Distances between ticks. Jobs and milliseconds have no fractions. */
+/** Distances between ticks. Job counts and milliseconds are integers. */
 const WHOLE_STEPS = Array.from({ length: 13 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 
 /** The same for durations, which read best in whole seconds, minutes, hours or days. */
@@ -129,11 +129,11 @@ function show(value: number | null | undefined, format: Props['format']): string
   return value === undefined || value === null ? '–' : format(value);
 }
 
-/** What a screen reader says. */
+/** The chart's description for screen readers. */
 function spoken(title: string, series: Series[], format: Props['format']): string {
   const parts = series.map((one) => {
     const highest = Math.max(0, ...one.values.map((value) => value ?? 0));
-    return `${one.label}: ${one.bars ? 'in total' : 'now'} ${show(overall(one), format)}, at most ${format(highest)}`;
+    return `${one.label}: ${one.bars ? 'total' : 'latest'} ${show(overall(one), format)}, peak ${format(highest)}`;
   });
   return `${title}. ${parts.join('. ')}`;
 }
@@ -166,7 +166,7 @@ function options(element: HTMLElement, series: Series[], format: Props['format']
     legend: { show: false },
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false } },
     padding: [8, 4, 0, 0],
-    // Half a step on both sides, so that the first and the last bar are whole.
+    // Half a step on both sides, so that the first and the last bar aren't clipped.
     scales: { x: { range: ({ data: [times] }) => padded(times) }, y: { range: (_plot, _low, high) => [0, Math.max(high, 1) * 1.1] } },
     axes: [
       { ...axis, grid: { show: false }, size: 26, space: 70, values: (_plot, ticks) => ticks.map(timeLabel) },
@@ -184,7 +184,7 @@ function options(element: HTMLElement, series: Series[], format: Props['format']
   };
 }
 
-/** The points without a neighbour, which no line shows. */
+/** Isolated points, which a line wouldn't show. */
 function lonely({ data }: uPlot, series: number): number[] {
   const values = data[series] ?? [];
   const isEmpty = (index: number) => (values[index] ?? null) === null;

@@ -5,7 +5,7 @@ import { useSignal } from '@preact/signals';
 import { Icon } from './icon';
 import { toast } from './toast';
 
-/** Copies, also where the page is served without TLS and has no clipboard API. */
+/** Copies text, with a fallback for plain HTTP, where the clipboard API is unavailable. */
 export async function copy(text: string, what: string): Promise<void> {
   if (navigator.clipboard) {
     await navigator.clipboard.writeText(text);

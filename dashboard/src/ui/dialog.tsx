@@ -1,4 +1,4 @@
-/** Questions before an action, one at a time. */
+/** Confirmation dialogs, shown one at a time. */
 
 import { signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
@@ -13,16 +13,16 @@ import { toast } from './toast';
 export interface Question {
   title: string;
   body?: ComponentChildren;
-  /** The label of the button that acts: a verb and its object. */
+  /** The label of the submit button: a verb and its object. */
   action: string;
   danger?: boolean;
-  /** Acts on the fields of `body`, and says what it did. An error keeps the dialog open. */
+  /** Acts on the fields of `body`, and returns a message for the toast. An error keeps the dialog open. */
   run: (form: FormData) => Promise<string>;
 }
 
 const question = signal<Question | null>(null);
 
-/** Does nothing while another question is open: one that a slow request has delayed must not take its place. */
+/** Does nothing if a dialog is already open, so that one delayed by a slow request can't replace it. */
 export function ask(asked: Question): void {
   question.value ??= asked;
 }
@@ -36,7 +36,7 @@ export function ignoreDoubleClick(event: MouseEvent): boolean {
   return event.defaultPrevented;
 }
 
-/** A question belongs to the screen on which it was asked. */
+/** Navigating closes the dialog. */
 place.subscribe(() => {
   question.value = null;
 });
@@ -85,7 +85,7 @@ function Ask({ asked }: { asked: Question }) {
   );
 }
 
-/** A native dialog: it keeps the focus inside, and Escape closes it. */
+/** A native dialog: it traps focus, and Escape closes it. */
 export function Modal({ title, onClose, children }: { title: string; onClose: () => void; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {

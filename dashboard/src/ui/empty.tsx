@@ -1,4 +1,4 @@
-/** What a list says when it has nothing: why, and what to do next. */
+/** An empty state: why the list is empty, and what to do next. */
 
 import type { ComponentChildren } from 'preact';
 

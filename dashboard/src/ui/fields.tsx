@@ -29,11 +29,11 @@ export function requireJson(text: string, field: string): string {
     JSON.parse(text);
     return text;
   } catch (error) {
-    throw ApiError.invalid(`the ${field} is not JSON: ${(error as Error).message}`);
+    throw ApiError.invalid(`the ${field} is not valid JSON: ${(error as Error).message}`);
   }
 }
 
-const DELAYS = { '0s': 'Now', '5m': 'In 5 minutes', '1h': 'In 1 hour', '1d': 'In 1 day', at: 'At a time…' };
+const DELAYS = { '0s': 'Now', '5m': 'In 5 minutes', '1h': 'In 1 hour', '1d': 'In 1 day', at: 'At a specific time…' };
 
 export function StartField({ initial }: { initial: keyof typeof DELAYS }) {
   const choice = useSignal<string>(initial);
@@ -59,7 +59,7 @@ export function StartField({ initial }: { initial: keyof typeof DELAYS }) {
   );
 }
 
-/** A delay is sent as such, so that the server's clock decides. A time is converted from the browser's zone. */
+/** A delay is sent as a duration, so that it is relative to the server's clock. A time is converted from the browser's zone. */
 export function startOf(form: FormData): { in: string } | { at: string } {
   return form.has('at') ? { at: new Date(textOf(form, 'at')).toISOString() } : { in: textOf(form, 'in') };
 }

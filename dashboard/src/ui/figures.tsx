@@ -1,4 +1,4 @@
-/** A strip of the numbers that matter. */
+/** A row of key metrics. */
 
 import type { ComponentChildren } from 'preact';
 
@@ -9,7 +9,7 @@ export function Figures({ children }: { children: ComponentChildren }) {
 interface Props {
   name: string;
   unit?: string | false | undefined;
-  /** The jobs behind the number. */
+  /** A link to the jobs that are counted. */
   href?: string;
   tone?: string;
   children: ComponentChildren;

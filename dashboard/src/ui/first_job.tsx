@@ -11,7 +11,7 @@ export function FirstJob() {
   if (first) return <Command text={`jobq enqueue ${first.type} '{}'`} />;
   return (
     <>
-      <p>No plugin is loaded yet. Write one, or copy one into the plugin directory.</p>
+      <p>No plugins are loaded yet. Write one, or copy one into the plugin directory.</p>
       <Command text="jobq plugin new hello --lang rust" />
     </>
   );

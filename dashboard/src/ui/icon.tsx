@@ -1,4 +1,4 @@
-/** The few symbols of the page, drawn with lines on a grid of 16. */
+/** Line icons, drawn on a 16×16 grid. */
 
 const PATHS = {
   pending: 'M8 2.5a5.5 5.5 0 1 0 0 11a5.5 5.5 0 0 0 0-11',

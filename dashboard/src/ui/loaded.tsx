@@ -1,4 +1,4 @@
-/** Shows what a resource has loaded, its error, or that it loads. */
+/** Renders a resource's data, error or loading state. */
 
 import type { ComponentChildren } from 'preact';
 

@@ -19,7 +19,7 @@ export function Problem({ error }: { error: Explained }) {
   );
 }
 
-/** A message of the daemon, which marks names and commands with backticks. */
+/** A message from the daemon, which marks names and commands with backticks. */
 export function Prose({ text }: { text: string }) {
   return <>{text.split(/`([^`]*)`/).map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}</>;
 }

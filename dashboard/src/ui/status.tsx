@@ -1,9 +1,9 @@
-/** A state as symbol and word: neither colour nor shape alone carries it. */
+/** A state as an icon and a label, so that it never relies on colour or shape alone. */
 
 import type { JobStatus, JobSummary } from '../api/schema';
 import { Icon, type IconName } from './icon';
 
-/** `warn` will be tried again, `bad` needs somebody. */
+/** `warn` will be retried, and `bad` needs attention. */
 export type Tone = 'ok' | 'run' | 'warn' | 'bad' | 'quiet';
 
 export interface Look {

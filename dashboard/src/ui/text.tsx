@@ -1,4 +1,4 @@
-/** A payload or a result: indented or raw, and however large. */
+/** Shows a payload or result of any size, pretty-printed or raw. */
 
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
@@ -7,7 +7,7 @@ import { bytes } from '../format';
 import { isJson, pretty } from '../json';
 import { CopyButton } from './copy';
 
-/** Characters that are shown first. Many more would hold up the page while it is laid out. */
+/** The number of characters shown initially. Many more would block the page during layout. */
 const SHOWN = 50_000;
 /** How many more are shown on demand. */
 const MORE = 200_000;
@@ -26,7 +26,7 @@ export function TextView({ title, text, file }: { title: string; text: string; f
         <h2>{title}</h2>
         <small>{bytes(size)}</small>
         {canIndent && (
-          <div class="segments" role="group" aria-label={`Form of the ${title.toLowerCase()}`}>
+          <div class="segments" role="group" aria-label={`${title} format`}>
             <button type="button" aria-pressed={!raw.value} onClick={() => { raw.value = false; }}>
               Pretty
             </button>
@@ -42,7 +42,7 @@ export function TextView({ title, text, file }: { title: string; text: string; f
       </pre>
       {shown.length < chosen.length && (
         <p class="rest">
-          There is more.{' '}
+          Truncated.{' '}
           <button type="button" class="link" onClick={() => { limit.value += MORE; }}>
             Show more
           </button>{' '}

@@ -1,4 +1,4 @@
-/** Instants relative to the server's time, with the exact local time as a tooltip. */
+/** Timestamps relative to the server's time, with the exact local time as a tooltip. */
 
 import { type ReadonlySignal, computed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
@@ -6,7 +6,7 @@ import { useMemo } from 'preact/hooks';
 import { tickingNow } from '../clock';
 import { age, localTime, relative, shortTime } from '../format';
 
-/** A text that changes with the time. Only its node is redrawn, not the component. */
+/** Text that updates as time passes. Only its node is redrawn, not the component. */
 function useTicking(text: (now: number) => string, at: string): ReadonlySignal<string> {
   return useMemo(() => computed(() => text(tickingNow())), [at]);
 }

@@ -21,8 +21,8 @@ test('a token that is of no use gets a message, and a good one can sign out', as
   await page.goto(`${daemon.url}/#/daemons`);
   await expect(page.getByLabel('Token')).toBeVisible();
   await expect(page.getByRole('alert')).toHaveCount(0);
-  const unknown = "doesn't know this token";
-  const messages = { wrong: unknown, shop: 'lacks the role read', 'adm…': unknown, billing: 'limited to some job types' };
+  const unknown = "doesn't recognise this token";
+  const messages = { wrong: unknown, shop: "doesn't have the read role", 'adm…': unknown, billing: 'limited to specific job types' };
   for (const [secret, message] of Object.entries(messages)) {
     await signIn(page, secret);
     await expect(page.getByRole('alert')).toContainText(message);

@@ -104,7 +104,7 @@ test('a job that is retried while its deletion is being confirmed is kept', asyn
   await page.goto(`${daemon.url}/#/jobs/${id}`);
   await page.getByRole('button', { name: 'Delete…' }).click();
   await daemon.post(`/v1/jobs/${id}/retry`, {});
-  await confirm(page, 'Delete the job');
+  await confirm(page, 'Delete job');
   await expect(page.getByRole('dialog')).toContainText('is now pending');
   expect(await daemon.count('status=pending')).toBe(1);
 });

@@ -43,7 +43,7 @@ test('of a long log the end is on the page', async ({ page, daemon }) => {
 
 test('a malformed address shows a message', async ({ page }) => {
   await page.goto('/#/jobs/%E0%A4%A');
-  await expect(page.getByText('There is nothing at this address')).toBeVisible();
+  await expect(page.getByText('Page not found')).toBeVisible();
 });
 
 test("long names don't widen the page on a phone", async ({ page, start }) => {

@@ -30,7 +30,7 @@ test('a running job shows its progress live and is cancelled', async ({ page, da
   await expect(page.getByRole('progressbar')).toBeVisible();
   await expect(page.getByRole('heading', { name: 'Attempt 1 running' })).toBeVisible();
   await page.getByRole('button', { name: 'Cancel…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Cancel the job' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Cancel job' }).click();
   await expect(page.locator('.head').getByText('cancelled')).toBeVisible();
 });
 
@@ -47,7 +47,7 @@ test('the payload of a waiting job is edited', async ({ page, daemon }) => {
   const field = page.getByRole('textbox', { name: 'Payload' });
   await field.fill('{"message":');
   await page.getByRole('button', { name: 'Save payload' }).click();
-  await expect(page.getByRole('alert')).toContainText('The payload is not JSON');
+  await expect(page.getByRole('alert')).toContainText('The payload is not valid JSON');
   await field.fill('{"message": "new", "id": 12345678901234567891}');
   await page.getByRole('button', { name: 'Save payload' }).click();
   await expect(page.getByRole('dialog')).toBeHidden();
@@ -67,7 +67,7 @@ test('a job is deleted', async ({ page, daemon }) => {
   const id = await daemon.run({});
   await page.goto(`/#/jobs/${id}`);
   await page.getByRole('button', { name: 'Delete…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Delete the job' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete job' }).click();
   await expect(page).toHaveURL(/\/jobs$/);
   await page.goto(`/#/jobs/${id}`);
   await expect(page.getByRole('alert')).toContainText('No job has the id');
@@ -92,7 +92,7 @@ test('parents and children lead to each other', async ({ page, daemon }) => {
   await expect(page.locator('.summary')).toContainText(/waits for/i);
   await page.locator('.relatives a').click();
   await expect(page).toHaveURL(`/#/jobs/${parent}`);
-  await expect(page.getByText('Awaited by')).toBeVisible();
+  await expect(page.getByText('Dependents')).toBeVisible();
 });
 
 test('attempts and steps form a waterfall, with values, the worker and related jobs', async ({ page, start }) => {
@@ -141,10 +141,10 @@ test('a scheduled job is rescheduled in the time zone of the browser, and run no
   const id = await daemon.enqueue({}, { in: '1h' });
   await page.goto(`/#/jobs/${id}`);
   await page.getByRole('button', { name: 'Reschedule…' }).click();
-  await page.getByLabel('Start').selectOption('At a time…');
+  await page.getByLabel('Start').selectOption('At a specific time…');
   await page.getByLabel('Time (Asia/Tokyo)').fill('2099-01-01T09:00');
   await confirm(page, 'Reschedule');
-  await expect(page.getByText('Rescheduled to 2099-01-01 09:00:00')).toBeVisible();
+  await expect(page.getByText('Rescheduled for 2099-01-01 09:00:00')).toBeVisible();
   expect(await daemon.get(`/v1/jobs/${id}`)).toMatchObject({ scheduled_at: '2099-01-01T00:00:00.000Z' });
   await page.getByRole('button', { name: 'Run now' }).click();
   await expect(page.getByRole('heading', { name: 'Attempt 1 completed' })).toBeVisible();

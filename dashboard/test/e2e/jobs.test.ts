@@ -25,7 +25,7 @@ test('new jobs are announced and move nothing', async ({ page, daemon }) => {
   await expect(rows).toHaveCount(1);
   await daemon.run({}, { group: 'announced' });
   await daemon.run({}, { group: 'announced' });
-  await expect(page.getByRole('button', { name: '2 new – update' })).toBeVisible();
+  await expect(page.getByRole('button', { name: '2 new – refresh' })).toBeVisible();
   await expect(rows).toHaveCount(1);
   await page.keyboard.press('u');
   await expect(rows).toHaveCount(3);
@@ -43,7 +43,7 @@ test('a customer is found from the overview, by payload, by tag and by a UUID in
     await search(page, text);
     await expect(page.locator('.jobs tbody').getByRole('link')).toHaveAttribute('href', `#/jobs/${id}`);
     await expect(page.locator('mark:visible')).toHaveText(text, { ignoreCase: true });
-    await expect(page.getByText(/^Searched [\d,]+ jobs?\. There are no older ones/)).toBeVisible();
+    await expect(page.getByText(/^Searched [\d,]+ jobs?\. There are no older jobs/)).toBeVisible();
   }
   await search(page, id);
   await expect(page).toHaveURL(`/#/jobs/${id}`);
@@ -58,7 +58,7 @@ test('a search that stops early says how far it got, and continues', async ({ pa
   await expect(page.getByText('2 jobs or more')).toBeVisible();
   await page.getByRole('button', { name: 'Search older jobs' }).click();
   await expect(page.locator('tbody tr')).toHaveCount(3);
-  await expect(page.getByText('There are no older ones')).toBeVisible();
+  await expect(page.getByText('There are no older jobs')).toBeVisible();
 });
 
 test('an unknown term is an error, in the search field and in the address', async ({ page, daemon }) => {
@@ -129,6 +129,6 @@ test('rows stay current when more than a page of jobs has arrived above them', a
   await daemon.enqueueMany(120, { type: 'mail', in: '1h' });
   await daemon.post('/v1/work/complete', { lease: (await daemon.claim()).lease });
   await expect(states).toHaveText(['completed']);
-  await expect(page.getByRole('button', { name: '50+ new – update' })).toBeVisible();
+  await expect(page.getByRole('button', { name: '50+ new – refresh' })).toBeVisible();
   await expect(page.locator('.bulk').getByText('121 jobs')).toBeVisible();
 });

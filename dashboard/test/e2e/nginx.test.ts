@@ -60,7 +60,7 @@ test('the page loads, receives events and changes the queue at a sub-path', asyn
   await expect(page).toHaveURL(`${url}/#/jobs/${id}`);
   await page.reload();
   await page.getByRole('button', { name: 'Cancel…' }).click();
-  await confirm(page, 'Cancel the job');
+  await confirm(page, 'Cancel job');
   await expect(page.getByText('1 job cancelled')).toBeVisible();
   expect(requested.filter((address) => !address.startsWith(url))).toEqual([]);
 });
@@ -90,7 +90,7 @@ test('eight tabs all follow a running job, without Web Locks', async ({ context,
   for (let n = 0; n < 8; n += 1) {
     const tab = await context.newPage();
     await tab.goto(`${url}/#/jobs/${id}`);
-    await expect(tab.getByText('Nothing has been logged')).toBeVisible();
+    await expect(tab.getByText('No logs')).toBeVisible();
     await daemon.post('/v1/work/renew', { leases: [lease] });
     tabs.push(tab);
   }

@@ -49,7 +49,7 @@ test('a daemon is quieted and resumed', async ({ page, daemon }) => {
 test('external workers are listed', async ({ page, start }) => {
   const daemon = await start();
   await page.goto(`${daemon.url}/#/daemons`);
-  await expect(page.getByText('None has connected')).toBeVisible();
+  await expect(page.getByText('No workers have connected')).toBeVisible();
   await daemon.enqueue({}, { type: 'mail' });
   await daemon.claim();
   await expect(page.getByRole('row', { name: /web-1/ }).getByRole('cell')).toHaveText(['1', /ago|now/, 'mail']);
@@ -80,7 +80,7 @@ test('everything can be reached by keyboard', async ({ page, daemon }) => {
   await page.goto('/');
   await page.getByRole('navigation', { name: 'Screens' }).waitFor();
   await page.keyboard.press('?');
-  await expect(page.getByRole('dialog')).toContainText('Next and previous row');
+  await expect(page.getByRole('dialog')).toContainText('Next or previous row');
   await page.keyboard.press('Escape');
   await expect(page.getByRole('dialog')).toBeHidden();
   await page.keyboard.press('/');
@@ -120,7 +120,7 @@ test('without the event stream the page polls', async ({ page, daemon }) => {
   await page.route('/v1/events', (route) => route.abort());
   await page.goto('/#/jobs?group=polled');
   await expect(page.getByText('Polling')).toBeVisible();
-  await expect(page.getByText('No job matches')).toBeVisible();
+  await expect(page.getByText('No matching jobs')).toBeVisible();
   await daemon.run({}, { group: 'polled' });
   await expect(page.locator('tbody tr')).toHaveCount(1);
 });

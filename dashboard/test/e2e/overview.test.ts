@@ -38,7 +38,7 @@ test('a backlog appears in the chart of queue depth', async ({ page, start }) =>
   const daemon = await start();
   await daemon.enqueueMany(37, { type: 'mail' });
   await page.goto(daemon.url);
-  await expect(page.getByRole('img', { name: /^Queue depth.*at most 37/ })).toBeVisible({ timeout: 120_000 });
+  await expect(page.getByRole('img', { name: /^Queue depth.*peak 37/ })).toBeVisible({ timeout: 120_000 });
 });
 
 test('a rollback is a notice with the version that serves, is marked in the charts, and can be undone', async ({ page, start }) => {

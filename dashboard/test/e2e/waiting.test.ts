@@ -14,7 +14,7 @@ test('a job says which signal it waits for, and is sent it', async ({ page, star
   const daemon = await start();
   await page.goto(`${daemon.url}/#/jobs/${await awaitingApproval(daemon, 3.5 * 86_400_000)}`);
   await expect(page.locator('.summary')).toContainText(/waits for the signal approved until \d{4}-/);
-  await expect(page.locator('.step')).toContainText('Waits for this signal, and times out in 3d');
+  await expect(page.locator('.step')).toContainText('Waiting for this signal (times out in 3d)');
   await expect(page.getByRole('button', { name: 'Run now' })).toHaveCount(0);
 
   await page.getByRole('button', { name: 'Send signal…' }).click();
@@ -22,7 +22,7 @@ test('a job says which signal it waits for, and is sent it', async ({ page, star
   const value = page.getByRole('textbox', { name: 'Value' });
   await value.fill('{"by":');
   await confirm(page, 'Send signal');
-  await expect(page.getByRole('alert')).toContainText('The value is not JSON');
+  await expect(page.getByRole('alert')).toContainText('The value is not valid JSON');
   const json = '{"by":"<b>ana</b>","limit":12345678901234567891}';
   await value.fill(json);
   await confirm(page, 'Send signal');
@@ -37,12 +37,12 @@ test('a duplicate and a refused signal are reported', async ({ page, start }) =>
   const daemon = await start();
   const id = await awaitingApproval(daemon);
   await page.goto(`${daemon.url}/#/jobs/${id}`);
-  await expect(page.locator('.step')).toContainText('without a timeout');
+  await expect(page.locator('.step')).toContainText('no timeout');
   await expect(page.getByRole('heading', { name: 'Due' })).toHaveCount(0);
   await page.getByRole('button', { name: 'Send signal…' }).click();
   await daemon.post('/v1/signals', { id, name: 'approved' });
   await confirm(page, 'Send signal');
-  await expect(page.getByRole('alert')).toContainText('already has the signal approved');
+  await expect(page.getByRole('alert')).toContainText('has already received the signal approved');
   await daemon.post(`/v1/jobs/${id}/cancel`, {});
   await confirm(page, 'Send signal');
   await expect(page.getByRole('alert')).toContainText('cancelled');
@@ -59,10 +59,10 @@ test('a job links the children that it waits for, and is cancelled with them', a
   await daemon.post(`/v1/jobs/${ids[0]}/cancel`, {});
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
-  await expect(page.getByText('Waits for 1 of 2 jobs', { exact: true })).toBeVisible();
-  await expect(page.getByRole('list', { name: 'Still awaited' }).getByRole('link')).toHaveAttribute('href', `#/jobs/${ids[1]}`);
+  await expect(page.getByText('Waiting for 1 of 2 jobs', { exact: true })).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Waiting for' }).getByRole('link')).toHaveAttribute('href', `#/jobs/${ids[1]}`);
   await page.getByRole('button', { name: 'Cancel…' }).click();
-  await expect(page.getByRole('dialog')).toContainText('children that it is waiting for are cancelled too');
-  await confirm(page, 'Cancel the job');
+  await expect(page.getByRole('dialog')).toContainText('child jobs that it is waiting for are cancelled too');
+  await confirm(page, 'Cancel job');
   await expect(page.getByRole('list', { name: 'Follow-ups' }).getByText('cancelled')).toHaveCount(2);
 });

@@ -28,7 +28,7 @@ test('a missing or silent daemon is reported', () => {
   expect(found({ status: { ...status, daemons: [], pending: 12 } })).toMatchObject([
     { text: 'No daemon is running, 12 jobs waiting', command: 'jobq run' },
   ]);
-  expect(lines({ status: { ...status, daemons: [{ ...daemon, seen_at: ago(MINUTE) }] } })).toEqual(['bad: Silent for 1m']);
+  expect(lines({ status: { ...status, daemons: [{ ...daemon, seen_at: ago(MINUTE) }] } })).toEqual(['bad: Last seen 1m ago']);
 });
 
 test('a type with many problems has one alert, which mentions them all', () => {
@@ -39,7 +39,7 @@ test('a type with many problems has one alert, which mentions them all', () => {
     dead: [group(MINUTE), group(2 * MINUTE)],
     schedules: [schedule(['dead'])],
   });
-  expect(all).toMatchObject([{ subject: 'webhook', text: '28 jobs died with 2 different errors, the last 1m ago', pause, group: undefined }]);
+  expect(all).toMatchObject([{ subject: 'webhook', text: '28 jobs died with 2 different errors, most recently 1m ago', pause, group: undefined }]);
   expect(all[0]?.also).toHaveLength(3);
 });
 
@@ -48,7 +48,7 @@ test('a broken plugin is an outage, unless its previous version still serves', (
   expect(lines({ plugins: [broken, broken], types: [type({ unserved: 'its plugin is broken' })] })).toEqual([
     'bad: The plugin is broken, 3 jobs waiting',
   ]);
-  expect(lines({ plugins: [plugin({ state: 'refused' })] })).toEqual(['warn: The plugin file is refused; version aa still serves']);
+  expect(lines({ plugins: [plugin({ state: 'refused' })] })).toEqual(['warn: The plugin file is refused; version aa is still serving']);
 });
 
 test('a quarantine is an outage only if no other version takes over', () => {
@@ -59,13 +59,13 @@ test('a quarantine is an outage only if no other version takes over', () => {
   expect(lines(crashed('aa'))).toEqual(['info: Rolled back to aa after bb crashed']);
   expect(lines(crashed('aa', 61 * MINUTE))).toEqual(['bad: 60% of attempts failed in the last hour']);
   expect(lines(crashed(null))).toEqual(['bad: Version bb crashed and is out of service, 3 jobs waiting']);
-  expect(lines(crashed('bb'))).toEqual(['bad: Version bb crashed and still serves']);
+  expect(lines(crashed('bb'))).toEqual(['bad: Version bb crashed and is still serving']);
 });
 
 test('daemons that serve different versions are named, unless one is just swapping', () => {
   const first = plugin({ worker: 'web-1', since: ago(9 * MINUTE) });
   const other = { ...first, digest: 'bb', worker: 'web-2' };
-  expect(found({ plugins: [first, other, first] })).toMatchObject([{ text: 'The daemons serve 2 versions', detail: 'aa on web-1; bb on web-2' }]);
+  expect(found({ plugins: [first, other, first] })).toMatchObject([{ text: 'Daemons are serving 2 different versions', detail: 'aa on web-1; bb on web-2' }]);
   expect(found({ plugins: [first, { ...other, since: ago(1_000) }] })).toEqual([]);
 });
 
@@ -92,9 +92,9 @@ test('a pause says when it began and ends', () => {
 test('a long wait names its cause', () => {
   const waited = { oldest_due: ago(12 * MINUTE) };
   const start = 'warn: A job has been due for 12m';
-  expect(lines({ types: [type({ ...waited, max_running: 4, running: 4 })] })).toEqual([`${start}: at the limit of 4 at once`]);
+  expect(lines({ types: [type({ ...waited, max_running: 4, running: 4 })] })).toEqual([`${start}: at the concurrency limit of 4`]);
   expect(lines({ types: [type({ ...waited, rate: '100/1m', starts_left: 0 })] })).toEqual([`${start}: at the rate limit of 100/1m`]);
-  expect(lines({ status: { ...status, daemons: [{ ...daemon, busy: 8 }] }, types: [type(waited)] })).toEqual([`${start}: every slot is busy`]);
+  expect(lines({ status: { ...status, daemons: [{ ...daemon, busy: 8 }] }, types: [type(waited)] })).toEqual([`${start}: all slots are busy`]);
 });
 
 test('a schedule is failing until one of its jobs completes', () => {

@@ -1,4 +1,4 @@
-/** What can be done to one job. */
+/** The action buttons for a job. */
 
 import { useRef } from 'preact/hooks';
 

@@ -15,10 +15,10 @@ import { PayloadField, StartField, payloadOf, requireJson, startOf } from '../..
 export function askEdit({ id, status, payload }: JobDetails): void {
   const isPending = status === 'pending';
   ask({
-    title: isPending ? 'Edit the payload' : 'Retry with another payload',
+    title: isPending ? 'Edit payload' : 'Retry with a new payload',
     body: (
       <>
-        {!isPending && <p>The job runs again as soon as a slot is free. Finished steps aren't repeated.</p>}
+        {!isPending && <p>The job will run again as soon as a slot is free. Finished steps won't be repeated.</p>}
         <PayloadField initial={isJson(payload) ? pretty(payload) : payload} />
       </>
     ),
@@ -33,15 +33,15 @@ export function askEdit({ id, status, payload }: JobDetails): void {
 
 export async function reschedule(id: string, start: ReturnType<typeof startOf>): Promise<string> {
   const job = await sendJson<Pick<JobDetails, 'scheduled_at'>>('PATCH', jobPath(id), JSON.stringify(start));
-  return `Rescheduled to ${localTime(job.scheduled_at).slice(0, 19)}`;
+  return `Rescheduled for ${localTime(job.scheduled_at).slice(0, 19)}`;
 }
 
 export function askReschedule(job: JobDetails): void {
   ask({
-    title: 'Reschedule the job',
+    title: 'Reschedule job',
     body: (
       <>
-        <p>It is scheduled for {localTime(job.scheduled_at).slice(0, 19)}.</p>
+        <p>Currently scheduled for {localTime(job.scheduled_at).slice(0, 19)}.</p>
         <StartField initial="1h" />
       </>
     ),
@@ -54,7 +54,7 @@ export function askRunAgain(job: JobDetails): void {
   const enqueue = enqueuer();
   ask({
     title: 'Run this job again?',
-    body: <p>A new job with the same payload and options is enqueued. It starts from the beginning, so everything it did happens again.</p>,
+    body: <p>This enqueues a new job with the same payload and options. It starts from the beginning, so any side effects are repeated.</p>,
     action: 'Run again',
     run: async () => {
       requireJson(job.payload, 'payload');
@@ -67,8 +67,8 @@ export function askRunAgain(job: JobDetails): void {
 
 export function askRetryFrom(id: string, step: string): void {
   ask({
-    title: `Retry from the step ${step}?`,
-    body: <p>This step and those begun after it run again, so their effects may happen twice. Earlier steps keep their values.</p>,
+    title: `Retry from step ${step}?`,
+    body: <p>This step and any that started after it will run again, so their side effects may be repeated. Earlier steps keep their values.</p>,
     action: 'Retry 1 job',
     run: async () => {
       await post(`${jobPath(id)}/retry`, { from_step: step });
@@ -82,12 +82,12 @@ export function askCancel(job: JobDetails): void {
     title: 'Cancel this job?',
     body: (
       <p>
-        If it is running, its handler is asked to stop, and stopped after 5 seconds.
-        {job.wait?.kind === 'jobs' && ' The unfinished children that it is waiting for are cancelled too.'}
-        {job.children.length > 0 && ' Jobs that need it to complete are cancelled too.'}
+        If the job is running, its handler is notified, then stopped after 5 seconds.
+        {job.wait?.kind === 'jobs' && ' Any unfinished child jobs that it is waiting for are cancelled too.'}
+        {job.children.length > 0 && ' Dependent jobs that require it to complete are cancelled too.'}
       </p>
     ),
-    action: 'Cancel the job',
+    action: 'Cancel job',
     danger: true,
     run: () => changeJob('cancel', job),
   });
@@ -96,8 +96,8 @@ export function askCancel(job: JobDetails): void {
 export function askDelete(job: JobDetails): void {
   ask({
     title: 'Delete this job?',
-    body: <p>Its payload, result, attempts and log are deleted permanently.</p>,
-    action: 'Delete the job',
+    body: <p>Its payload, result, attempts and logs will be permanently deleted.</p>,
+    action: 'Delete job',
     danger: true,
     run: async () => {
       const done = await changeJob('delete', job);

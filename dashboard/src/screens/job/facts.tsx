@@ -1,4 +1,4 @@
-/** The options with which a job was enqueued. */
+/** The options that a job was enqueued with. */
 
 import type { ComponentChildren } from 'preact';
 

@@ -1,4 +1,4 @@
-/** One job: what happened to it, what it does now, and what can be done. */
+/** The job screen: history, current state and actions. */
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, Why } from '../../api/schema';
@@ -18,7 +18,7 @@ import { Related } from './related';
 import { Signals } from './signals';
 import { Waterfall } from './waterfall';
 
-/** The daemon's messages give instants in UTC. */
+/** The daemon's messages contain UTC timestamps. */
 const INSTANT = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
 export function Job({ id }: { id: string }) {
@@ -39,7 +39,7 @@ function Details({ job }: { job: JobDetails }) {
           {job.wait ? <State icon="paused" tone="quiet" text="waiting" /> : <Status status={job.status} waiting={job.waiting} />}
           <span class="id">
             <code>{job.id}</code>
-            <CopyButton text={job.id} what="the id" />
+            <CopyButton text={job.id} what="the job id" />
           </span>
         </div>
         <JobActions job={job} />
@@ -73,7 +73,7 @@ function Details({ job }: { job: JobDetails }) {
   );
 }
 
-/** A sentence: how it ended, or why it doesn't run. */
+/** One sentence on how the job finished, or why it isn't running. */
 function Summary({ job }: { job: JobDetails }) {
   const { status } = job;
   const why = useResource<Why>(status === 'pending' || status === 'failed' ? `${jobPath(job.id)}/why` : null);
@@ -94,7 +94,7 @@ function Summary({ job }: { job: JobDetails }) {
   return (
     <p class="summary">
       {verb} {job.completed_at && <When at={job.completed_at} />}
-      {job.attempts > 0 && ` in attempt ${job.attempts}`}
+      {job.attempts > 0 && ` on attempt ${job.attempts}`}
       {status === 'completed' && took !== null && `, which took ${duration(took)}`}.
     </p>
   );

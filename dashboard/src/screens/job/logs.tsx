@@ -1,4 +1,4 @@
-/** What the handler has logged and printed, live while it runs. */
+/** The handler's logs and output, updated live while it runs. */
 
 import { useSignal } from '@preact/signals';
 import { memo } from 'preact/compat';
@@ -11,9 +11,9 @@ import { STALE_MS, repeat } from '../../repeat';
 import { type Resource, tryGet } from '../../resource';
 import { Loaded } from '../../ui/loaded';
 
-/** Lines on the page. More are kept, and shown on demand. */
+/** The number of lines rendered initially. More are kept, and shown on demand. */
 const SHOWN = 500;
-/** How near to its end the log must be to follow new lines. */
+/** How close to the bottom the log must be scrolled to follow new lines. */
 const NEAR_PX = 40;
 
 const POLL_MS = 1_000;
@@ -36,11 +36,11 @@ export function Logs({ path, isRunning }: { path: string; isRunning: boolean }) 
   return (
     <section class="logs">
       <header class="bar">
-        <h2>Log</h2>
+        <h2>Logs</h2>
         {isRunning && <small class="run">live</small>}
         {total > 0 && <small>{plural(total, 'line')}</small>}
       </header>
-      <Loaded from={log}>{(lines) => (lines.length > 0 ? <Lines lines={lines} /> : <p class="nothing">Nothing has been logged</p>)}</Loaded>
+      <Loaded from={log}>{(lines) => (lines.length > 0 ? <Lines lines={lines} /> : <p class="nothing">No logs</p>)}</Loaded>
     </section>
   );
 }
@@ -57,7 +57,7 @@ function Lines({ lines }: { lines: LogLine[] }) {
   };
   const hidden = Math.max(0, lines.length - shown.value);
   return (
-    <div ref={box} class="lines" role="log" aria-label="Log" tabIndex={0} onScroll={onScroll}>
+    <div ref={box} class="lines" role="log" aria-label="Logs" tabIndex={0} onScroll={onScroll}>
       {hidden > 0 && (
         <button type="button" class="link" onClick={() => { shown.value += 2_000; }}>
           Show earlier lines ({count(hidden)})

@@ -1,4 +1,4 @@
-/** The jobs that led to a job, and those that follow from it. */
+/** A job's origin, follow-ups, parents and dependents. */
 
 import type { ComponentChildren } from 'preact';
 
@@ -28,14 +28,14 @@ export function Related({ job: { id, enqueued_by, follow_ups, parents, children,
       <h2>Related jobs</h2>
       <dl class="facts">
         {enqueued_by && <Origin id={enqueued_by} />}
-        <Group name="Still awaited" jobs={awaited}>
+        <Group name="Waiting for" jobs={awaited}>
           {unlisted > 0 && <span class="muted">and {count(unlisted)} more</span>}
         </Group>
         <Group name="Follow-ups" jobs={follow_ups}>
           {follow_ups.length > VISIBLE && <a href={jobsHref({ enqueued_by: id })}>Show all in the job list</a>}
         </Group>
-        <Group name="Waits for" jobs={parents} />
-        <Group name="Awaited by" jobs={children} />
+        <Group name="Parents" jobs={parents} />
+        <Group name="Dependents" jobs={children} />
       </dl>
     </section>
   );

@@ -28,7 +28,7 @@ function Received({ signal: { name, preview, size, sent_at, sent_by } }: { signa
     <li>
       <b>{name}</b>{' '}
       <span class="muted">
-        <When at={sent_at} /> {sent_by === null ? 'by SQL' : `by ${sent_by}`}
+        <When at={sent_at} /> {sent_by === null ? 'via SQL' : `by ${sent_by}`}
       </span>
       <p class="message">
         {preview}
@@ -43,7 +43,7 @@ export function askSignal({ id, wait }: JobDetails): void {
     title: 'Send a signal',
     body: (
       <>
-        <p>The job keeps the first signal of each name, even if it isn't waiting for it yet. A signal can't be changed or withdrawn.</p>
+        <p>The job keeps the first signal with each name, even if it isn't waiting for it yet. A signal can't be changed or withdrawn.</p>
         <label>
           Name
           <input name="name" required autocomplete="off" spellcheck={false} defaultValue={wait?.kind === 'signal' ? wait.name : ''} />
@@ -60,7 +60,7 @@ export function askSignal({ id, wait }: JobDetails): void {
       const name = String(form.get('name'));
       const value = requireJson(textOf(form, 'value') || 'null', 'value');
       const { duplicate } = await sendJson<SentSignal>('POST', 'v1/signals', withJson({ id, name }, 'value', value));
-      if (duplicate) throw ApiError.invalid(`the job already has the signal \`${name}\`, so nothing was changed`);
+      if (duplicate) throw ApiError.invalid(`the job has already received the signal \`${name}\`, so nothing was changed`);
       return `Signal ${name} sent`;
     },
   });

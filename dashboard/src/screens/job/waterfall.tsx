@@ -1,4 +1,4 @@
-/** What happened to a job, oldest first: its attempts with their steps as bars, and manual changes. */
+/** A job's timeline, oldest first: its attempts with their steps as bars, and manual changes. */
 
 import type { ComponentChildren } from 'preact';
 
@@ -125,7 +125,7 @@ function AttemptLine({ row: { number, ended, worker, waited_ms, at, span } }: { 
   );
 }
 
-/** The first line, and on demand the rest with its stack trace. */
+/** Shows the first line, and expands to the rest, including the stack trace. */
 function AttemptError({ text }: { text: string }) {
   const end = text.indexOf('\n');
   if (end < 0) return <p class="message">{text}</p>;
@@ -143,7 +143,7 @@ function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; sp
   const value = stored?.value ?? null;
   return (
     <Line look={STEP_STATES[state] ?? UNKNOWN} title={name} at={step.begun_at} span={span} isStep>
-      {interrupted > 0 && <p class="warn">Interrupted {times}, so its effect may have happened already</p>}
+      {interrupted > 0 && <p class="warn">Interrupted {times}, so its side effects may already have happened</p>}
       {job.wait?.name === name && <WaitNote wait={job.wait} />}
       <details>
         <summary class="cut muted">{value === null ? state : <code>{value.slice(0, PREVIEW_LENGTH)}</code>}</summary>
@@ -154,7 +154,7 @@ function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; sp
         )}
         <div class="actions">
           {ALLOWED.retry.includes(job.status) && <Action needs="operate" run={() => askRetryFrom(job.id, name)}>Retry from here…</Action>}
-          {size_bytes !== null && <small>{stored?.truncated ? `Only the start of ${bytes(size_bytes)} is shown` : bytes(size_bytes)}</small>}
+          {size_bytes !== null && <small>{stored?.truncated ? `Truncated (${bytes(size_bytes)} in total)` : bytes(size_bytes)}</small>}
           {value !== null && !stored?.truncated && <CopyButton text={value} what={`the value of ${name}`} />}
         </div>
       </details>
@@ -163,6 +163,6 @@ function StepLine({ job, step, span, stored }: { job: JobDetails; step: Step; sp
 }
 
 function WaitNote({ wait: { kind, until, total, unfinished } }: { wait: Wait }) {
-  if (kind === 'jobs') return <p>Waits for {count(unfinished ?? 0)} of {plural(total ?? 0, 'job')}</p>;
-  return <p>Waits for this signal, {until ? <>and times out <When at={until} /></> : 'without a timeout'}</p>;
+  if (kind === 'jobs') return <p>Waiting for {count(unfinished ?? 0)} of {plural(total ?? 0, 'job')}</p>;
+  return <p>Waiting for this signal ({until ? <>times out <When at={until} /></> : 'no timeout'})</p>;
 }

@@ -1,4 +1,4 @@
-/** The filters of the job list. They live in the address. */
+/** The filters of the job list. They are stored in the URL. */
 
 import { useEffect, useRef } from 'preact/hooks';
 

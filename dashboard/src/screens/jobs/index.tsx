@@ -68,7 +68,7 @@ function Results({ entry, filters }: { entry: number; filters: Filters }) {
   );
 }
 
-/** Always present, so that nothing moves when it gets its text. */
+/** Always present, so that the layout doesn't shift when its text appears. */
 function UpdatesBanner({ listed: { arrived, isPushedOff, left }, onShow }: { listed: Listed; onShow: () => void }) {
   const added = arrived > 0 && `${count(arrived)}${isPushedOff ? '+' : ''} new`;
   const text = [added, left.size > 0 && `${count(left.size)} no longer match`].filter(Boolean).join(', ');
@@ -76,16 +76,16 @@ function UpdatesBanner({ listed: { arrived, isPushedOff, left }, onShow }: { lis
     <div class="news" role="status">
       {text && (
         <button type="button" data-update onClick={onShow}>
-          {text} – update
+          {text} – refresh
         </button>
       )}
     </div>
   );
 }
 
-/** Says how far the search has looked, and continues it. */
+/** Shows how far back the search has scanned, with a button to continue. */
 function Continuation({ list, listed: { next, searched, searchedTo, stoppedEarly } }: { list: JobList; listed: Listed }) {
-  const reach = next === null ? '. There are no older ones' : searchedTo ? `, back to ${localTime(searchedTo).slice(0, 19)}` : '';
+  const reach = next === null ? '. There are no older jobs' : searchedTo ? `, back to ${localTime(searchedTo).slice(0, 19)}` : '';
   return (
     <p class="more">
       {searched > 0 && <span role="status">{`Searched ${plural(searched, 'job')}${reach}.`}</span>}
@@ -100,16 +100,16 @@ function Continuation({ list, listed: { next, searched, searchedTo, stoppedEarly
 
 function Nothing({ filters, isComplete }: { filters: Filters; isComplete: boolean }) {
   const { status } = filters;
-  if (!isComplete) return <Empty title="No match so far">Older jobs haven't been searched yet. Choosing a type or a status makes it faster.</Empty>;
+  if (!isComplete) return <Empty title="No matches yet">Older jobs haven't been searched yet. Filter by type or status to speed up the search.</Empty>;
   if (isNarrowed(filters)) {
     const wider = status.length > 0 ? { ...filters, status: [], waiting: '' } : {};
     return (
-      <Empty title="No job matches">
-        Remove a filter above, or <a href={jobsHref(wider)}>{status.length > 0 ? 'search every status' : 'show all jobs'}</a>.
+      <Empty title="No matching jobs">
+        Remove a filter above, or <a href={jobsHref(wider)}>{status.length > 0 ? 'search all statuses' : 'show all jobs'}</a>.
       </Empty>
     );
   }
-  if (status.length > 0) return <Empty title={`No job is ${status.join(' or ')}`} />;
+  if (status.length > 0) return <Empty title={`No ${status.join(' or ')} jobs`} />;
   return (
     <Empty title="No jobs yet">
       <FirstJob />

@@ -1,4 +1,4 @@
-/** A job list that follows the queue: rows change in place, and new ones are counted until they are asked for. */
+/** A live job list: rows update in place, and new jobs are only counted until the user refreshes. */
 
 import { signal } from '@preact/signals';
 
@@ -19,7 +19,7 @@ export interface Listed extends Merged {
   next: string | null;
   /** How many jobs have been compared with the filter. */
   searched: number;
-  /** The time of the oldest job that has been looked at. */
+  /** The time of the oldest job that has been scanned. */
   searchedTo: string | undefined;
   /** Whether the latest request ran out of time before its page was full. */
   stoppedEarly: boolean;
@@ -37,7 +37,7 @@ export class JobList {
     this.#sort = timeOf(filters);
   }
 
-  /** Keeps the rows current. Returns a function that stops doing so. */
+  /** Keeps the rows current. Returns a function that stops the updates. */
   follow(): () => void {
     return repeat(async (signal) => {
       await this.#refresh(signal);
@@ -50,7 +50,7 @@ export class JobList {
     const fresh = await this.#load({ limit }, signal);
     const shown = this.data.value;
     if (!fresh) return;
-    // An empty list takes new jobs at once, but otherwise keeps the progress of its search.
+    // An empty list shows new jobs immediately, but otherwise keeps the progress of its search.
     if (!shown || (shown.rows.length === 0 && fresh.jobs.length > 0)) return this.#append(fresh);
     const merged = merge(shown.rows, fresh, this.#sort);
     const [first] = shown.rows;

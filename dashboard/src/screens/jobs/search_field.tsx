@@ -1,4 +1,4 @@
-/** The field that searches jobs. What is entered moves into the address, where the list shows it as chips. */
+/** The job search field. Submitted terms move into the URL, and the list shows them as chips. */
 
 import { useSignal, useSignalEffect } from '@preact/signals';
 
@@ -40,7 +40,7 @@ export function SearchField({ filters }: { filters: Filters }) {
           aria-label="Search jobs"
           aria-invalid={error.value !== null}
           placeholder="Search payloads, tags, errors and ids"
-          title="Any text, or filters such as type:send_email status:dead tag:customer=42 since:2h"
+          title="Enter text, or filters such as type:send_email status:dead tag:customer=42 since:2h"
           autocomplete="off"
           spellcheck={false}
           value={typed.value}
@@ -56,7 +56,7 @@ export function SearchField({ filters }: { filters: Filters }) {
   );
 }
 
-/** A UUID may just as well name a customer in a payload. */
+/** A UUID isn't necessarily a job id: it could be a customer id in a payload. */
 function isJob(id: string): Promise<boolean> {
   return get(jobPath(id)).then(() => true, () => false);
 }

@@ -40,7 +40,7 @@ export function JobTable({ jobs, left, match, selected }: Props) {
             <th class="wide">Payload</th>
             <th class="wide">Id</th>
             <th class="number wide">Attempts</th>
-            <th class="number wide">Took</th>
+            <th class="number wide">Duration</th>
             <th class="number wide">When</th>
           </tr>
         </thead>
@@ -105,7 +105,7 @@ const Row = memo(function Row({ job, hasLeft, match, isSelected, selected }: Row
   );
 });
 
-/** What tells this job from others: its payload, then its key, group and tags, and its error or progress. */
+/** What distinguishes this job: its payload, then its key, group and tags, and its error or progress. */
 function Contents({ job, match }: { job: JobSummary; match: string }) {
   const progress = job.progress && `${job.progress.percent}% ${job.progress.message}`;
   const note = job.status === 'running' ? progress : job.error;
@@ -152,7 +152,7 @@ function Marked({ text, match }: { text: string; match: string }) {
   );
 }
 
-/** The time that matters in each state. */
+/** The most relevant time for each state. */
 function Moment({ job }: { job: JobSummary }) {
   if (job.status === 'running') return <span>for <Age since={job.started_at ?? job.scheduled_at} /></span>;
   if (job.waiting === 'blocked') return <span>for <Age since={job.created_at} /></span>;

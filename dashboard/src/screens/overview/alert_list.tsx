@@ -1,4 +1,4 @@
-/** What needs attention, each line with what can be done about it. */
+/** The list of alerts, each with its actions. */
 
 import { useSignal } from '@preact/signals';
 

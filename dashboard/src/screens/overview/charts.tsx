@@ -18,7 +18,7 @@ const STEPS: Record<number, string> = { 60_000: 'minute', 3_600_000: 'hour' };
 /** How many deployments are named below the charts. */
 const LISTED_DEPLOYMENTS = 6;
 
-/** `type` limits the charts to one type of jobs. */
+/** `type` limits the charts to one job type. */
 export function Charts({ type }: { type?: string }) {
   const asked = place.value.query.get('range') ?? '';
   const range = Object.hasOwn(RANGES, asked) ? (asked as Range) : '1h';
@@ -67,7 +67,7 @@ function Drawn({ history }: { history: History }) {
         title={`Attempts per ${STEPS[step_ms] ?? duration(step_ms)}`}
         axis={axis}
         format={shortCount}
-        empty="No job has ended in this period"
+        empty="No jobs finished in this period"
         series={[
           {
             label: 'completed',
@@ -90,7 +90,7 @@ function Drawn({ history }: { history: History }) {
         title="Wait time"
         axis={axis}
         format={duration}
-        empty="No job has started in this period"
+        empty="No jobs started in this period"
         series={[
           { label: 'p50', tone: 'run', values: buckets.map((bucket) => bucket.wait_p50_ms) },
           { label: 'p95', tone: 'strong', values: buckets.map((bucket) => bucket.wait_p95_ms) },
@@ -100,14 +100,14 @@ function Drawn({ history }: { history: History }) {
         title="Oldest due job"
         axis={axis}
         format={duration}
-        empty="No job has waited for long in this period"
+        empty="No long waits in this period"
         series={[{ label: 'waited', tone: 'strong', values: buckets.map((bucket) => bucket.oldest_due_ms ?? 0) }]}
       />
       <Chart
         title="Run time"
         axis={axis}
         format={duration}
-        empty="No job has ended in this period"
+        empty="No jobs finished in this period"
         series={[
           { label: 'p50', tone: 'run', values: buckets.map((bucket) => bucket.run_p50_ms) },
           { label: 'p95', tone: 'strong', values: buckets.map((bucket) => bucket.run_p95_ms) },
@@ -117,7 +117,7 @@ function Drawn({ history }: { history: History }) {
   );
 }
 
-/** The key to the markers in the charts. */
+/** The legend for the markers in the charts. */
 function Deployments({ history: { deployments } }: { history: History }) {
   if (deployments.length === 0) return null;
   const earlier = deployments.length - LISTED_DEPLOYMENTS;

@@ -1,4 +1,4 @@
-/** The latest events from the stream, together with the jobs that ended last. */
+/** The latest events from the stream, together with the most recently finished jobs. */
 
 import type { JobEvent, PluginEvent } from '../../api/events';
 import type { Jobs } from '../../api/schema';
@@ -15,11 +15,11 @@ export function Feed() {
   const ended = useResource<Jobs>(`v1/jobs?status=completed,dead,cancelled&sort=ended&limit=${SHOWN}`, 5_000);
   return (
     <section>
-      <h2>Latest events</h2>
+      <h2>Recent events</h2>
       <Loaded from={ended}>
         {({ jobs }) => {
           const entries = latest(recent.value, jobs);
-          if (entries.length === 0) return <p class="nothing">Nothing has happened yet</p>;
+          if (entries.length === 0) return <p class="nothing">No events yet</p>;
           return (
             <ol class="feed">
               {entries.map((entry) => (entry.kind === 'job' ? <JobLine event={entry.event} /> : <PluginLine event={entry.event} />))}

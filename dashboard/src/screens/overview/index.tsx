@@ -1,4 +1,4 @@
-/** What is wrong now, how much runs, and how it went. */
+/** The overview: alerts, job counts and history. */
 
 import { useMemo } from 'preact/hooks';
 
@@ -61,7 +61,7 @@ function Attention({ status, types, plugins }: { status: Status; types: Resource
   const dead = useResource<DeadGroups>('v1/dead', 2_000, () => CACHED_MS);
   // Measured against the present, a status from before the tab was hidden would make every daemon look silent.
   const loadedAt = useMemo(now, [status]);
-  // What can't be loaded must not hide the rest.
+  // One failed request must not hide the other alerts.
   const parts = [types, plugins, schedules, dead];
   if (parts.some(({ data, error }) => !data.value && !error.value)) return <p class="alerts loading">Loading…</p>;
   const found = alerts({
@@ -90,7 +90,7 @@ function Welcome() {
   );
 }
 
-/** Jobs of external workers take no slots, so with those the number of slots is no limit. */
+/** Jobs on external workers don't use slots, so the slot count isn't a limit if there are external types. */
 function Numbers({ status, hasExternal }: { status: Status; hasExternal: boolean }) {
   const slots = status.daemons.reduce((sum, daemon) => sum + daemon.slots, 0);
   const { rates } = status;
@@ -103,7 +103,7 @@ function Numbers({ status, hasExternal }: { status: Status; hasExternal: boolean
         {count(status.pending)}
       </Figure>
       <Figure name="Oldest due">{status.oldest_due ? <Age since={status.oldest_due} /> : <None />}</Figure>
-      <Figure name="To retry" href={jobsHref({ status: ['failed'] })} tone={status.failed > 0 ? 'warn' : ''}>
+      <Figure name="Awaiting retry" href={jobsHref({ status: ['failed'] })} tone={status.failed > 0 ? 'warn' : ''}>
         {count(status.failed)}
       </Figure>
       <Figure name="Dead" href="#/dead" tone={status.dead > 0 ? 'bad' : ''}>

@@ -29,8 +29,8 @@ export function Types() {
     const row = rows.find((row) => row.type === type);
     if (row) return <OneType key={type} row={row} plugins={all.filter((plugin) => plugin.type === type)} />;
     return (
-      <Empty title={`There is no type ${type}`}>
-        Nothing serves it and no jobs wait for it. <a href={jobsHref({ type })}>Show its past jobs</a>.
+      <Empty title={`Unknown job type: ${type}`}>
+        It has no handler and no waiting jobs. <a href={jobsHref({ type })}>Show its past jobs</a>.
       </Empty>
     );
   };
@@ -90,10 +90,10 @@ function Numbers({ row, versions }: { row: TypeRow; versions: Versions }) {
       <Figure name="Dead" href={jobsHref({ type, status: ['dead'] })} tone={row.dead > 0 ? 'bad' : ''}>
         {count(row.dead)}
       </Figure>
-      <Figure name="Errors" unit="last hour" tone={errorSeverity(row, versions) ?? ''}>
+      <Figure name="Error rate" unit="last hour" tone={errorSeverity(row, versions) ?? ''}>
         {row.error_rate === null ? <None /> : percent(row.error_rate)}
       </Figure>
-      <Figure name="Run time, p99">{row.durations ? duration(row.durations.p99_ms) : <None />}</Figure>
+      <Figure name="Run time (p99)">{row.durations ? duration(row.durations.p99_ms) : <None />}</Figure>
       {row.rate !== null && (
         <Figure name="Starts left" unit={`of ${row.rate}`}>
           {count(row.starts_left ?? 0)}

@@ -24,7 +24,7 @@ function askPause(type: string | null): void {
     title: `Pause ${type ?? 'all types'}?`,
     body: (
       <>
-        <p>Running jobs aren't interrupted. The others wait.</p>
+        <p>Running jobs aren't interrupted. Other jobs wait until the pause ends.</p>
         <label>
           Duration
           <select name="for_ms">
@@ -37,7 +37,7 @@ function askPause(type: string | null): void {
           </select>
         </label>
         <label>
-          Reason, for your colleagues
+          Reason (visible to others)
           <input name="reason" maxLength={200} />
         </label>
       </>

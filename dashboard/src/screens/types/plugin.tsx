@@ -1,4 +1,4 @@
-/** The plugin of a type: what serves in each daemon, what it may do, and which versions there were. */
+/** A type's plugin: its state in each daemon, its grants and its version history. */
 
 import { ApiError, get, post } from '../../api/client';
 import type { Plugin, PluginVersionState, Released, Types } from '../../api/schema';
@@ -33,7 +33,7 @@ interface Props {
   versions: Versions;
 }
 
-/** Explains a quarantine, and offers to end it. */
+/** Explains a quarantine, and offers to release the version. */
 export function Quarantine({ type, plugins, versions: { quarantined, isRolledBack, serving } }: Props) {
   if (!quarantined) return null;
   const crashed = shortDigest(quarantined.digest);
@@ -43,11 +43,11 @@ export function Quarantine({ type, plugins, versions: { quarantined, isRolledBac
       <div>
         <p>
           Version <code>{crashed}</code> crashed and was quarantined <When at={quarantined.since} />.{' '}
-          {serving.length > 0 ? <>Jobs run on <code>{serving.map(shortDigest).join(', ')}</code>.</> : 'Jobs wait until another version is deployed.'}
+          {serving.length > 0 ? <>Jobs now run on <code>{serving.map(shortDigest).join(', ')}</code>.</> : 'Jobs will wait until another version is deployed.'}
         </p>
         {reason && (
           <details class="muted">
-            <summary>Why</summary>
+            <summary>Reason</summary>
             <Prose text={reason} />
           </details>
         )}
@@ -60,7 +60,7 @@ export function Quarantine({ type, plugins, versions: { quarantined, isRolledBac
 function askRelease(type: string, version: string): void {
   ask({
     title: `Release version ${version}?`,
-    body: <p>It serves {type} again, on a new trial. Do this if the crashes had another cause. If they continue, it is quarantined again.</p>,
+    body: <p>This version will start a new trial and serve {type} again. Release it if something else caused the crashes. If they continue, it will be quarantined again.</p>,
     action: 'Release',
     run: async () => {
       // The daemon releases whichever version is the newest.
@@ -77,7 +77,7 @@ export function PluginDetails({ type, plugins, versions }: Props) {
   if (!plugin) {
     return (
       <Empty title={`No plugin serves ${type}`} command={`cp ${type}.wasm plugins/`}>
-        Put its file into the plugin directory; the daemon loads it at once.
+        Copy the plugin into the plugin directory, and the daemon will load it immediately.
       </Empty>
     );
   }
@@ -133,7 +133,7 @@ function VersionList({ plugin }: { plugin: Plugin }) {
   return (
     <section>
       <h2>Versions</h2>
-      {plugin.versions.length === 0 && <p class="nothing">None has run yet</p>}
+      {plugin.versions.length === 0 && <p class="nothing">No versions have run yet</p>}
       <ul class="versions">
         {plugin.versions.map((version) => (
           <li key={version.digest}>
@@ -145,7 +145,7 @@ function VersionList({ plugin }: { plugin: Plugin }) {
       </ul>
       {plugin.trial && (
         <p class="muted">
-          On trial: {plugin.trial.good} good, {plugin.trial.bad_in_a_row} bad in a row.
+          On trial: {plugin.trial.good} completed, {plugin.trial.bad_in_a_row} crashed in a row.
         </p>
       )}
     </section>
@@ -158,15 +158,15 @@ function Grants({ plugin }: { plugin: Plugin }) {
     ['Directories', dirs],
     ['HTTP', http],
     ['TCP', tcp],
-    ['Variables', env],
+    ['Environment', env],
     ['Secrets', secrets],
-    ['May enqueue', enqueue],
+    ['Can enqueue', enqueue],
   ];
   const given = rows.filter(([, values]) => values.length > 0);
   return (
     <section>
       <h2>Grants</h2>
-      {given.length === 0 && <p class="nothing">Sees its payload and nothing else</p>}
+      {given.length === 0 && <p class="nothing">No grants. The plugin can only access its payload.</p>}
       <dl class="facts">
         {given.map(([name, values]) => (
           <div key={name}>
@@ -189,8 +189,8 @@ function Limits({ plugin }: { plugin: Plugin }) {
     ['Timeout', duration(timeout_ms)],
     ['Memory', bytes(memory_bytes)],
     ['Fuel', fuel === null ? 'unlimited' : shortCount(fuel)],
-    ['Attempts', count(max_attempts)],
-    ['At once', concurrency === null ? 'the slots of the daemon' : count(concurrency)],
+    ['Max attempts', count(max_attempts)],
+    ['Concurrency', concurrency === null ? "up to the daemon's slot count" : count(concurrency)],
   ];
   return (
     <section>

@@ -29,10 +29,10 @@ export function TypeTable({ types, plugins, brief = false }: { types: TypeRow[];
             <th class="number wide">Running</th>
             <th class="number">Waiting</th>
             <th class="number">Dead</th>
-            <th class="number">Errors</th>
+            <th class="number">Error rate</th>
             {!brief && <th class="number wide">p50</th>}
             {!brief && <th class="number wide">p95</th>}
-            {!brief && <th class="number wide">Rate left</th>}
+            {!brief && <th class="number wide">Starts left</th>}
             {!brief && <th class="number wide">Oldest due</th>}
             {!brief && <th class="wide">Version</th>}
           </tr>
@@ -69,7 +69,7 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
       <td class="number">
         <Zero value={row.dead} tone="bad" />
       </td>
-      <td class={`number ${errorSeverity(row, versions) ?? 'muted'}`} title="The share of attempts that failed in the last hour">
+      <td class={`number ${errorSeverity(row, versions) ?? 'muted'}`} title="Percentage of attempts that failed in the last hour">
         {row.error_rate === null ? <None /> : percent(row.error_rate)}
       </td>
       {!brief && (
@@ -98,7 +98,7 @@ export function TypeState({ row, versions }: { row: TypeRow; versions: Versions 
   return <State icon="completed" tone="quiet" text="serving" />;
 }
 
-/** Types that don't run come first, then those that fail most. */
+/** Types that aren't running come first, then those with the most failures. */
 function trouble(row: TypeRow): number {
   return (row.unserved ? 100 : 0) + (row.paused_at ? 10 : 0) + 5 * (row.error_rate ?? 0) + (row.dead > 0 ? 1 : 0);
 }
