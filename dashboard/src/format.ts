@@ -11,7 +11,7 @@ export function count(value: number): string {
   return whole.format(value);
 }
 
-/** `1,234` as `1.2k`, where space is tight. */
+/** Abbreviates counts from 10,000, such as 12,345 to `12.3k`. */
 export function shortCount(value: number): string {
   if (value < 10_000) return whole.format(value);
   const power = Math.min(4, Math.floor(Math.log10(value) / 3));

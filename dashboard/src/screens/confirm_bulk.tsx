@@ -11,8 +11,8 @@ import { ask } from '../ui/dialog';
 import { toast } from '../ui/toast';
 
 const CONSEQUENCES: Record<Verb, string> = {
-  retry: "These jobs will run again as soon as a slot is free. Finished steps won't be repeated.",
-  cancel: 'Running handlers are notified, then stopped after 5 seconds. Dependent jobs are cancelled too.',
+  retry: "These jobs will be queued again, without a delay. Finished steps won't be repeated.",
+  cancel: 'Running handlers are notified, and sandboxed ones are stopped after 5 seconds. Awaited child jobs, and jobs that require these to complete, are cancelled too.',
   delete: 'Their payloads, results, attempts and logs will be permanently deleted.',
 };
 

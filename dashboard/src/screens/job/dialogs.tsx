@@ -18,7 +18,7 @@ export function askEdit({ id, status, payload }: JobDetails): void {
     title: isPending ? 'Edit payload' : 'Retry with a new payload',
     body: (
       <>
-        {!isPending && <p>The job will run again as soon as a slot is free. Finished steps won't be repeated.</p>}
+        {!isPending && <p>The job will be queued again, without a delay. Finished steps won't be repeated.</p>}
         <PayloadField initial={isJson(payload) ? pretty(payload) : payload} />
       </>
     ),
@@ -54,7 +54,7 @@ export function askRunAgain(job: JobDetails): void {
   const enqueue = enqueuer();
   ask({
     title: 'Run this job again?',
-    body: <p>This enqueues a new job with the same payload and options. It starts from the beginning, so any side effects are repeated.</p>,
+    body: <p>This enqueues a new job with the same payload, priority, limits, keys and tags, but without dependencies or a start deadline. It starts from the beginning, so any side effects are repeated.</p>,
     action: 'Run again',
     run: async () => {
       requireJson(job.payload, 'payload');
@@ -82,7 +82,7 @@ export function askCancel(job: JobDetails): void {
     title: 'Cancel this job?',
     body: (
       <p>
-        If the job is running, its handler is notified, then stopped after 5 seconds.
+        If the job is running, its handler is notified. A sandboxed handler is stopped after 5 seconds.
         {job.wait?.kind === 'jobs' && ' Any unfinished child jobs that it is waiting for are cancelled too.'}
         {job.children.length > 0 && ' Dependent jobs that require it to complete are cancelled too.'}
       </p>
