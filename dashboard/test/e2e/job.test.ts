@@ -89,7 +89,7 @@ test('parents and children lead to each other', async ({ page, daemon }) => {
   const parent = await daemon.enqueue({}, { in: '1h' });
   const child = await daemon.enqueue({}, { after: [parent] });
   await page.goto(`/#/jobs/${child}`);
-  await expect(page.locator('.summary')).toContainText(/waits for/i);
+  await expect(page.locator('.summary')).toContainText(/waiting for job/);
   await page.locator('.relatives a').click();
   await expect(page).toHaveURL(`/#/jobs/${parent}`);
   await expect(page.getByText('Dependents')).toBeVisible();

@@ -13,7 +13,7 @@ async function awaitingApproval(daemon: Daemon, timeout_ms?: number): Promise<st
 test('a job says which signal it waits for, and is sent it', async ({ page, start }) => {
   const daemon = await start();
   await page.goto(`${daemon.url}/#/jobs/${await awaitingApproval(daemon, 3.5 * 86_400_000)}`);
-  await expect(page.locator('.summary')).toContainText(/waits for the signal approved until \d{4}-/);
+  await expect(page.locator('.summary')).toContainText(/waiting for the signal approved until \d{4}-/);
   await expect(page.locator('.step')).toContainText('Waiting for this signal (times out in 3d)');
   await expect(page.getByRole('button', { name: 'Run now' })).toHaveCount(0);
 
