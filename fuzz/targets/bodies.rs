@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::bulk::{self, Format};
 use jobq_daemon::api::jobs::edit::EditFields;
+use jobq_daemon::api::jobs::new_job::ManyJobs;
 use jobq_daemon::config::{self, Environment, Settings};
 use serde_json::value::RawValue;
 
@@ -20,7 +21,8 @@ static SETTINGS: LazyLock<Settings> = LazyLock::new(|| {
 libfuzzer_sys::fuzz_target!(|body: &[u8]| {
     _ = serde_json::from_slice::<EditFields>(body);
     for format in [Format::Array, Format::Lines] {
-        let jobs = bulk::parse(body, format, MAX_JOBS, &SETTINGS, &KnownTypes::All).unwrap_or_default();
+        let many = ManyJobs::new(&SETTINGS, &KnownTypes::All);
+        let jobs = bulk::parse(body, format, MAX_JOBS, many).unwrap_or_default();
         assert!(jobs.len() <= MAX_JOBS);
         for job in jobs {
             let payload = job.payload.as_str();
