@@ -80,7 +80,9 @@ fn an_interrupted_command_ends_its_compiler() {
 fn a_daemon_whose_executable_was_replaced_still_compiles() {
     let project = project_with_own_cache();
     let copy = project.path("jobq");
-    fs::copy(env!("CARGO_BIN_EXE_jobq"), &copy).unwrap();
+    // Not `fs::copy`: a process that another test forks meanwhile would inherit the descriptor until it calls `exec`,
+    // and Linux refuses to execute a file that is open for writing (`ETXTBSY`).
+    assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_jobq")).arg(&copy).status().unwrap().success());
     let mut daemon =
         Command::new(&copy).arg("run").current_dir(project.path("")).stderr(Stdio::null()).spawn().unwrap();
     eventually("the daemon to open the database", || project.path("jobq.db").exists().then_some(()));
