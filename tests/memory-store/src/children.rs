@@ -126,6 +126,9 @@ impl Table {
     pub(crate) fn ancestors(&self, job: JobRef) -> BTreeSet<JobRef> {
         let (mut ancestors, mut next) = (BTreeSet::new(), vec![job]);
         while let Some(child) = next.pop() {
+            if self.rows.get(&child).is_none_or(|row| row.job.status.is_terminal()) {
+                continue;
+            }
             let waiting =
                 self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Waiting);
             next.extend(waiting.map(|(parent, _)| parent).filter(|parent| ancestors.insert(*parent)));

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use super::dependencies::blocks_child;
 use crate::ops::query::origins;
 use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
@@ -26,9 +27,9 @@ const DEPENDENTS: Sql = sql!(
     WITH RECURSIVE dependents (seq) AS (
         SELECT $1::bigint
         UNION
-        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq AND after.state = 'waiting'
-    )
-    SELECT seq FROM dependents LIMIT 10000"#
+        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq"#,
+    blocks_child!(),
+    ") SELECT seq FROM dependents LIMIT 10000"
 );
 
 const RESULTS: Sql = sql!(r#"SELECT id, status, result, error FROM "jobs" WHERE id = ANY ($1)"#);

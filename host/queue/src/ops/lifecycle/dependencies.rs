@@ -54,13 +54,25 @@ const MAY_BE_IN_CYCLE: Sql = sql!(
     WHERE seq <= parent AND state = 'waiting' AND parent >= $1 AND seq + 0 <= $1 LIMIT 1"#
 );
 
+/// Completes a condition on a dependency `after`: its child can't start before its parent has finished.
+///
+/// The state alone doesn't show that. A cancelled child keeps its waiting dependencies, for when it is retried.
+macro_rules! blocks_child {
+    () => {
+        r#" AND after.state = 'waiting'
+        AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed') "#
+    };
+}
+pub(super) use blocks_child;
+
 const IS_OWN_ANCESTOR: Sql = sql!(
     r#"
     WITH RECURSIVE ancestors (seq) AS (
         SELECT parent FROM "jobs__after" WHERE seq = $1 AND state = 'waiting'
         UNION
-        SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq AND after.state = 'waiting'
-    )
+        SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq"#,
+    blocks_child!(),
+    r#")
     SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS nearest WHERE seq = $1"#
 );
 

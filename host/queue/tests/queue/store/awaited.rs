@@ -11,6 +11,11 @@ use serde_json::{Value, json};
 use super::steps::{begin, begun, finished};
 use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
+/// A job of type `child` that runs after `parent`, however that ends.
+fn after(parent: &Id) -> NewJob {
+    NewJob { after: vec![Dependency { parent: parent.clone(), any_end: true }], ..job("child") }
+}
+
 /// Creates children in a step.
 async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
     let ids = follow_ups.iter().map(|job| job.id.clone()).collect();
@@ -124,13 +129,38 @@ async fn only_children_and_granted_dependencies_can_be_read() {
 async fn a_cycle_is_refused_and_changes_nothing() {
     let queue = Queue::fresh();
     let parent = queue.running().await;
-    let after =
-        |parent: &Id| NewJob { after: vec![Dependency { parent: parent.clone(), any_end: true }], ..job("child") };
     let between = after(&parent.id);
     let ids = spawn(&queue, &parent, vec![between.clone(), after(&between.id), job("child")]).await;
     let before = queue.all().await;
     assert!(refusal(wait(&queue, &parent, &ids[1..]).await).contains("cycle"));
     assert_eq!(queue.all().await, before);
+}
+
+#[test]
+async fn a_wait_is_not_refused_for_a_cycle_through_a_finished_job() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let between = after(&parent.id);
+    let ids = spawn(&queue, &parent, vec![between.clone(), after(&between.id)]).await;
+    queue.store.cancel(&between.id).await.unwrap();
+    suspend(&queue, &parent, &ids[1..]).await;
+    complete(&queue, &claim_children(&queue).await[0], "1").await;
+    assert_eq!(queue.claim(1).await[0].id, parent.id);
+}
+
+#[test]
+async fn a_finished_child_forms_a_cycle_only_once_it_is_retried() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![after(&parent.id), job("child")]).await;
+    queue.store.cancel(&ids[0]).await.unwrap();
+    suspend(&queue, &parent, &ids).await;
+    assert_eq!(claim_children(&queue).await.len(), 1);
+    assert_eq!(queue.job(&parent.id).await.status, Status::Pending);
+
+    queue.store.retry(&ids[0], policies(), DropSteps::None).await.unwrap();
+    claim_children(&queue).await;
+    assert!(queue.all().await.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("cycle"))));
 }
 
 #[test]

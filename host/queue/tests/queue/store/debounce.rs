@@ -91,6 +91,17 @@ async fn a_holder_between_two_steps_finishes_before_its_successor_starts() {
 }
 
 #[test]
+async fn a_replacement_may_follow_a_child_that_has_finished() {
+    let queue = Queue::fresh();
+    let after = |parent: &Id| vec![Dependency { parent: parent.clone(), any_end: true }];
+    let holder = queue.add(keyed("k")).await;
+    let child = queue.add(NewJob { after: after(&holder), ..job("child") }).await;
+    queue.store.cancel(&child).await.unwrap();
+    enqueue(&queue, NewJob { after: after(&child), ..replacing("2", Duration::ZERO) }).await;
+    assert_eq!(queue.claim(9).await[0].payload.as_deref(), Ok("2"));
+}
+
+#[test]
 async fn a_replacement_waits_for_its_parents_unless_they_wait_for_it() {
     let queue = Queue::fresh();
     let after = |parent: &Id| vec![Dependency { parent: parent.clone(), any_end: false }];
