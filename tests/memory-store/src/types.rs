@@ -67,8 +67,8 @@ impl Table {
             self.limits.insert(job_type.as_str().to_owned(), *limits);
             for ((_, group), stored) in self.arrivals.iter_mut().filter(|((name, _), _)| name == job_type.as_str()) {
                 let rate = if group.is_some() { limits.per_group.rate } else { limits.total.rate };
-                if let Some(latest) = rate.map(|rate| rate.latest_arrival(now)).filter(|latest| *latest < stored.0) {
-                    *stored = (latest, now);
+                if let Some(rate) = rate {
+                    *stored = (stored.0.min(rate.latest_arrival(now)), now);
                 }
             }
         }

@@ -29,8 +29,11 @@ const FOLLOW_CLOCK: Sql = sql!(
     WHERE updated_at > $now"#
 );
 
+/// Also dates the rows that it doesn't lower. Otherwise, setting the clock back would make them too late for the rate.
 const LOWER: Sql = sql!(
-    r#"UPDATE "jobs__rates" SET arrival = $3, updated_at = $now WHERE type = $1 AND (group_key <> '') = $2 AND arrival > $3"#
+    r#"
+    UPDATE "jobs__rates" SET arrival = CASE WHEN arrival > $3 THEN $3 ELSE arrival END, updated_at = $now
+    WHERE type = $1 AND (group_key <> '') = $2"#
 );
 
 /// After the clock was set back, continues as if no time had passed since each rate was last used.

@@ -180,3 +180,16 @@ async fn setting_the_clock_back_does_not_stall_a_rate() {
     clock.set(clock.now().after(HOUR));
     assert_eq!(queue.claim(9).await.len(), 1);
 }
+
+#[test]
+async fn setting_the_clock_back_does_not_restore_an_earlier_rate() {
+    let (queue, clock) = Queue::with_clock();
+    let set = |total| queue.store.set_limits(vec![(job_type("work"), TypeLimits { total, ..TypeLimits::default() })]);
+    set(rate(1, DAY, 1)).await.unwrap();
+    add(&queue, 2).await;
+    assert_eq!(queue.claim(9).await.len(), 1);
+    clock.set(clock.now().after(DAY));
+    set(rate(1, HOUR, 1)).await.unwrap();
+    clock.set(clock.now().before(DAY - HOUR));
+    assert_eq!(queue.claim(9).await.len(), 1);
+}
