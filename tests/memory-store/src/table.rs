@@ -103,7 +103,8 @@ impl Table {
         if row.job.status != before && row.job.status == Status::Dead {
             self.incidents.job_died(&row.job);
         }
-        if row.job.status != before {
+        // As in the databases, a claim or a snooze doesn't count. That decides which job of a cycle is cancelled.
+        if row.job.status != before && (row.job.status.is_terminal() || before.is_terminal()) {
             self.dependencies.parent_changed(job);
         }
         Some(result)
