@@ -90,7 +90,13 @@ impl Application {
                 let connection = rusqlite::Connection::open(directory.path().join("queue.db")).unwrap();
                 connection.execute_batch(sqlite).map_err(|error| error.to_string())
             }
-            Self::Postgres { client, .. } => client.batch_execute(postgres).await.map_err(|error| format!("{error:?}")),
+            Self::Postgres { client, .. } => {
+                let result = client.batch_execute(postgres).await;
+                // The server reports an error before it releases the transaction's row locks, and the next operation
+                // would skip those rows. It answers an empty query only afterwards.
+                client.batch_execute("").await.unwrap();
+                result.map_err(|error| format!("{error:?}"))
+            }
         }
     }
 
