@@ -5,7 +5,7 @@ guest_manifests=(guest-sdk/rust/sdk/Cargo.toml plugins/*/Cargo.toml)
 
 step products "check that committed build products match their sources"
 step_products() {
-  ci/products.sh check
+  tools/products.sh check
 }
 
 step format "check formatting"
@@ -49,5 +49,5 @@ install_test_tools() {
 step api-types "check that the dashboard's API types match the OpenAPI document"
 step_api_types() {
   need_binaries
-  ci/with-daemon.sh "$JOBQ" ci/products.sh check api-types
+  tools/with-daemon.sh "$JOBQ" tools/products.sh check api-types
 }

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 JOBQ=$(realpath "$JOBQ")
 export JOBQ
 
-source ../ci/venv.sh
+source ../tools/venv.sh
 need_venv clients "$(<python/requirements-dev.txt)"
 
 (

@@ -8,7 +8,7 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 REPO = HERE.parent.parent
-WASI_RUST = REPO / "ci/wasi-rust.sh"
+WASI_RUST = REPO / "tools/wasi-rust.sh"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -33,6 +33,6 @@ fn every_build_shares_its_dependencies_with_cargo_test() {
     let wanted: Vec<_> = all.iter().filter(|package| differing.contains(&name(package))).collect();
     assert!(
         wanted.is_empty(),
-        "these would be compiled twice; enable their features in ci/workspace-hack: {wanted:#?}"
+        "these would be compiled twice; enable their features in tools/workspace-hack: {wanted:#?}"
     );
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds every committed .wasm from its source: the plugins that ship and the guests of the tests.
 #
-#   ci/guests.sh              over the committed ones: plugins/*.wasm and tests/guests/*.wasm
-#   ci/guests.sh --out DIR    DIR/plugins/*.wasm and DIR/guests/*.wasm
+#   tools/guests.sh              over the committed ones: plugins/*.wasm and tests/guests/*.wasm
+#   tools/guests.sh --out DIR    DIR/plugins/*.wasm and DIR/guests/*.wasm
 #
 # With rustup's targets for WASI, which it adds, this is a plain `cargo build`. Where rustup can't get them, it takes Debian's
 # second Rust toolchain, made for wasm, and builds the standard library from source.
@@ -10,7 +10,7 @@
 set -euo pipefail
 
 repo=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-source "$repo/ci/wasi-rust.sh"
+source "$repo/tools/wasi-rust.sh"
 cache=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}
 # Cargo hashes the directory of a package into its symbols. Through this link, every checkout builds the same bytes.
 checkout=/tmp/jobq-checkout
@@ -39,7 +39,7 @@ main() {
     fi
 
     say "componentize"
-    "${cargo[@]}" build --quiet --locked --manifest-path "$repo/ci/componentize/Cargo.toml"
+    "${cargo[@]}" build --quiet --locked --manifest-path "$repo/tools/componentize/Cargo.toml"
     hide_paths
 
     say "plugins"
@@ -70,7 +70,7 @@ main() {
     install -m 644 "$built/tool.wasm" "$guests/tool_p1.wasm"
 
     refuse_paths "$plugins"/*.wasm "$guests"/*.wasm
-    [[ $# -gt 0 ]] || "$repo/ci/products.sh" record plugins test-guests
+    [[ $# -gt 0 ]] || "$repo/tools/products.sh" record plugins test-guests
     say "done, $(cat "$plugins"/*.wasm "$guests"/*.wasm | wc -c) bytes in $plugins and $guests"
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A Cargo runner that runs a test binary as `nobody`, with PostgreSQL hidden. Needs root or sudo.
 #
-#   ci/unprivileged.sh BINARY [ARG...]
+#   tools/unprivileged.sh BINARY [ARG...]
 set -euo pipefail
 
 if [[ $1 != --in-namespace ]]; then

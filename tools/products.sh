@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Detects stale committed build products without rebuilding them.
 #
-#   ci/products.sh check [NAME...]   fails if a product or its sources changed since it was built
-#   ci/products.sh record NAME...    stores both hashes in ci/products/NAME; called by the build scripts
+#   tools/products.sh check [NAME...]   fails if a product or its sources changed since it was built
+#   tools/products.sh record NAME...    stores both hashes in tools/products/NAME; called by the build scripts
 #
 # `api-types` is only checked when named, because its source is the OpenAPI document of the daemon at $JOBQ_URL.
 set -euo pipefail
@@ -11,29 +11,29 @@ export LC_ALL=C
 
 # Sets `sources`, `outputs` and `rebuild` for a product.
 describe() {
-  local wasm_build=(wit ci/guests.sh ci/wasi-rust.sh ci/componentize) crates=(plugins/*/Cargo.toml)
+  local wasm_build=(wit tools/guests.sh tools/wasi-rust.sh tools/componentize) crates=(plugins/*/Cargo.toml)
   crates=("${crates[@]%/*}")
   case $1 in
     plugins)
       sources=("${wasm_build[@]}" "${crates[@]}" guest-sdk/rust/sdk/{Cargo.toml,src,wit})
       # Not *.wasm: users add their own plugins to this directory.
       outputs=("${crates[@]/%/.wasm}")
-      rebuild=ci/guests.sh
+      rebuild=tools/guests.sh
       ;;
     test-guests)
       sources=("${wasm_build[@]}" tests/guests/{Cargo.*,*.rs,*/})
       outputs=(tests/guests/*.wasm)
-      rebuild=ci/guests.sh
+      rebuild=tools/guests.sh
       ;;
     bindings)
-      sources=(wit ci/bindings ci/bindings.sh)
+      sources=(wit tools/bindings tools/bindings.sh)
       outputs=(
         guest-sdk/c/sdk/gen
         guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports.go,build/component-type.section}
         guest-sdk/rust/sdk/wit
         guest-sdk/zig/sdk/jobq/component_type.o
       )
-      rebuild=ci/bindings.sh
+      rebuild=tools/bindings.sh
       ;;
     dashboard)
       sources=(dashboard/{src,public,index.html,package.json,package-lock.json,tsconfig.json,vite.config.ts})
@@ -43,7 +43,7 @@ describe() {
     api-types)
       sources=(dashboard/types.mjs)
       outputs=(dashboard/src/api/schema.ts)
-      rebuild="cd dashboard && npm ci && ../ci/with-daemon.sh ../target/debug/jobq npm run types && npm run build"
+      rebuild="cd dashboard && npm ci && ../tools/with-daemon.sh ../target/debug/jobq npm run types && npm run build"
       ;;
     *) usage ;;
   esac
@@ -71,7 +71,7 @@ digest() {
 }
 
 usage() {
-  echo "usage: ci/products.sh check|record [plugins|test-guests|bindings|dashboard|api-types]..." >&2
+  echo "usage: tools/products.sh check|record [plugins|test-guests|bindings|dashboard|api-types]..." >&2
   exit 2
 }
 
@@ -94,10 +94,10 @@ for name; do
   source_hash=$({ manifest "${sources[@]}" && if [[ $name == api-types ]]; then api_schemas; fi; } | digest)
   output_hash=$(manifest "${outputs[@]}" | digest)
   if [[ $action == record ]]; then
-    printf 'sources %s\noutputs %s\n' "$source_hash" "$output_hash" >"ci/products/$name"
-  elif ! grep -qsx "sources $source_hash" "ci/products/$name"; then
+    printf 'sources %s\noutputs %s\n' "$source_hash" "$output_hash" >"tools/products/$name"
+  elif ! grep -qsx "sources $source_hash" "tools/products/$name"; then
     stale "its sources have changed"
-  elif ! grep -qx "outputs $output_hash" "ci/products/$name"; then
+  elif ! grep -qx "outputs $output_hash" "tools/products/$name"; then
     stale "its files differ from what was built"
   fi
 done

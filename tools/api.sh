@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fuzzes a daemon with Schemathesis for 30 seconds. Every response must match the OpenAPI document, and none may be a server error.
 #
-#   ci/api.sh JOBQ
+#   tools/api.sh JOBQ
 set -euo pipefail
 jobq=$(realpath "$1")
 plugins=$(realpath "$(dirname "$0")/../plugins")

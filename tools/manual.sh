@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds the manual as HTML, and fails if a link or an anchor within it is broken.
-# Usage: ci/manual.sh OUT_DIR. mdBook replaces everything in OUT_DIR. Needs mdbook 0.5 and lychee on the PATH.
+# Usage: tools/manual.sh OUT_DIR. mdBook replaces everything in OUT_DIR. Needs mdbook 0.5 and lychee on the PATH.
 set -euo pipefail
-out=$(realpath -m "${1:?usage: ci/manual.sh OUT_DIR}")
+out=$(realpath -m "${1:?usage: tools/manual.sh OUT_DIR}")
 cd "$(dirname "$0")/.."
 
 if [ -n "$(ls -A "$out" 2>/dev/null)" ] && [ ! -e "$out/book.toml" ]; then

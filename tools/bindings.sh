@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Generates the parts of guest-sdk/ that derive from wit/: the C and Go bindings, Zig's component type, and Rust's copy of wit/.
 #
-#   ci/bindings.sh           updates the committed files
-#   ci/bindings.sh --check   fails if they differ from the generator's output
+#   tools/bindings.sh           updates the committed files
+#   tools/bindings.sh --check   fails if they differ from the generator's output
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CARGO_TARGET_DIR=${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jobq-ci}/tools-target
 
 generate() {
-  CARGO_PROFILE_DEV_DEBUG=0 cargo run --locked --quiet --manifest-path ci/bindings/Cargo.toml -- wit "$1"
+  CARGO_PROFILE_DEV_DEBUG=0 cargo run --locked --quiet --manifest-path tools/bindings/Cargo.toml -- wit "$1"
   rm -rf "$1/rust/sdk/wit"
   mkdir -p "$1/rust/sdk"
   cp -R wit "$1/rust/sdk/"
@@ -17,7 +17,7 @@ generate() {
 case $* in
   "")
     generate guest-sdk
-    ci/products.sh record bindings
+    tools/products.sh record bindings
     ;;
   --check)
     scratch=$(mktemp -d)
@@ -28,7 +28,7 @@ case $* in
     done
     ;;
   *)
-    echo "usage: ci/bindings.sh [--check]" >&2
+    echo "usage: tools/bindings.sh [--check]" >&2
     exit 2
     ;;
 esac

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command with $JOBQ_URL set to a temporary daemon with an empty queue.
-# Usage: ci/with-daemon.sh JOBQ COMMAND...
+# Usage: tools/with-daemon.sh JOBQ COMMAND...
 set -euo pipefail
 jobq=$(realpath "$1")
 shift

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks with promtool: the alert rules and their tests, the queries of the Grafana dashboard, and the metrics of a daemon.
-# Usage: ci/monitoring.sh JOBQ. Without promtool, unpacks Debian's package into $JOBQ_CI_CACHE.
+# Usage: tools/monitoring.sh JOBQ. Without promtool, unpacks Debian's package into $JOBQ_CI_CACHE.
 set -euo pipefail
 jobq=$(realpath "$1")
 cd "$(dirname "$0")/.."
