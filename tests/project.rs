@@ -97,7 +97,8 @@ impl TestProject {
     }
 
     pub(crate) fn plugin_bytes(&self, name: &str, bytes: &[u8]) -> &Self {
-        let (temporary, destination) = (self.path("plugins/new.tmp"), self.path(&format!("plugins/{name}.wasm")));
+        let temporary = self.path("plugins/new.tmp");
+        let destination = self.path(&format!("plugins/{name}.wasm"));
         fs::write(&temporary, bytes).unwrap();
         fs::rename(temporary, destination).unwrap();
         self
@@ -327,7 +328,8 @@ impl Daemon {
     pub(crate) fn stop_within(&mut self, grace: Duration) {
         self.signal("TERM");
         let asked = Instant::now();
-        let (status, took) = (self.await_end(), asked.elapsed());
+        let status = self.await_end();
+        let took = asked.elapsed();
         assert!(status.success() && took <= grace + Duration::from_secs(1), "{status} after {took:?}\n{}", self.log());
     }
 

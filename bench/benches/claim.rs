@@ -84,7 +84,8 @@ async fn measure(dir: &Path) -> (Duration, Duration) {
         lease: Duration::from_secs(60),
         worker: WorkerName::new("bench"),
     };
-    let (mut full, mut empty) = (Vec::new(), Vec::new());
+    let mut full = Vec::new();
+    let mut empty = Vec::new();
     for _ in 0..ROUNDS {
         let jobs =
             (0..BATCH).map(|n| NewJob { priority: n as i16 % 10, ..NewJob::new(job_type.clone(), payload.clone()) });

@@ -66,7 +66,8 @@ async fn full_groups() {
         queue.add(full, |number| Some(format!("full{number}"))).await;
         assert_eq!(queue.claim(vec![want(job_type("work"), full)], full).await.len(), full);
         queue.add(full, |number| Some(format!("full{number}"))).await;
-        let (mut claims, mut times) = (0_usize, Vec::new());
+        let mut claims = 0_usize;
+        let mut times = Vec::new();
         for _ in 0..ROUNDS / 10 {
             queue.add(10, |number| Some(format!("open{number}"))).await;
             let mut left = 10;
@@ -131,7 +132,8 @@ async fn small_tenants() {
         let queue = Queue::new();
         queue.add(big, |_| Some("big".to_owned())).await;
         queue.add(200, |number| Some(format!("small{}", number % 20))).await;
-        let (mut ran, mut small) = (0, BTreeMap::new());
+        let mut ran = 0;
+        let mut small = BTreeMap::new();
         while small.values().sum::<usize>() < 200 {
             for job in queue.claim(vec![want(job_type("work"), 1)], 1).await {
                 ran += 1;

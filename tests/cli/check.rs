@@ -176,7 +176,8 @@ fn the_certificate_of_the_http_interface_is_checked() {
         made.not_after = date_time_ymd(until, 1, 1);
         (made.self_signed(&key).unwrap().pem(), key.serialize_pem())
     };
-    let ((good, key), (expired, its_key)) = (make(4000), make(2020));
+    let (good, key) = make(4000);
+    let (expired, its_key) = make(2020);
     for (cert, key, expected) in [
         (None, None, "cert.pem` does not exist"),
         (Some(&good), None, "key.pem` does not exist"),

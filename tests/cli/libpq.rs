@@ -32,10 +32,12 @@ fn connect(project: &TestProject, url: &str, variables: &[(&str, &str)]) -> ((bo
         let output = command.env("HOME", project.path("")).envs(variables.iter().copied()).output().unwrap();
         CommandOutput::from(output)
     };
-    let (mut psql, mut jobq) = (project.prepare(Command::new("psql")), project.command(&["list"]));
+    let mut psql = project.prepare(Command::new("psql"));
+    let mut jobq = project.command(&["list"]);
     psql.args([url, "--no-password", "-c", "SELECT 1"]);
     jobq.env("JOBQ_QUEUE__DATABASE", url);
-    let (psql, jobq) = (run(psql), run(jobq));
+    let psql = run(psql);
+    let jobq = run(jobq);
     ((psql.code == 0, jobq.stdout.contains("mail")), format!("{url} {variables:?}: {}{}", psql.stderr, jobq.stderr))
 }
 

@@ -91,7 +91,8 @@ fn many_ids_are_committed_together() {
 #[test]
 fn an_error_with_one_id_does_not_stop_the_others() {
     let project = dead(0);
-    let (first, second) = (project.enqueue("echo", "1", &[]), project.enqueue("echo", "2", &[]));
+    let first = project.enqueue("echo", "1", &[]);
+    let second = project.enqueue("echo", "2", &[]);
     let output = project.jobq(&["cancel", &first, "nobody", &second]);
     assert_eq!(output.code, 3, "{output:?}");
     assert_eq!(project.show(&second)["status"], "cancelled");

@@ -108,7 +108,9 @@ fn what_is_claimed_ahead_is_pending_for_readers() {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap();
     let path = project.path("jobq.db-jobq-jobs-w");
     let itself = fs::File::create(&path).unwrap().metadata().unwrap();
-    let (boot, device, inode) = (boot.trim(), itself.dev(), itself.ino());
+    let boot = boot.trim();
+    let device = itself.dev();
+    let inode = itself.ino();
     let text = format!("jobq worker file, version 2\nworker w\nboot {boot}\nfile {device} {inode}\n");
     let mut file = text.into_bytes();
     file.resize(1024, 0);

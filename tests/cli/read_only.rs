@@ -67,7 +67,8 @@ fn a_user_who_may_only_read_sees_everything_while_the_queue_is_open() {
     ] {
         let output = as_other_user(&project, args);
         let expected = project.jobq(args);
-        let (actual_out, expected_out) = (without_ages(&output.stdout), without_ages(&expected.stdout));
+        let actual_out = without_ages(&output.stdout);
+        let expected_out = without_ages(&expected.stdout);
         assert_eq!((output.code, actual_out, output.stderr), (0, expected_out, expected.stderr), "{args:?}");
     }
     let output = as_other_user(&project, &["retry", &jobs.dead]);

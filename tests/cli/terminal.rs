@@ -34,7 +34,8 @@ fn on_terminal(command: &mut Command, columns: u16) -> Seen {
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let text = Arc::new(Mutex::new(String::new()));
     let reader = std::thread::spawn({
-        let (mut master, text) = (File::from(master), text.clone());
+        let mut master = File::from(master);
+        let text = text.clone();
         move || {
             let mut bytes = [0; 4096];
             while let Ok(length @ 1..) = master.read(&mut bytes) {
@@ -205,7 +206,8 @@ fn no_command_or_log_passes_escape_sequences_to_a_terminal() {
     let project = TestProject::new("");
     project.plugin("answers", "answers");
     let payload = |action: &str| serde_json::json!({ "do": action, "message": HOSTILE }).to_string();
-    let (ok, fatal) = (payload("ok"), payload("fatal"));
+    let ok = payload("ok");
+    let fatal = payload("fatal");
     let completed =
         project.enqueue("answers", &ok, &["--key", HOSTILE, "--group", HOSTILE, "--tag", &format!("t={HOSTILE}")]);
     project

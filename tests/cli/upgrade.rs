@@ -91,7 +91,8 @@ fn the_upgrade_waits_until_older_daemons_have_stopped() {
         "INSERT INTO jobs__daemons (worker, pid, started_at, seen_at, slots, busy) VALUES ('old', 1, {now}, {now}, 1, 0)",
     );
     let version = || project.count("SELECT version FROM jobq_queues");
-    let (before, refused) = (version(), project.jobq(&["enqueue", "echo"]));
+    let before = version();
+    let refused = project.jobq(&["enqueue", "echo"]);
     assert!(refused.stderr.contains("while an older daemon is running: old"), "{refused:?}");
     assert!(refused.stderr.contains("stop it first"), "{refused:?}");
     assert_eq!(version(), before);

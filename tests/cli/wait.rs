@@ -45,8 +45,8 @@ fn one_job_prints_its_result_and_its_end_decides_the_exit_code() {
 fn several_jobs_are_printed_as_they_end_and_the_worst_decides() {
     let project = project();
     let daemon = project.daemon();
-    let (good, bad) =
-        (project.enqueue("echo", "1", &[]), project.enqueue("answers", r#"{"do": "fatal", "message": "m"}"#, &[]));
+    let good = project.enqueue("echo", "1", &[]);
+    let bad = project.enqueue("answers", r#"{"do": "fatal", "message": "m"}"#, &[]);
     let output = project.jobq(&["wait", &good, &bad, &good, "--timeout", "100s"]);
     assert_eq!(output.code, 100, "{output:?}");
     let mut lines: Vec<&str> = output.stdout.lines().collect();
@@ -100,7 +100,8 @@ fn a_wait_for_a_type_that_no_daemon_serves_reports_what_runs() {
 #[test]
 fn a_job_that_is_deleted_meanwhile_ends_the_wait() {
     let project = project();
-    let (id, other) = (project.enqueue("echo", "1", &["--in", "1h"]), project.enqueue("echo", "2", &[]));
+    let id = project.enqueue("echo", "1", &["--in", "1h"]);
+    let other = project.enqueue("echo", "2", &[]);
     end(&project, &other, "status = 'completed', result = '2'");
     let waiting = std::thread::scope(|scope| {
         let waiting = scope.spawn(|| project.jobq(&["wait", &id, &other]));
@@ -125,7 +126,8 @@ fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
     let project = project();
     let id = project.enqueue("echo", "1", &[]);
     for limit in [1, 10, 100] {
-        let (limit, started) = (Duration::from_secs(limit), Instant::now());
+        let limit = Duration::from_secs(limit);
+        let started = Instant::now();
         let mut command = project.command(&["wait", &id, "--timeout", &format!("{limit:?}")]);
         let mut waiting = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let pid = Pid::from_child(&waiting);

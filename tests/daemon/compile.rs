@@ -96,7 +96,8 @@ fn a_daemon_whose_executable_was_replaced_still_compiles() {
 
 #[test]
 fn what_was_compiled_outside_of_a_project_is_not_compiled_again_in_it() {
-    let (project, outside) = (project_with_own_cache(), tempfile::tempdir().unwrap());
+    let project = project_with_own_cache();
+    let outside = tempfile::tempdir().unwrap();
     project.plugin("e", "echo");
     fs::copy(guest("echo"), outside.path().join("e.wasm")).unwrap();
     let users_cache = outside.path().join("cache");
@@ -113,9 +114,12 @@ fn what_was_compiled_outside_of_a_project_is_not_compiled_again_in_it() {
 
 #[test]
 fn a_changed_component_takes_intact_functions_from_the_cache() {
-    let (dir, sandbox) = (tempfile::tempdir().unwrap(), sandbox());
-    let (cache, compiler) = (Cache::open(&dir.path().join("cache")), jobq_with(CompileLimits::default()));
-    let (first, second) = (with_functions(8_000), [with_functions(8_000), section(0, b"\x04more")].concat());
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = sandbox();
+    let cache = Cache::open(&dir.path().join("cache"));
+    let compiler = jobq_with(CompileLimits::default());
+    let first = with_functions(8_000);
+    let second = [with_functions(8_000), section(0, b"\x04more")].concat();
     let functions = || {
         let files = fs::read_dir(dir.path().join("cache")).unwrap().map(|entry| entry.unwrap().path());
         let mut files: Vec<_> = files.filter(|path| path.extension().is_some_and(|it| it == "functions")).collect();
@@ -259,7 +263,8 @@ fn with_functions(count: u32) -> Vec<u8> {
 /// A core module with functions of one type.
 fn module(bodies: &[Vec<u8>], form: u8, signature: &[u8]) -> Vec<u8> {
     let count = bodies.len() as u32;
-    let (mut functions, mut code) = (Vec::new(), Vec::new());
+    let mut functions = Vec::new();
+    let mut code = Vec::new();
     leb(count, &mut functions);
     functions.extend(bodies.iter().map(|_| 0));
     leb(count, &mut code);

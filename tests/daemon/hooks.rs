@@ -11,7 +11,8 @@ use crate::project::TestProject;
 
 /// The body of a request, which is answered with this status.
 fn receive(mut stream: TcpStream, status: &str) -> Value {
-    let (mut reader, mut length) = (BufReader::new(&stream), 0);
+    let mut reader = BufReader::new(&stream);
+    let mut length = 0;
     loop {
         let mut line = String::new();
         reader.read_line(&mut line).unwrap();

@@ -129,7 +129,8 @@ impl Handlers for Unreportable {
 
 #[test]
 async fn a_panic_in_a_background_task_ends_the_pool() {
-    let (store, handlers) = (Arc::new(MemoryStore::new()), Arc::new(Unreportable(watch::Sender::new(0))));
+    let store = Arc::new(MemoryStore::new());
+    let handlers = Arc::new(Unreportable(watch::Sender::new(0)));
     let pool = Pool::start(Setup { store, handlers, options: WorkerOptions::default(), tracer: None });
     tokio::time::timeout(TIMEOUT, pool.gone()).await.unwrap();
     pool.stop(CancellationToken::new()).await;

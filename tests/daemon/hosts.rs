@@ -62,7 +62,8 @@ fn a_daemon_that_is_started_again_runs_the_jobs_of_the_killed_one_at_once() {
 #[test]
 fn both_hosts_run_jobs_and_show_the_same() {
     let [first, second] = hosts("[worker]\nconcurrency = 2\n");
-    let (one, two) = (first.daemon(), second.daemon());
+    let one = first.daemon();
+    let two = second.daemon();
     let ids: Vec<String> = (0..40).map(|_| first.enqueue("sleep", r#"{"ms": 50}"#, &[])).collect();
     ids.iter().for_each(|id| drop(second.await_status(id, "completed")));
     assert_eq!(first.count("SELECT count(DISTINCT worker) FROM jobs"), 2);
@@ -146,7 +147,8 @@ fn a_queue_moves_from_sqlite_by_command() {
 #[test]
 fn waits_and_signals_move_with_the_queue() {
     let settings = "[jobs.steps]\nenqueue = ['stuck']\n[jobs.stuck]\nhandler = 'external'";
-    let (file, target) = (TestProject::at(None, settings), TestProject::new(settings));
+    let file = TestProject::at(None, settings);
+    let target = TestProject::new(settings);
     let ops = r#"[{"op": "spawn", "name": "s", "type": "stuck", "payloads": [1]}, {"op": "join", "name": "all"},
                   {"op": "signal", "name": "early"}]"#;
     file.plugin("steps", "steps");

@@ -42,7 +42,8 @@ fn an_attempt_is_a_span_between_who_enqueued_it_and_what_it_enqueues() {
     project.plugin("follow", "follow").plugin("echo", "echo");
     let (url, received) = collector();
     let daemon = project.daemon_with(&[("OTEL_EXPORTER_OTLP_ENDPOINT", &url)]);
-    let (trace, parent) = ("4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7");
+    let trace = "4bf92f3577b34da6a3ce929d0e0e4736";
+    let parent = "00f067aa0ba902b7";
     let payload = r#"{"jobs": [{"type": "echo", "payload": "[7]"}]}"#;
     let output =
         project.jobq(&["enqueue", "follow", payload, "--wait=5m", "--traceparent", &format!("00-{trace}-{parent}-01")]);

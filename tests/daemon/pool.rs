@@ -86,7 +86,8 @@ fn a_type_keeps_its_concurrency_limit_while_others_run() {
 fn two_daemons_on_one_file_run_each_job_once() {
     let project = TestProject::new("[worker]\nconcurrency = 2\n");
     project.plugin("sleep", "sleep");
-    let (one, two) = (project.daemon(), project.daemon());
+    let one = project.daemon();
+    let two = project.daemon();
     bulk(&project, (0..200).map(|_| "{\"type\": \"sleep\", \"payload\": {\"ms\": 10}}".to_owned()));
     await_all_completed(&project);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE attempts = 1"), 200);

@@ -91,7 +91,8 @@ fn slots_do_not_overlap_if_the_schedule_says_so() {
     );
     project.plugin("sleep", "sleep");
     let daemon = project.daemon();
-    let (last, first) = (project.millis("max(last_at)"), project.millis("(SELECT min(scheduled_at) FROM jobs)"));
+    let last = project.millis("max(last_at)");
+    let first = project.millis("(SELECT min(scheduled_at) FROM jobs)");
     let passed = &format!("SELECT coalesce({last} - {first}, 0) FROM jobs__schedules");
     eventually("three slots", || {
         (project.count("SELECT count(*) FROM jobs") > 0 && project.count(passed) >= 3_000).then_some(())

@@ -142,7 +142,8 @@ fn steps_that_a_new_version_no_longer_has_are_logged() {
 
 #[test]
 fn a_changed_plugin_uses_the_steps_of_the_old_one_unless_the_settings_say_otherwise() {
-    let (once, twice) = (&["a 1 0", "b 2 0"][..], &["a 1 0", "a 2 0", "b 2 0"][..]);
+    let once = &["a 1 0", "b 2 0"][..];
+    let twice = &["a 1 0", "a 2 0", "b 2 0"][..];
     for (setting, expected) in [("", once), ("steps = \"any_version\"", once), ("steps = \"same_version\"", twice)] {
         let project = project(setting);
         let daemon = project.daemon();

@@ -9,7 +9,9 @@ use crate::project::TestProject;
 
 /// Reads one request: its head in lower case, and its body.
 fn receive(stream: &TcpStream) -> (String, String) {
-    let (mut reader, mut head, mut length) = (BufReader::new(stream), String::new(), 0);
+    let mut reader = BufReader::new(stream);
+    let mut head = String::new();
+    let mut length = 0;
     loop {
         let mut line = String::new();
         reader.read_line(&mut line).unwrap();

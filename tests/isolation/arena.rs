@@ -112,7 +112,8 @@ impl Arena {
     }
 
     fn loads(&self, name: &str) -> Vec<Result<(), String>> {
-        let (log, plugin) = (self.served.daemon.log(), format!("plugin `{name}.wasm` "));
+        let log = self.served.daemon.log();
+        let plugin = format!("plugin `{name}.wasm` ");
         let events = log.split(&plugin).skip(1).filter_map(|rest| rest.lines().next());
         let result = |event: &str| match event {
             _ if event.starts_with("serves") => Some(Ok(())),
@@ -178,7 +179,9 @@ impl Arena {
 
     /// Asserts that a few attempts haven't flooded the log, spawned many threads or used far more than their memory.
     pub(super) fn assert_bounded(&self) {
-        let (before, now, log) = (self.baseline, Usage::of(&self.served), self.served.daemon.log());
+        let before = self.baseline;
+        let now = Usage::of(&self.served);
+        let log = self.served.daemon.log();
         assert!(now.peak_mib < before.peak_mib + 200 && now.threads < before.threads + 32, "{before:?} to {now:?}");
         assert!(log.len() < 10_000, "{}", &log[..log.floor_char_boundary(10_000)]);
     }
@@ -187,7 +190,8 @@ impl Arena {
     ///
     /// The margins cover what the daemon keeps after first use: CPU threads, database readers and the allocator's arenas.
     pub(super) fn await_baseline(&self) {
-        let (before, start) = (self.baseline, Instant::now());
+        let before = self.baseline;
+        let start = Instant::now();
         loop {
             let now = Usage::of(&self.served);
             if now.heap_mib <= before.heap_mib + 128

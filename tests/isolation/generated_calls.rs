@@ -109,7 +109,8 @@ fn call(import: &Import, rng: &mut Rng) -> (String, String) {
     if !arguments.is_empty() && rng.u8(..8) == 0 {
         arguments[rng.usize(..import.params.len())] = extreme(rng);
     }
-    let (mut setup, mut operands) = (String::new(), String::new());
+    let mut setup = String::new();
+    let mut operands = String::new();
     for (index, (argument, ty)) in arguments.iter().zip(&import.params).enumerate() {
         operands += &match argument {
             Argument::Number(number) if *ty == "i64" => format!("[{number}L]"),
@@ -164,7 +165,8 @@ fn value(ty: Type, rng: &mut Rng) -> Vec<Argument> {
 
 fn variant(cases: impl IntoIterator<Item = Option<Type>>, rng: &mut Rng) -> Vec<Argument> {
     let mut cases: Vec<_> = cases.into_iter().map(|ty| ty.map_or(Vec::new(), |ty| value(ty, rng))).collect();
-    let (width, chosen) = (cases.iter().map(Vec::len).max().unwrap(), rng.usize(..cases.len()));
+    let width = cases.iter().map(Vec::len).max().unwrap();
+    let chosen = rng.usize(..cases.len());
     cases[chosen].resize(width, Argument::Number(0));
     [&[Argument::Number(chosen as i64)][..], &cases[chosen]].concat()
 }

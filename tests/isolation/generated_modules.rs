@@ -16,7 +16,8 @@ const BATCH: usize = 50;
 
 #[test]
 fn the_daemon_survives_random_modules() {
-    let (arena, config) = (Arena::start(""), config());
+    let arena = Arena::start("");
+    let config = config();
     let mut tally = BTreeMap::<String, usize>::new();
     let seeds: Vec<u64> = seeds("JOBQ_TEST_MODULES", 0..50).collect();
     for batch in seeds.chunks(BATCH) {
@@ -59,7 +60,8 @@ fn config() -> Config {
 
 fn module(seed: u64, config: Config) -> Vec<u8> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    let (has_references, has_threads) = (rng.bool(), rng.u8(..32) == 0);
+    let has_references = rng.bool();
+    let has_threads = rng.u8(..32) == 0;
     let config = Config {
         reference_types_enabled: has_references,
         gc_enabled: has_references && rng.bool(),

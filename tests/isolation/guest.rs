@@ -37,7 +37,8 @@ pub(super) fn handler(fields: &str, body: &str) -> Vec<u8> {
             (param i32 i32 i32 i32) (param $payload i32) (param i32 i32 i32) (result i32)
             {PROLOGUE} {body} (return [512]))"#
     );
-    let (mut module, (resolve, world)) = (module(&imports::components(), &text), imports::world());
+    let mut module = module(&imports::components(), &text);
+    let (resolve, world) = imports::world();
     embed_component_metadata(&mut module, resolve, *world, StringEncoding::UTF8).unwrap();
     module
 }

@@ -115,7 +115,8 @@ fn repeated_line_table() -> String {
 /// A 1.5 KB mangled Rust name. Each tuple refers to the previous one eight times, and the first refers to a long path.
 fn exponential_name() -> String {
     let digit = |value: usize| char::from(b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"[value]);
-    let (mut name, mut previous) = (format!("IC1a{}C0{}", "Nv".repeat(440), "0".repeat(440)), 4);
+    let mut name = format!("IC1a{}C0{}", "Nv".repeat(440), "0".repeat(440));
+    let mut previous = 4;
     for _ in 0..7 {
         let reference = format!("B{}{}_", digit((previous - 1) / 62), digit((previous - 1) % 62));
         previous = name.len();

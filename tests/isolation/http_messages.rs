@@ -41,7 +41,8 @@ fn run(listener: &TcpListener, headers: &str, body: &str) -> String {
 /// Runs `body`, and returns the first `max` bytes that the server receives before it closes the connection.
 fn received(headers: &str, body: &str, max: u64) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (server, mut text) = (listener.try_clone().unwrap(), String::new());
+    let server = listener.try_clone().unwrap();
+    let mut text = String::new();
     let server = thread::spawn(move || server.accept()?.0.take(max).read_to_string(&mut text).map(|_| text));
     assert_eq!(run(&listener, headers, body).trim_end(), "completed:");
     server.join().unwrap().unwrap()

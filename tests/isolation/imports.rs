@@ -42,15 +42,17 @@ impl Import {
 
 pub(super) fn preview1() -> Vec<Import> {
     let engine = Engine::default();
-    let (mut linker, mut store) = (Linker::new(&engine), Store::new(&engine, WasiCtxBuilder::new().build_p1()));
+    let mut linker = Linker::new(&engine);
+    let mut store = Store::new(&engine, WasiCtxBuilder::new().build_p1());
     wasmtime_wasi::p1::add_to_linker_async(&mut linker, |wasi| wasi).unwrap();
     let mut items: Vec<_> =
         linker.iter(&mut store).map(|(module, name, item)| (module.to_owned(), name.to_owned(), item)).collect();
     items.sort_by(|one, other| one.1.cmp(&other.1));
     let imports = items.into_iter().map(|(module, name, item)| {
-        let (signature, text) =
-            (item.ty(&store).unwrap_func().clone(), |ty: ValType| if ty.is_i64() { "i64" } else { "i32" });
-        let (params, results) = (signature.params().map(text).collect(), signature.results().map(text).collect());
+        let signature = item.ty(&store).unwrap_func().clone();
+        let text = |ty: ValType| if ty.is_i64() { "i64" } else { "i32" };
+        let params = signature.params().map(text).collect();
+        let results = signature.results().map(text).collect();
         Import { id: format!("${name}"), module, name, params, results, function: None }
     });
     imports.collect()

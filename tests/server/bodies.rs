@@ -19,7 +19,8 @@ fn peak_memory(served: &Served) -> u64 {
 #[test]
 fn concurrent_bodies_of_tiny_values_take_bounded_memory() {
     let served = Served::with(SETTINGS, &[]);
-    let (before, body) = (peak_memory(&served), "1\n".repeat(24 << 20));
+    let before = peak_memory(&served);
+    let body = "1\n".repeat(24 << 20);
     let post = || served.send("POST", "/v1/jobs/bulk", &[LINES], &body).problem(400, "bad_request");
     thread::scope(|threads| (0..8).for_each(|_| _ = threads.spawn(post)));
     let grown = peak_memory(&served).saturating_sub(before);
@@ -62,7 +63,9 @@ fn a_low_max_payload_does_not_limit_steps_errors_or_the_number_of_follow_ups() {
         served.post("/v1/jobs", JOB);
         served.post("/v1/work/claim?wait=60s", r#"{"types": ["a"]}"#).json()["jobs"][0]["lease"].clone()
     };
-    let (first, second, text) = (claim(), claim(), "x".repeat(200_000));
+    let first = claim();
+    let second = claim();
+    let text = "x".repeat(200_000);
     let follow_ups = vec![json!({ "type": "a", "payload": text[..15_000] }); 200];
     for (route, body) in [
         ("step/begin", json!({ "lease": first, "name": "s" })),

@@ -123,7 +123,8 @@ impl Served {
 
     /// Starts a request such as `GET /livez`, whose body lacks its last `missing` bytes.
     pub(crate) fn begin(&self, token: &str, request: &str, body: &str, missing: usize) -> TcpStream {
-        let (mut stream, length) = (self.connect(), body.len() + missing);
+        let mut stream = self.connect();
+        let length = body.len() + missing;
         let head = format!("{request} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\n");
         let text = format!("{head}Content-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}");
         _ = stream.write_all(text.as_bytes());

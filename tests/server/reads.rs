@@ -27,7 +27,8 @@ fn lists_are_filtered_and_come_in_pages() {
         assert_eq!(ids(&format!("/v1/jobs?{filter}")), first, "{filter}");
     }
     assert!(ids("/v1/jobs?since=2100-01-01T00:00:00Z").is_empty());
-    let (mut found, mut cursor) = (Vec::new(), String::new());
+    let mut found = Vec::new();
+    let mut cursor = String::new();
     loop {
         let page = served.get(&format!("/v1/jobs?type=echo&limit=2&cursor={cursor}"));
         found.extend(page["jobs"].as_array().unwrap().iter().map(|job| job["id"].as_str().unwrap().to_owned()));

@@ -133,7 +133,8 @@ fn no_route_shows_or_changes_another_type() {
     let (dead, lease) = run(&served, "root", "hidden");
     let failure = json!({ "lease": lease, "error": "no", "retry": false });
     served.send_as("root", "POST", "/v1/work/fail", &failure.to_string());
-    let ((running, lease), (_, own)) = (run(&served, "root", "hidden"), run(&served, "limited", "mine"));
+    let (running, lease) = run(&served, "root", "hidden");
+    let (_, own) = run(&served, "limited", "mine");
     let id = add(&served, "root", &json!({ "type": "hidden", "key": "k" }));
     let child = add(&served, "root", &json!({ "type": "mine", "after": [id] }));
     let fingerprint = text(&get(&served, "root", "/v1/dead")["groups"][0]["fingerprint"]);
@@ -150,7 +151,8 @@ fn no_route_shows_or_changes_another_type() {
     let fill = |text: &str| values.iter().fold(text.to_owned(), |text, (name, value)| text.replace(name, value));
     let before = get(&served, "root", "/v1/jobs?type=hidden");
     for (route, body, status) in ATTEMPTS {
-        let (route, body) = (fill(route), fill(body));
+        let route = fill(route);
+        let body = fill(body);
         let (method, path) = route.split_once(' ').unwrap();
         let response = served.send_as("limited", method, path, &body);
         assert_eq!(response.status, *status, "{route} {body}: {response:?}");
@@ -181,7 +183,8 @@ fn pages_over_several_types_have_each_job_once_and_in_order() {
         }
         let mut expected = get(&served, "root", &format!("/v1/jobs?sort={sort}"))["jobs"].as_array().unwrap().clone();
         expected.retain(|job| job["type"] != "hidden");
-        let (mut listed, mut next) = (Vec::new(), Some(String::new()));
+        let mut listed = Vec::new();
+        let mut next = Some(String::new());
         while let Some(cursor) = next {
             let page = get(&served, "limited", &format!("/v1/jobs?sort={sort}&limit=2&cursor={cursor}"));
             listed.extend_from_slice(page["jobs"].as_array().unwrap());

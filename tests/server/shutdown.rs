@@ -55,7 +55,8 @@ fn a_quiet_daemon_claims_nothing_whichever_daemon_is_asked() {
             Some(daemon["worker"].as_str()?.to_owned())
         })
     };
-    let (own, others) = (name(served.daemon.pid()), name(other.pid()));
+    let own = name(served.daemon.pid());
+    let others = name(other.pid());
     let ask = |worker: &str, operation: &str| served.post(&format!("/v1/daemons/{worker}/{operation}"), "");
 
     assert!(ask(&others, "quiet").json()["drained_at"].is_string());

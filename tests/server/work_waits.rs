@@ -29,7 +29,8 @@ fn enqueue(served: &Served, lease: &Value, name: &str, jobs: &Value) {
 fn a_sleep_suspends_the_job_until_its_time() {
     let served = start();
     let id = served.add(&json!({}));
-    let (nap, night) = (json!({ "name": "nap", "for_ms": 0 }), json!({ "name": "night", "for_ms": 3_600_000 }));
+    let nap = json!({ "name": "nap", "for_ms": 0 });
+    let night = json!({ "name": "night", "for_ms": 3_600_000 });
     let lease = served.lease();
     assert_eq!(step(&served, "sleep", &lease, &nap), json!({ "suspended": false }));
     assert_eq!(step(&served, "sleep", &lease, &night), json!({ "suspended": true }));
@@ -87,7 +88,8 @@ fn an_external_type_can_be_granted_the_results_of_its_parents() {
     let parent = served.add(&json!({}));
     served.add(&json!({ "after": [parent] }));
     served.done("complete", &served.lease(), &json!({ "result": 7 }));
-    let (lease, wait) = (served.lease(), json!({ "name": "parent", "ids": [parent] }));
+    let lease = served.lease();
+    let wait = json!({ "name": "parent", "ids": [parent] });
     served.report("step/wait-for-jobs", &lease, &wait).problem(400, "bad_request");
     served.reload(
         "[worker]\nlease = '5m'\n[jobs.invoice]\nhandler = 'external'\ntimeout = '5m'\nread_results = ['invoice']",
@@ -107,7 +109,8 @@ fn a_completion_with_a_follow_up_whose_id_is_taken_makes_the_job_dead() {
 fn a_refused_request_leaves_the_attempt_running() {
     let served = start();
     let id = served.add(&json!({}));
-    let (lease, other) = (served.lease(), served.add(&json!({ "in": "1h", "key": "k" })));
+    let lease = served.lease();
+    let other = served.add(&json!({ "in": "1h", "key": "k" }));
     let follow_ups = json!([
         { "type": "invoice", "id": CHILDREN[0], "key": "k" },
         { "type": "invoice", "id": CHILDREN[1], "after": [id] },

@@ -76,7 +76,8 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
     let files = ["tests", "host/queue/tests/queue", "host/sandbox/tests"].map(rust_files).concat();
     named.retain(|name| {
         let (module, test) = name.rsplit_once("::").unwrap();
-        let (file, function) = (module.replace("::", "/") + ".rs", format!("fn {test}("));
+        let file = module.replace("::", "/") + ".rs";
+        let function = format!("fn {test}(");
         !files.iter().any(|(path, text)| *path == file && text.contains(&function))
     });
     assert!(named.is_empty(), "INVARIANTS.md or GUARANTEES.md names tests that don't exist: {named:?}");
@@ -87,7 +88,8 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
 fn the_files_of_the_guarantees_contain_their_tests() {
     let listed = read("tests/GUARANTEES.md");
     let cells = listed.lines().filter_map(|row| row.strip_suffix(" |")?.rsplit(" | ").next());
-    let (mut names, mut paths) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut paths = 0;
     for span in cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).filter(|span| !span.contains("::")) {
         if span.contains('/') {
             assert!(repository().join(span).exists(), "{span} doesn't exist");

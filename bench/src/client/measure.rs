@@ -53,7 +53,8 @@ pub(crate) struct ClientSettings {
 /// Measures the client in a directory for temporary files.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let Plan { jobs, durability, workload } = plan;
-    let (jobs, durability) = (jobs.get(), *durability);
+    let jobs = jobs.get();
+    let durability = *durability;
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[workload], options).await?;
     guests.check_once(workload, options.job_types.of(workload.job_type.as_str())).await?;
@@ -93,7 +94,8 @@ async fn enqueue(store: &dyn Store, workload: &Workload, jobs: usize) -> anyhow:
 
 /// Jobs enqueued, run and recorded per second, one after the other.
 async fn whole(bench_pool: &BenchPool, workload: &Workload, jobs: usize) -> anyhow::Result<f64> {
-    let (waker, started) = (bench_pool.pool.waker(), Instant::now());
+    let waker = bench_pool.pool.waker();
+    let started = Instant::now();
     for done in 1..=jobs as u64 {
         bench_pool.store.enqueue(vec![workload.job()]).await?;
         waker.wake();

@@ -37,7 +37,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
             Failure::usage("expected a worker.concurrency of 2 or more, because the loops occupy half of it").into()
         );
     }
-    let (load, durability) = (args.load.into(), args.durability.into());
+    let load = args.load.into();
+    let durability = args.durability.into();
     let report = args.workspace.run(async |workspace| measure(load, durability, &options, &workspace).await)?;
     print(context, &report, text, &report.delivered_once)
 }

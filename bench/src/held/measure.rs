@@ -63,7 +63,8 @@ pub(crate) struct HeldSettings {
 impl Report {
     /// Fails unless all attempts ran at once.
     pub(crate) fn require_all_at_once(&self) -> Result<(), BenchError> {
-        let (peak, wanted) = (self.held_at_once, self.settings.attempts);
+        let peak = self.held_at_once;
+        let wanted = self.settings.attempts;
         if peak < u64::from(wanted) { Err(BenchError::NotAllAtOnce { peak, wanted }) } else { Ok(()) }
     }
 }
@@ -85,7 +86,9 @@ pub(crate) async fn measure(
     let instrumented = Arc::new(InstrumentedHandlers::of(&workload, guests.handlers()));
     let bench_pool = BenchPool::start(workspace, Durability::Full, instrumented.clone(), options)?;
 
-    let (before, attempts, started) = (ProcessUsage::of_self()?, plan.attempts.get() as usize, Instant::now());
+    let before = ProcessUsage::of_self()?;
+    let attempts = plan.attempts.get() as usize;
+    let started = Instant::now();
     let mut jobs = (0..attempts).map(|_| workload.job()).peekable();
     while jobs.peek().is_some() {
         bench_pool.store.enqueue(jobs.by_ref().take(BATCH).collect()).await?;

@@ -63,9 +63,11 @@ pub(crate) async fn measure(
     let daemon = DaemonDir::create(workspace, "daemon", plugins).await?.start_cached().await?;
     tokio::time::sleep(SETTLE).await;
     progress(&format!("measuring an idle daemon for {time:?}"));
-    let (before, started) = (ProcessUsage::of(daemon.pid())?, Instant::now());
+    let before = ProcessUsage::of(daemon.pid())?;
+    let started = Instant::now();
     tokio::time::sleep(time).await;
-    let (after, seconds) = (ProcessUsage::of(daemon.pid())?, started.elapsed().as_secs_f64());
+    let after = ProcessUsage::of(daemon.pid())?;
+    let seconds = started.elapsed().as_secs_f64();
     daemon.stop().await?;
     let used = after.since(&before);
     let mut all = ThreadUsage::default();

@@ -39,7 +39,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
 fn text(report: &Report) -> String {
     let columns = [Column::Whole("THREADS"), Column::Whole("NUMBER"), Column::Whole("CPU"), Column::Whole("WAKE-UPS")];
     let row = |(name, share): (&String, &Share)| {
-        let (cpu, wakeups) = (format!("{:.3} %", share.cpu_percent), format!("{:.1}/s", share.wakeups_per_s));
+        let cpu = format!("{:.3} %", share.cpu_percent);
+        let wakeups = format!("{:.1}/s", share.wakeups_per_s);
         [name.clone(), share.threads.to_string(), cpu, wakeups]
     };
     format!(

@@ -56,7 +56,8 @@ pub(crate) async fn measure(load: Load, mut plugins: Vec<Plugin>, workspace: &Pa
     let idle = ProcessUsage::of(daemon.pid())?;
 
     let store = pool::open(daemon_dir.dir(), Durability::Full)?;
-    let (jobs, started) = (load.jobs.get(), Instant::now());
+    let jobs = load.jobs.get();
+    let started = Instant::now();
     load.enqueue(&store, None, &noop).await?;
     await_completions(&*store, jobs as u64).await?;
     let jobs_per_s = rate(jobs as u64, started.elapsed());
@@ -80,7 +81,8 @@ pub(crate) async fn measure(load: Load, mut plugins: Vec<Plugin>, workspace: &Pa
 
 /// Waits until this many jobs have ended.
 async fn await_completions(store: &dyn Store, jobs: u64) -> anyhow::Result<()> {
-    let (mut seen, mut since) = (0, Instant::now());
+    let mut seen = 0;
+    let mut since = Instant::now();
     loop {
         let counts = store.counts().await?;
         let ended = Status::ALL.into_iter().filter(|status| status.is_terminal());

@@ -87,7 +87,8 @@ pub(crate) async fn measure(
     let machine = Machine::detect(workspace);
     let noop = Workload::noop(filler(100)?)?;
     let guests = Guests::load(workspace, &[&noop], options).await?;
-    let (mut rates, mut deliveries) = (FILLERS.map(|_| Vec::new()), Vec::new());
+    let mut rates = FILLERS.map(|_| Vec::new());
+    let mut deliveries = Vec::new();
     let jobs = plan.load.jobs.get() as u64;
     for run in 1..=plan.runs.get() {
         for ((what, kind), rates) in FILLERS.iter().zip(&mut rates) {
@@ -120,7 +121,8 @@ pub(crate) async fn measure(
 
 /// Enqueues the jobs of the plan, and returns how long that took.
 async fn enqueue(plan: Plan, noop: &Workload, queue_dir: &Path) -> anyhow::Result<Duration> {
-    let (store, started) = (pool::open(queue_dir, plan.durability)?, Instant::now());
+    let store = pool::open(queue_dir, plan.durability)?;
+    let started = Instant::now();
     plan.load.enqueue(&store, None, noop).await?;
     let took = started.elapsed();
     store.close().await;
@@ -132,7 +134,8 @@ async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &P
     let queue_dir = pool::queue_dir(workspace)?;
     let Some(kind) = kind else { return Ok(queue_dir) };
     pool::open(queue_dir.path(), plan.durability)?.close().await;
-    let (database, job_type) = (pool::database(queue_dir.path()), noop.job_type.clone());
+    let database = pool::database(queue_dir.path());
+    let job_type = noop.job_type.clone();
     let fill = move || {
         let sql = Connection::open(database)?;
         sql.pragma_update(None, "synchronous", "off")?;
@@ -165,7 +168,8 @@ async fn delivery(
     kind: Option<Filler>,
     plan: Plan,
 ) -> anyhow::Result<Delivery> {
-    let (jobs, rows) = (plan.load.jobs.get(), plan.rows.get() as usize);
+    let jobs = plan.load.jobs.get();
+    let rows = plan.rows.get() as usize;
     let (all, done) = match kind {
         None | Some(Filler::Unserved) => (jobs, jobs),
         Some(Filler::Finished) => (jobs + rows, jobs + rows),

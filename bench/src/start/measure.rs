@@ -41,7 +41,8 @@ pub(crate) async fn measure(
     workspace: &Path,
     progress: Progress<'_>,
 ) -> anyhow::Result<Report> {
-    let (machine, mut starts) = (Machine::detect(workspace), Vec::new());
+    let machine = Machine::detect(workspace);
+    let mut starts = Vec::new();
     for plugins in plugins {
         progress(&format!("{runs} starts with {plugins} plugins, cold and cached"));
         starts.push(measure_with(plugins.get(), runs.get(), workspace).await?);
@@ -52,7 +53,8 @@ pub(crate) async fn measure(
 async fn measure_with(plugins: usize, runs: usize, workspace: &Path) -> anyhow::Result<Starts> {
     let copies: Vec<Plugin> = (0..plugins).map(|number| (format!("noop{number}"), copy(number))).collect();
     let daemon_dir = DaemonDir::create(workspace, &format!("daemon-{plugins}"), &copies).await?;
-    let (mut cold, mut cached) = (Vec::new(), Vec::new());
+    let mut cold = Vec::new();
+    let mut cached = Vec::new();
     for run in 0..runs {
         if run > 0 {
             daemon_dir.clear_cache()?;

@@ -146,7 +146,8 @@ impl Bench<'_> {
         let external = pool::open(bench_pool.queue_dir(), self.plan.durability)?;
         let batch = NonZeroUsize::new(BATCH).unwrap_or(NonZeroUsize::MIN);
         let load = Load { jobs: self.plan.jobs, outstanding: NonZeroUsize::MIN, batch };
-        let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+        let ended = bench_pool.pool.recorded();
+        let started = Instant::now();
         load.enqueue(&external, None, &self.noop).await?;
         bench_pool.await_ends(ended + self.plan.jobs.get() as u64).await?;
         let took = started.elapsed();
@@ -157,7 +158,8 @@ impl Bench<'_> {
 
 /// How long jobs take that the process of the pool enqueues in one call.
 async fn time_enqueued_here(bench_pool: &BenchPool, workload: &Workload, jobs: usize) -> anyhow::Result<Duration> {
-    let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+    let ended = bench_pool.pool.recorded();
+    let started = Instant::now();
     bench_pool.store.enqueue((0..jobs).map(|_| workload.job()).collect()).await?;
     bench_pool.pool.waker().wake();
     bench_pool.await_ends(ended + jobs as u64).await?;

@@ -16,13 +16,15 @@ const GROUPS: [(&str, &[&str]); 6] = [
 
 /// Makes `command` list its subcommands under headings.
 pub(crate) fn grouped(command: Command) -> Command {
-    let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
+    let header = *command.get_styles().get_header();
+    let literal = *command.get_styles().get_literal();
     let width = command.get_subcommands().map(|inner| inner.get_name().len()).max().unwrap_or_default();
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     for (heading, names) in GROUPS {
         _ = writeln!(template, "\n{header}{heading}:{header:#}");
         for inner in names.iter().filter_map(|name| command.find_subcommand(name)) {
-            let (name, about) = (inner.get_name(), inner.get_about().unwrap_or_default());
+            let name = inner.get_name();
+            let about = inner.get_about().unwrap_or_default();
             _ = writeln!(template, "  {literal}{name:<width$}{literal:#}  {about}");
         }
     }

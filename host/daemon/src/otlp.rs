@@ -132,7 +132,8 @@ impl HttpClient for OnRuntime {
         if let Some((login, _)) = request.uri().authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
             *request.uri_mut() = request.uri().to_string().replacen(&format!("{login}@"), "", 1).parse()?;
         }
-        let (client, url) = (self.client.clone(), redact(&request.uri().to_string()));
+        let client = self.client.clone();
+        let url = redact(&request.uri().to_string());
         let sent = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
         self.note(url.split('?').next().unwrap_or_default(), &sent);
         sent
@@ -140,7 +141,8 @@ impl HttpClient for OnRuntime {
 }
 
 fn with_causes(error: &dyn Error) -> String {
-    let (mut text, mut cause) = (error.to_string(), error.source());
+    let mut text = error.to_string();
+    let mut cause = error.source();
     while let Some(error) = cause {
         text = format!("{text}: {error}");
         cause = error.source();

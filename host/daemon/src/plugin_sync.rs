@@ -89,7 +89,9 @@ impl Fetched {
     fn read(dir: PathBuf) -> Self {
         let entry = |line: &str| {
             let mut words = line.split_whitespace();
-            let (name, digest, pushed_at) = (words.next()?, words.next()?, words.next()?);
+            let name = words.next()?;
+            let digest = words.next()?;
+            let pushed_at = words.next()?;
             let mut bytes = [0; 32];
             hex::decode_to_slice(digest, &mut bytes).ok()?;
             let pushed_at = Timestamp::from_millis(pushed_at.parse().ok()?);
@@ -113,7 +115,8 @@ impl Fetched {
     }
 
     fn install(&mut self, plugin: &PushedPlugin, content: &[u8]) -> Result<(), SyncError> {
-        let (name, file) = (&plugin.name, self.file(&plugin.name));
+        let name = &plugin.name;
+        let file = self.file(&plugin.name);
         if Digest::of(content) != plugin.digest {
             return Err(SyncError::Damaged(name.clone()));
         }

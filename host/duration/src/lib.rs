@@ -46,7 +46,8 @@ pub fn parse(text: &str) -> Result<Duration, ParseDurationError> {
 
 /// Formats a duration exactly, using days and smaller units.
 pub fn format(duration: Duration) -> String {
-    let (days, rest) = (duration.as_secs() / DAY, Duration::new(duration.as_secs() % DAY, duration.subsec_nanos()));
+    let days = duration.as_secs() / DAY;
+    let rest = Duration::new(duration.as_secs() % DAY, duration.subsec_nanos());
     let text = SpanPrinter::new().unsigned_duration_to_string(&rest);
     match (days, rest) {
         (0, _) => text,

@@ -138,7 +138,8 @@ mod tests {
     fn output_that_was_put_back_comes_first_and_a_newer_progress_stays() {
         let handle = AttemptHandle::default();
         let emit = |message: &str| {
-            let (time, message) = (SystemTime::UNIX_EPOCH, message.to_owned());
+            let time = SystemTime::UNIX_EPOCH;
+            let message = message.to_owned();
             handle.push(Line { time, source: Source::Log, level: None, message });
         };
         emit("a");

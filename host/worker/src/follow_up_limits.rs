@@ -16,7 +16,8 @@ impl JobTypes {
     ///
     /// Returns [`FollowUpError::Denied`] if either exceeds the parent's [`FollowUpLimits`](crate::FollowUpLimits).
     pub fn check_follow_up(&self, parent: &str, job: &NewJob) -> Result<(), FollowUpError> {
-        let (limits, own) = (self.of(parent).follow_ups, self.of(job.job_type.as_str()));
+        let limits = self.of(parent).follow_ups;
+        let own = self.of(job.job_type.as_str());
         let max_priority: Priority = limits.max_priority.max(own.priority);
         let max_attempts = limits.max_attempts.max(own.policy.max_attempts);
         match job.max_attempts {

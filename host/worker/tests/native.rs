@@ -160,7 +160,8 @@ async fn overlapping_steps_commit_only_their_own_jobs() {
 
 #[tokio::test]
 async fn a_pool_gives_up_when_a_task_panics_or_the_store_stops() {
-    let (panicked, closed) = (App::new(), App::new());
+    let panicked = App::new();
+    let closed = App::new();
     panicked.pool.health().spawn(async { panic!("on purpose") });
     panicked.pool.gone().await;
     closed.store.close().await;
@@ -261,7 +262,8 @@ async fn step_once_does_not_repeat_an_interrupted_step() {
 
 async fn waits(job: NativeJob) -> Result<String, JobError> {
     let payload = job.wait_for_signal::<u32>("go", None).await?.unwrap().to_string();
-    let (job_type, options) = ("echo".to_owned(), "{}".to_owned());
+    let job_type = "echo".to_owned();
+    let options = "{}".to_owned();
     let child =
         FollowUp { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None, options };
     let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child).await.unwrap()) }).await?;

@@ -124,7 +124,8 @@ impl Table {
 
     /// The jobs that have to finish before `job` can start.
     pub(crate) fn ancestors(&self, job: JobRef) -> BTreeSet<JobRef> {
-        let (mut ancestors, mut next) = (BTreeSet::new(), vec![job]);
+        let mut ancestors = BTreeSet::new();
+        let mut next = vec![job];
         while let Some(child) = next.pop() {
             if self.rows.get(&child).is_none_or(|row| row.job.status.is_terminal()) {
                 continue;
@@ -139,7 +140,8 @@ impl Table {
     /// Whether a child keeps this job from being deleted.
     pub(crate) fn is_awaited(&self, parent: JobRef) -> bool {
         self.dependencies.children_of(parent).any(|child| {
-            let (job, state) = (&self.rows[&child].job, self.dependencies.entries[&(child, parent)].state);
+            let job = &self.rows[&child].job;
+            let state = self.dependencies.entries[&(child, parent)].state;
             let has_not_failed =
                 state == DependencyState::Waiting || self.rows[&parent].job.status == Status::Completed;
             !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent) && has_not_failed

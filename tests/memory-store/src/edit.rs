@@ -11,7 +11,8 @@ impl Table {
     /// Gives a pending or failed job new values.
     pub fn edit(&mut self, id: &Id, edit: Edit, now: Timestamp) -> Edited {
         let Some(found) = self.find(id) else { return Edited::NotFound };
-        let (job, status) = (found.reference, found.status);
+        let job = found.reference;
+        let status = found.status;
         if status.after(Event::Claim).is_none() {
             return Edited::Forbidden(status);
         }

@@ -30,7 +30,8 @@ impl Table {
         let before = (!follow_ups.is_empty()).then(|| self.clone());
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
-        let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
+        let trial = receipt.trial.clone();
+        let lease = receipt.lease.clone();
         self.change(job, |row| {
             row.job.status = Status::Completed;
             row.job.completed_at = Some(now);
@@ -56,7 +57,9 @@ impl Table {
         self.complete_cancelled(&receipt, now);
         let AttemptFailure { outcome, error, next } = failure;
         self.count_end(&receipt, outcome, now);
-        let (trial, lease, group_hold) = (receipt.trial.clone(), receipt.lease.clone(), receipt.group_hold);
+        let trial = receipt.trial.clone();
+        let lease = receipt.lease.clone();
+        let group_hold = receipt.group_hold;
         let holds = self.change_held(&lease, |row| {
             row.job.attempts = receipt.attempt;
             row.end_attempt(receipt, outcome, Some(error.clone()), now);
@@ -77,7 +80,8 @@ impl Table {
         self.complete_cancelled(&receipt, now);
         self.count_end(&receipt, Outcome::Snoozed, now);
         let skips_delay = self.skips_snooze(receipt.lease.job);
-        let (trial, lease) = (receipt.trial.clone(), receipt.lease.clone());
+        let trial = receipt.trial.clone();
+        let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
             row.job.scheduled_at = if skips_delay { now } else { now.after(snooze_delay(delay)) };

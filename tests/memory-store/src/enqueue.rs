@@ -111,7 +111,8 @@ impl Table {
         held: &mut HashMap<Id, Id>,
         now: Timestamp,
     ) -> Result<Enqueued, StoreError> {
-        let (id, after) = (job.id.clone(), std::mem::take(&mut job.after));
+        let id = job.id.clone();
+        let after = std::mem::take(&mut job.after);
         let (result, replaced) = self.add(job, now)?;
         match (&result, &replaced) {
             (Enqueued::Held(holder) | Enqueued::Replaced(holder), _) => _ = held.insert(id, holder.clone()),
@@ -144,7 +145,8 @@ impl Table {
         if let Some(holder) = new.exclusive_schedule.as_deref().and_then(|name| self.unfinished_of_schedule(name)) {
             return Ok((Enqueued::Held(holder.id.clone()), None));
         }
-        let (job_type, key) = (new.job_type.as_str(), new.key.as_ref().map(Key::as_str));
+        let job_type = new.job_type.as_str();
+        let key = new.key.as_ref().map(Key::as_str);
         if let Some(completed) = key.and_then(|key| self.completed_holder(job_type, key, now)) {
             return Ok((Enqueued::Held(completed.clone()), None));
         }
@@ -152,7 +154,8 @@ impl Table {
             return Ok((self.add_row(new, now)?, None));
         };
         let OnHeldKey::Replace { max_wait } = new.on_held_key else { return Ok((Enqueued::Held(holder.id), None)) };
-        let (old, successor) = (holder.reference, JobRef::from_seq(self.inserted + 1));
+        let old = holder.reference;
+        let successor = JobRef::from_seq(self.inserted + 1);
         let how = Replacement::of(holder.status, holder.started_at.is_some(), self.rows[&old].has_steps);
         let result = match how {
             Replacement::Overwrite => {
@@ -219,7 +222,8 @@ impl Table {
 
 fn new_row(new: NewJob, reference: JobRef, now: Timestamp) -> Job {
     let scheduled_at = new.due.instant(now);
-    let (start_by, unique_until) = (new.start_by(scheduled_at, now), new.unique_until(now));
+    let start_by = new.start_by(scheduled_at, now);
+    let unique_until = new.unique_until(now);
     let timeout = new.timeout_millis().map(|millis| std::time::Duration::from_millis(millis.unsigned_abs()));
     Job {
         reference,

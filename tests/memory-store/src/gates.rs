@@ -33,7 +33,8 @@ impl Table {
     /// Counts a job that was leased in the rates.
     pub(crate) fn count_start(&mut self, job: JobRef, now: Timestamp) {
         let Some(row) = self.rows.get(&job) else { return };
-        let (job_type, group) = (row.job.job_type.clone(), row.job.group.clone());
+        let job_type = row.job.job_type.clone();
+        let group = row.job.group.clone();
         let Some(limits) = self.limits.get(&job_type).copied() else { return };
         let of_group = group.map(|group| (limits.per_group, Some(group)));
         for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {

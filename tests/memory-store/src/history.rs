@@ -78,9 +78,11 @@ impl Row {
     pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
         let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
         self.history.log(lease.token, attempt, lines);
-        let (started_at, duration) = (now.before(duration), whole_millis(duration));
+        let started_at = now.before(duration);
+        let duration = whole_millis(duration);
         self.job.started_at = Some(started_at);
-        let (worker, lease) = (Some(lease.worker.to_string()), lease.token);
+        let worker = Some(lease.worker.to_string());
+        let lease = lease.token;
         self.history.add(AttemptRecord {
             attempt,
             outcome,

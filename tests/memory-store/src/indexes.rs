@@ -33,7 +33,8 @@ impl ClaimPosition {
 
     /// After every position of the same priority.
     pub(crate) fn end_of_priority(self) -> Self {
-        let (scheduled_at, job) = (Timestamp::from_millis(i64::MAX), JobRef::from_seq(i64::MAX));
+        let scheduled_at = Timestamp::from_millis(i64::MAX);
+        let job = JobRef::from_seq(i64::MAX);
         Self { scheduled_at, job, ..self }
     }
 }

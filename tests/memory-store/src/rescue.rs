@@ -73,7 +73,9 @@ impl Table {
 
     fn put_back(&mut self, lease: &Lease) -> Option<Rescued> {
         let job = &self.rows.get(&lease.job)?.job;
-        let (id, job_type, worker) = (job.id.clone(), job.job_type.clone(), job.worker.clone());
+        let id = job.id.clone();
+        let job_type = job.job_type.clone();
+        let worker = job.worker.clone();
         self.unclaim(std::slice::from_ref(lease));
         Some(Rescued { id, job_type, worker, status: Status::Pending, crash_error: None })
     }
@@ -118,7 +120,9 @@ impl Table {
             row.job.started_at = row.job.started_at.or(Some(now));
             row.fail(error, next, now);
             let job = &row.job;
-            let (id, job_type, worker) = (job.id.clone(), job.job_type.clone(), job.worker.clone());
+            let id = job.id.clone();
+            let job_type = job.job_type.clone();
+            let worker = job.worker.clone();
             Rescued { id, job_type, worker, status: job.status, crash_error: None }
         })
     }

@@ -14,7 +14,9 @@ impl Table {
             Recipient::Id(id) => id,
             Recipient::Key(job_type, key) => self.holder(job_type.as_str(), key.as_str(), None, now)?,
         };
-        let (row, name, value) = (self.row(id)?, signal.name(), signal.value());
+        let row = self.row(id)?;
+        let name = signal.name();
+        let value = signal.value();
         let wait = row.steps.iter().find(|step| step.record.name == name && step.signal_deadline.is_some());
         let inbox = Inbox {
             status: row.job.status,
@@ -24,7 +26,8 @@ impl Table {
                 step.value.is_some() || step.signal_deadline.flatten().is_some_and(|deadline| deadline <= now)
             }),
         };
-        let (id, delivery) = (id.clone(), inbox.accept());
+        let id = id.clone();
+        let delivery = inbox.accept();
         if delivery == Delivery::Delivered {
             let record = SignalRecord {
                 name: name.to_owned(),

@@ -60,7 +60,8 @@ pub(super) async fn jobs_per_second(
         db.pragma_update(None, "synchronous", super::pool::word(durability))?;
         db.execute_batch(SCHEMA)?;
         db.set_transaction_behavior(TransactionBehavior::Immediate);
-        let (started, mut done) = (Instant::now(), 0);
+        let started = Instant::now();
+        let mut done = 0;
         for first in (0..jobs).step_by(BATCH) {
             done += run_batch(&mut db, first..jobs.min(first + BATCH), &payload)?;
         }
@@ -88,7 +89,8 @@ fn run_batch(db: &mut Connection, numbers: std::ops::Range<usize>, payload: &str
     tx.commit()?;
 
     let tx = db.transaction()?;
-    let (mut complete, mut record) = (tx.prepare_cached(COMPLETE)?, tx.prepare_cached(RECORD_ATTEMPT)?);
+    let mut complete = tx.prepare_cached(COMPLETE)?;
+    let mut record = tx.prepare_cached(RECORD_ATTEMPT)?;
     let mut completed = 0;
     for (seq, lease, ..) in claimed {
         completed += complete.execute([seq, lease, now])?;

@@ -54,7 +54,8 @@ impl ChildProcess {
     /// # Errors
     /// Fails if the process exits first, or after a timeout.
     pub async fn await_lines<const N: usize>(&mut self, wanted: [(&str, usize); N]) -> anyhow::Result<[Duration; N]> {
-        let (mut left, mut times) = (wanted, [Duration::ZERO; N]);
+        let mut left = wanted;
+        let mut times = [Duration::ZERO; N];
         let listen = async {
             while left.iter().any(|(_, count)| *count > 0) {
                 let (at, line) = self.lines.recv().await?;

@@ -51,7 +51,8 @@ impl Delivery {
     /// Checks that `jobs` jobs were enqueued for `workload`, and that at least `done` of them were done, none twice.
     pub async fn check(database: PathBuf, workload: &Workload, jobs: usize, done: usize) -> anyhow::Result<Self> {
         let job_type = workload.job_type.clone();
-        let (jobs, done) = (i64::try_from(jobs)?, i64::try_from(done)?);
+        let jobs = i64::try_from(jobs)?;
+        let done = i64::try_from(done)?;
         let audit = move || -> anyhow::Result<Self> {
             let sql = Connection::open(database)?;
             let job_type = [job_type.as_str()];

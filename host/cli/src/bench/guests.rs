@@ -124,16 +124,21 @@ impl Guests {
         runs: u64,
     ) -> anyhow::Result<f64> {
         let version = self.await_service(workload).await?;
-        let (call, done) = (call(workload), Arc::new(AtomicU64::new(0)));
+        let call = call(workload);
+        let done = Arc::new(AtomicU64::new(0));
         let started = Instant::now();
         let mut tasks = JoinSet::new();
         for _ in 0..self.slots {
-            let (sandbox, version, type_options) = (self.sandbox.clone(), version.clone(), type_options.clone());
-            let (call, done) = (call.clone(), done.clone());
+            let sandbox = self.sandbox.clone();
+            let version = version.clone();
+            let type_options = type_options.clone();
+            let call = call.clone();
+            let done = done.clone();
             tasks.spawn(async move {
                 while started.elapsed() < SPAN && done.load(Ordering::Relaxed) < runs {
                     let handle = Arc::new(AttemptHandle::default());
-                    let (limits, grants) = (&type_options.limits, &type_options.grants);
+                    let limits = &type_options.limits;
+                    let grants = &type_options.grants;
                     sandbox.run(version.plugin(), call.clone(), limits, grants, handle, services()).await;
                     done.fetch_add(1, Ordering::Relaxed);
                 }

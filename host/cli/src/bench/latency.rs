@@ -117,7 +117,8 @@ pub(crate) async fn measure(
 ) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
-    let (timed, noop) = (timed_workload()?, Workload::noop(filler(100)?)?);
+    let timed = timed_workload()?;
+    let noop = Workload::noop(filler(100)?)?;
     let guests = Guests::load(workspace, &[&timed, &noop], options).await?;
     let instrumented = Arc::new(InstrumentedHandlers::of(&timed, guests.handlers()));
     let bench_pool = BenchPool::start(workspace, plan.durability, instrumented.clone(), options.clone())?;
@@ -131,7 +132,8 @@ pub(crate) async fn measure(
     bench_pool.await_ends((plan.jobs.get() + half.jobs + 4 * plan.samples.get()) as u64).await?;
     let (full_load, full) = beside(&bench_pool, &noop, Rate::Outstanding(OUTSTANDING), bench.sources()).await?;
 
-    let (samples, fed) = (plan.samples.get(), plan.jobs.get() + half.jobs + full.jobs);
+    let samples = plan.samples.get();
+    let fed = plan.jobs.get() + half.jobs + full.jobs;
     bench_pool.await_ends((fed + 6 * samples) as u64).await?;
     let stopped = bench_pool.stop().await;
     let deliveries = [stopped.check(&noop, fed).await?, stopped.check(&timed, 6 * samples).await?];
@@ -179,7 +181,8 @@ impl Bench<'_> {
     }
 
     async fn other_process(&self) -> anyhow::Result<Percentiles> {
-        let (queue_dir, samples) = (self.bench_pool.queue_dir().canonicalize()?, self.plan.samples.to_string());
+        let queue_dir = self.bench_pool.queue_dir().canonicalize()?;
+        let samples = self.plan.samples.to_string();
         let queue_dir = queue_dir.display().to_string();
         let args = [self.writer, &[&queue_dir, pool::word(self.plan.durability), &samples]].concat();
         ChildProcess::start(self.bench_pool.queue_dir(), &args)?.end().await?;
@@ -188,7 +191,8 @@ impl Bench<'_> {
 
     /// Waits for all samples of one kind.
     async fn collect(&self) -> anyhow::Result<Percentiles> {
-        let (wanted, started) = (self.plan.samples.get(), Instant::now());
+        let wanted = self.plan.samples.get();
+        let started = Instant::now();
         while self.instrumented.timed() < wanted {
             if started.elapsed() > TIMEOUT {
                 let message = format!("only {} of {wanted} handlers were timed", self.instrumented.timed());
@@ -221,7 +225,8 @@ async fn beside<T>(
     load: Rate,
     work: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<(T, GeneratedLoad)> {
-    let (over, started) = (CancellationToken::new(), Instant::now());
+    let over = CancellationToken::new();
+    let started = Instant::now();
     let work = async {
         let done = work.await;
         over.cancel();
@@ -239,7 +244,9 @@ async fn feed(
     load: Rate,
     over: &CancellationToken,
 ) -> anyhow::Result<usize> {
-    let (waker, before, started) = (bench_pool.pool.waker(), bench_pool.pool.recorded(), Instant::now());
+    let waker = bench_pool.pool.waker();
+    let before = bench_pool.pool.recorded();
+    let started = Instant::now();
     let mut beat = tokio::time::interval(TICK);
     let mut fed = 0_usize;
     while !over.is_cancelled() {

@@ -35,7 +35,8 @@ pub struct LoadResult {
 impl Load {
     /// Enqueues all jobs and waits until the outcome of each is recorded.
     pub async fn drive<Q>(self, bench_pool: &BenchPool<Q>, workload: &Workload) -> anyhow::Result<LoadResult> {
-        let (ended, started) = (bench_pool.pool.recorded(), Instant::now());
+        let ended = bench_pool.pool.recorded();
+        let started = Instant::now();
         let work = async {
             self.enqueue(&bench_pool.store, Some(&bench_pool.pool.waker()), workload).await?;
             let enqueued = started.elapsed();
@@ -59,8 +60,10 @@ impl Load {
         let workload = Arc::new(workload.clone());
         let mut clients = JoinSet::new();
         for _ in 0..self.outstanding.get() {
-            let (store, waker) = (store.clone(), waker.cloned());
-            let (left, workload) = (left.clone(), workload.clone());
+            let store = store.clone();
+            let waker = waker.cloned();
+            let left = left.clone();
+            let workload = workload.clone();
             clients.spawn(async move {
                 while let Some(count) = take(&left, self.batch.get()) {
                     store.enqueue((0..count).map(|_| workload.job()).collect()).await?;

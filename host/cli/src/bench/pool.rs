@@ -77,7 +77,8 @@ impl<Q> BenchPool<Q> {
     /// # Errors
     /// When no outcome is recorded for too long.
     pub async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
-        let (mut seen, mut since) = (0, Instant::now());
+        let mut seen = 0;
+        let mut since = Instant::now();
         loop {
             let recorded = self.pool.recorded();
             if recorded >= count {

@@ -120,14 +120,17 @@ async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &
     let Plan { load, workload, .. } = plan;
     let jobs = load.jobs.get() as u64;
     let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
-    let (mut store, mut sandbox_floor_per_s, mut bare_sqlite_per_s) = (None, None, None);
+    let mut store = None;
+    let mut sandbox_floor_per_s = None;
+    let mut bare_sqlite_per_s = None;
     if plan.has_floors {
         let native = NativeHandlers::new().on(workload.job_type.as_str(), |_| async { Ok(String::new()) });
         store = Some(through_a_queue(plan, Arc::new(native), options, workspace).await?);
         sandbox_floor_per_s =
             Some(guests.floor(workload, options.job_types.of(workload.job_type.as_str()), jobs).await?);
         if plan.server.is_none() {
-            let (payload, jobs) = (workload.payload.as_str().to_owned(), load.jobs.get());
+            let payload = workload.payload.as_str().to_owned();
+            let jobs = load.jobs.get();
             bare_sqlite_per_s = Some(bare_sqlite::jobs_per_second(workspace, plan.durability, payload, jobs).await?);
         }
     }
@@ -171,7 +174,8 @@ async fn through_a_queue(
         return Ok(QueueRun { times, delivery, peak_wal_bytes: None });
     }
     let bench_pool = BenchPool::start(workspace, plan.durability, handlers, options.clone())?;
-    let (wal, mut peak) = (pool::database(bench_pool.queue_dir()).with_extension("db-wal"), 0);
+    let wal = pool::database(bench_pool.queue_dir()).with_extension("db-wal");
+    let mut peak = 0;
     let times = tokio::select! {
         times = plan.load.drive(&bench_pool, &plan.workload) => times?,
         never = disk::track_size(&wal, &mut peak) => match never {},

@@ -80,8 +80,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Retention) -> anyhow::Result<usize> {
     let mut store = open()?;
     let mut line = LiveLine::on_stderr();
-    let (mut deleted, mut obstacles) = (0, BTreeSet::new());
-    let (mut batch, mut since_open) = (BATCH, 0);
+    let mut deleted = 0;
+    let mut obstacles = BTreeSet::new();
+    let mut batch = BATCH;
+    let mut since_open = 0;
     loop {
         let pruned = match store.prune(retention, batch).await {
             // Closing the store checkpoints the write-ahead log, so that its space can be reused.

@@ -205,7 +205,9 @@ fn known(settings: &Settings, force: bool) -> KnownTypes {
 fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
     let bytes = read_file(file)?;
     let known = known(settings, force);
-    let (mut jobs, mut problems, mut many) = (Vec::new(), Vec::new(), ManyJobs::new(settings, &known));
+    let mut jobs = Vec::new();
+    let mut problems = Vec::new();
+    let mut many = ManyJobs::new(settings, &known);
     for (number, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if line.trim_ascii().is_empty() {
             continue;

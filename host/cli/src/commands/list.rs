@@ -133,7 +133,9 @@ async fn in_pages<J>(
     read: impl AsyncFn(Filter) -> Result<Page<J>, jobq_queue::StoreError>,
     mut each: impl FnMut(J) -> anyhow::Result<()>,
 ) -> anyhow::Result<(usize, bool)> {
-    let (mut found, mut compared, mut after) = (0, 0, None);
+    let mut found = 0;
+    let mut compared = 0;
+    let mut after = None;
     loop {
         let limit = filter.limit.saturating_sub(found).min(PAGE);
         let page = read(Filter { after, limit, ..filter.clone() }).await?;
@@ -229,7 +231,8 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
 
 /// Returns what the handler of each job is waiting for. Only a job that has run and isn't due can have a wait.
 async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Wait>>> {
-    let (now, mut waits) = (Timestamp::now(), Vec::with_capacity(jobs.len()));
+    let now = Timestamp::now();
+    let mut waits = Vec::with_capacity(jobs.len());
     for job in jobs {
         let may_wait = job.lease > 0 && matches!(job.waiting(now), Some(Waiting::Scheduled | Waiting::Blocked));
         waits.push(if may_wait { Wait::read(store, &job.id).await? } else { None });

@@ -96,7 +96,8 @@ fn page(command: &Command) -> io::Result<String> {
 
 /// Splits the text that follows the options into man page sections.
 fn sections(help: &str) -> [(&'static str, String); 2] {
-    let (mut notes, mut examples) = (Vec::new(), Vec::new());
+    let mut notes = Vec::new();
+    let mut examples = Vec::new();
     for block in help.trim().split("\n\n").filter(|block| !block.is_empty()) {
         match block.strip_prefix("Examples:\n") {
             Some(block) => examples.push(block),

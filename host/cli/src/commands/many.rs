@@ -104,7 +104,8 @@ impl Selector {
         if self.dry_run {
             return report_dry_run(operation.name, selected, context);
         }
-        let (mut line, all) = (LiveLine::on_stderr(), selected.jobs.len());
+        let mut line = LiveLine::on_stderr();
+        let all = selected.jobs.len();
         let draw = |changed| {
             if let Some(line) = &mut line {
                 line.draw(&format!("{} {changed} of {all}", operation.done));
@@ -133,7 +134,8 @@ impl Selector {
 /// The first error decides the exit code.
 async fn each_id(change: &Change, ids: &[Id], queue: &Queue, format: Format) -> anyhow::Result<Code> {
     let now = change.operation().now;
-    let (mut code, mut done) = (Code::Ok, Vec::new());
+    let mut code = Code::Ok;
+    let mut done = Vec::new();
     let mut line = (format != Format::Table).then(LiveLine::on_stderr).flatten();
     for batch in ids.chunks(BATCH) {
         for (id, was) in batch.iter().zip(change_batch(change, batch, queue).await?) {
@@ -199,7 +201,8 @@ async fn dry_run_each(
     queue: &Queue,
     context: &Context,
 ) -> anyhow::Result<Code> {
-    let (mut code, mut selected) = (Code::Ok, Selected::default());
+    let mut code = Code::Ok;
+    let mut selected = Selected::default();
     for batch in ids.chunks(BATCH) {
         let preview = |typed| preview(queue.store.clone(), operation.done, operation.from, typed);
         for found in run_concurrently(batch, preview).await? {

@@ -46,7 +46,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         (Some(url), _) | (None, Database::Postgres(url)) => url,
         (None, Database::File(_)) => return Err(missing("the server", "--to postgres://user@host/database").into()),
     };
-    let (from, to) = (settings.file_options(from, None), settings.server_options(to));
+    let from = settings.file_options(from, None);
+    let to = settings.server_options(to);
     refuse_daemons(context, from.clone().into(), OpenMode::Existing)?;
     refuse_daemons(context, to.clone().into(), OpenMode::Create)?;
     let mut line = LiveLine::on_stderr();
@@ -65,7 +66,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     })?;
     let moved = serde_json::json!({ "jobs": jobs, "from": from.database, "to": to.url.to_string() });
     output::one(context.format(), &moved, || {
-        let (file, url) = (from.database.display(), &to.url);
+        let file = from.database.display();
+        let url = &to.url;
         format!(
             "moved to {url}: {jobs} jobs\nSet `queue.database` to that URL, and archive {file}: a daemon that \
              opened it would run its jobs again."

@@ -106,7 +106,8 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
     systemd::stopping();
 
-    let (grace, force) = (daemon.settings().worker.shutdown_grace, CancellationToken::new());
+    let grace = daemon.settings().worker.shutdown_grace;
+    let force = CancellationToken::new();
     let stopped = daemon.stop(force.clone());
     match end {
         End::Drained => report_drained(&*store).await,
@@ -200,7 +201,8 @@ async fn read(
 }
 
 fn log_ready(daemon: &Daemon) {
-    let (settings, entries) = (daemon.settings(), daemon.registry().entries());
+    let settings = daemon.settings();
+    let entries = daemon.registry().entries();
     let served = entries.iter().filter(|(name, _)| settings.worker.runs(name));
     let each = |(name, entry): (&String, &Entry)| match &entry.state {
         State::Serving => format!("`{name}`"),

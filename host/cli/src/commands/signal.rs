@@ -81,7 +81,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 }
 
 fn describe(SentSignal { id, name, duplicate }: &SentSignal) -> String {
-    let (id, name) = (cell(id, 255), cell(name, 128));
+    let id = cell(id, 255);
+    let name = cell(name, 128);
     match duplicate {
         false => format!("sent the signal `{name}` to job {id}"),
         true => format!("duplicate: job {id} already has a signal `{name}`, and keeps its first value"),

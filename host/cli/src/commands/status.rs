@@ -55,7 +55,8 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
 /// A note if the disk of the database is full or soon will be.
 fn low_disk_space_warning(storage: &Storage, database: &Path) -> Option<String> {
     let free = storage.free.filter(|free| *free < LOW_DISK_SPACE)?;
-    let (free, database) = (ByteSize::b(free), database.display());
+    let free = ByteSize::b(free);
+    let database = database.display();
     Some(format!("the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"))
 }
 

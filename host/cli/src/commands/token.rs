@@ -66,7 +66,8 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     let token = random()?;
     let sha256 = hex::encode(Sha256::digest(&token));
     output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles, types }, || {
-        let (roles, types) = (list("roles", roles), types.map(|types| list("types", types)).unwrap_or_default());
+        let roles = list("roles", roles);
+        let types = types.map(|types| list("types", types)).unwrap_or_default();
         output::print_stderr(format!(
             "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\n{roles}{types}"
         ));

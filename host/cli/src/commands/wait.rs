@@ -82,9 +82,11 @@ pub(crate) async fn await_end(
 ) -> anyhow::Result<Code> {
     let mut printer = Printer { format, is_one: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
     let mut watch = Watch::start(limit, ids.len())?;
-    let (mut left, mut reason) = (ids, None);
+    let mut left = ids;
+    let mut reason = None;
     loop {
-        let (mut unfinished, mut ended) = (Vec::new(), Vec::new());
+        let mut unfinished = Vec::new();
+        let mut ended = Vec::new();
         for id in left {
             match store.find(&id).await? {
                 Some(job) if !job.status.is_terminal() => unfinished.push(job),
@@ -234,7 +236,8 @@ impl Watch {
     fn give_up(&mut self, reason: StopReason, unfinished: &[Job]) -> Code {
         self.terminal = None;
         for job in unfinished.iter().take(LISTED) {
-            let (id, status) = (&job.id, job.status);
+            let id = &job.id;
+            let status = job.status;
             let message = match reason {
                 StopReason::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
                 StopReason::Interrupted => format!("interrupted; job {id} is {status}"),

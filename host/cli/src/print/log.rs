@@ -138,7 +138,8 @@ fn line(level: Level, text: &str) -> String {
 }
 
 fn log_panic(panic: &PanicHookInfo<'_>) {
-    let (thread, backtrace) = (std::thread::current(), Backtrace::capture());
+    let thread = std::thread::current();
+    let backtrace = Backtrace::capture();
     let thread = thread.name().unwrap_or("unnamed");
     match backtrace.status() {
         BacktraceStatus::Captured => write_error(format_args!("thread `{thread}` {panic}\n{backtrace}")),

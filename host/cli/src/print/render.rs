@@ -93,7 +93,8 @@ pub(crate) fn short_digest(digest: &str) -> String {
 
 /// A large number in three digits: `950`, `12.3k`, `4.56M`.
 pub(crate) fn count(number: u64) -> String {
-    let (mut value, mut unit) = (number as f64, "");
+    let mut value = number as f64;
+    let mut unit = "";
     for next in ["k", "M", "G", "T", "P", "E"] {
         if value < 999.5 {
             break;

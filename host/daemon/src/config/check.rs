@@ -43,7 +43,8 @@ pub(super) fn check_valid_parts(
 ) -> Result<(Settings, Vec<Problem>), ConfigError> {
     let source = Source::new(Origin::File, name, text.strip_prefix('\u{feff}').unwrap_or(text).to_owned());
     let mut root = tree::parse(&source).map_err(ConfigError::new)?;
-    let (declared, mut findings) = (declared(), Findings::default());
+    let declared = declared();
+    let mut findings = Findings::default();
     environment.overlay(&mut root, &names(&declared), &mut findings);
     let mut settings = Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base);
     for entry in root.entries.iter().filter(|entry| !names(&declared).contains(&entry.key.as_str())) {
@@ -119,7 +120,8 @@ impl Reader<'_> {
         let server = self.section("server", |section| server::read(section, base));
         worker.retention = self.section("retention", tables::retention);
         let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
-        let (metering, admission) = (default.limits.metering(), jobs::admission(&default));
+        let metering = default.limits.metering();
+        let admission = jobs::admission(&default);
         let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, base, self.findings);
         self.declared.push(DeclaredTable { name: "jobs", keys: jobs.keys });
         worker.job_types = JobTypes {
@@ -204,7 +206,8 @@ fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::S
 /// type's.
 fn note_unused_limits(options: &WorkerOptions, findings: &mut Findings) {
     for (name, own_options) in &options.job_types.by_type {
-        let (all, by_outcome) = (own_options.policy.max_attempts, &own_options.policy.by_outcome);
+        let all = own_options.policy.max_attempts;
+        let by_outcome = &own_options.policy.by_outcome;
         for (outcome, own) in by_outcome.iter().filter_map(|(outcome, policy)| Some((outcome, policy.max_attempts?))) {
             if own > all {
                 findings.notes.push(format!(

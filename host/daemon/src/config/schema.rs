@@ -86,7 +86,9 @@ struct Documented {
 
 impl Document {
     fn read() -> Self {
-        let (mut entries, mut section, mut description) = (Vec::new(), String::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut section = String::new();
+        let mut description = Vec::new();
         for line in DOCUMENT.lines() {
             if let Some(comment) = line.strip_prefix("# ") {
                 description.push(comment);
@@ -96,7 +98,9 @@ impl Document {
             if let Some(name) = written.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
                 section = name.to_owned();
             } else if let Some((key, value)) = written.split_once(" = ") {
-                let (section, key, description) = (section.clone(), key.to_owned(), description.join(" "));
+                let section = section.clone();
+                let key = key.to_owned();
+                let description = description.join(" ");
                 entries.push(Documented { section, key, description, value: json_of(value) });
             }
             description.clear();

@@ -61,7 +61,8 @@ impl<'a, 'f> Section<'a, 'f> {
         let written: Vec<_> = [low, high].iter().filter_map(|name| self.setting(name)).collect();
         let Some(setting) = written.first().filter(|_| low_value > high_value) else { return };
         let set_both = if written.len() < 2 { ": set both" } else { "" };
-        let (low_value, high_value) = (jobq_duration::format(low_value), jobq_duration::format(high_value));
+        let low_value = jobq_duration::format(low_value);
+        let high_value = jobq_duration::format(high_value);
         let problem = setting
             .problem("conflicts with another setting", format!("expected {low} <= {high}"))
             .with_help(format!("{low} is {low_value} and {high} is {high_value}{set_both}"));

@@ -132,7 +132,8 @@ impl Settings {
     /// `[defaults]`.
     pub fn changes(&self, new: &Self) -> Vec<String> {
         let without_types = |settings: &Self| {
-            let (mut worker, mut plugins) = (settings.worker.clone(), settings.plugins.clone());
+            let mut worker = settings.worker.clone();
+            let mut plugins = settings.plugins.clone();
             worker.job_types = jobq_worker::JobTypes::default();
             worker.retention = jobq_queue::Retention::default();
             worker.schedules = None;
@@ -140,8 +141,10 @@ impl Settings {
             plugins.types.clear();
             (worker, (plugins, settings.compile_limits.clone(), settings.wasm_extensions))
         };
-        let ((worker, plugins), (new_worker, new_plugins)) = (without_types(self), without_types(new));
-        let (jobs, new_jobs) = (&self.worker.job_types, &new.worker.job_types);
+        let (worker, plugins) = without_types(self);
+        let (new_worker, new_plugins) = without_types(new);
+        let jobs = &self.worker.job_types;
+        let new_jobs = &new.worker.job_types;
         let tables = [
             ("[queue]", self.queue != new.queue),
             ("[plugins]", plugins != new_plugins),

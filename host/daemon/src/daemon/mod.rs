@@ -126,7 +126,8 @@ impl Daemon {
 
     /// Completes when every plugin is compiled and no job that this daemon may run is due.
     pub fn drained(&self) -> impl Future<Output = ()> + use<> {
-        let (registry, drained) = (self.registry.clone(), self.pool.drained());
+        let registry = self.registry.clone();
+        let drained = self.pool.drained();
         async move {
             let mut changes = registry.changes();
             let compiles =

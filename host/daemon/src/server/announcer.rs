@@ -71,7 +71,8 @@ struct PluginEvent<'p> {
 pub(super) async fn run(app: Arc<App>) {
     loop {
         app.feed.joined().await;
-        let (mut notifier, mut seen) = (app.notifier.listen(), Seen::new(app.failures.subscribe()));
+        let mut notifier = app.notifier.listen();
+        let mut seen = Seen::new(app.failures.subscribe());
         while app.feed.has_readers() {
             // The next poll picks up whatever this one missed.
             _ = seen.announce(&app).await;

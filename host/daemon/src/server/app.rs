@@ -93,7 +93,8 @@ impl App {
 
     /// Like [`jobq_queue::Monitor::overview`], but doesn't count all completed jobs each time.
     pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
-        let (types, ended) = (self.reads.backlog().await?, self.counts().await?);
+        let types = self.reads.backlog().await?;
+        let ended = self.counts().await?;
         let ended = [Status::Completed, Status::Cancelled].map(|status| (status, count(&ended, status)));
         let mut counts = Counts::from(ended);
         for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {

@@ -97,7 +97,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_first_caller_waits_for_a_slow_value() {
-        let (cached, reads) = (Cached::default(), Arc::new(AtomicU32::new(0)));
+        let cached = Cached::default();
+        let reads = Arc::new(AtomicU32::new(0));
         let read = || {
             let reads = reads.clone();
             async move { Ok(reads.fetch_add(1, Ordering::SeqCst)) }

@@ -55,7 +55,8 @@ impl Server {
         let address = listener.local_addr()?;
         certificate.iter().for_each(warn_of);
         let tls = Arc::new(ArcSwapOption::new(certificate.map(Arc::new)));
-        let (app, stop) = (Arc::new(App::new(setup)), CancellationToken::new());
+        let app = Arc::new(App::new(setup));
+        let stop = CancellationToken::new();
         let router = routes::router(app.clone());
         let accepting = app.health.spawn(connections::accept(listener, tls.clone(), router, stop.clone()));
         let announcing = AbortOnDropHandle::new(app.health.spawn(announcer::run(app.clone())));

@@ -132,7 +132,8 @@ impl Problem {
 impl IntoResponse for Problem {
     fn into_response(mut self) -> Response {
         let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        let (retry_after, cause) = (self.retry_after, self.cause.take());
+        let retry_after = self.retry_after;
+        let cause = self.cause.take();
         let mut response = (status, Json(self)).into_response();
         if let Some(cause) = cause {
             response.extensions_mut().insert(*cause);

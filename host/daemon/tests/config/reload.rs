@@ -31,7 +31,8 @@ fn what_was_opened_at_the_start_needs_a_restart() {
 
 #[test]
 fn the_pool_of_the_start_cannot_grow() {
-    let (small, large) = ("[worker]\nconcurrency = 2\n", "[worker]\nconcurrency = 3\n[jobs.a]\nmemory = '256MiB'\n");
+    let small = "[worker]\nconcurrency = 2\n";
+    let large = "[worker]\nconcurrency = 3\n[jobs.a]\nmemory = '256MiB'\n";
     assert_eq!(needs_restart(small, large), ["worker.concurrency", "memory"]);
     assert_eq!(needs_restart(large, small), Vec::<&str>::new());
 }

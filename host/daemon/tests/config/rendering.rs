@@ -38,7 +38,9 @@ pub(super) fn render(settings: &Settings) -> String {
 }
 
 fn general(settings: &Settings) -> String {
-    let (queue, worker, plugins) = (&settings.queue, &settings.worker, &settings.plugins);
+    let queue = &settings.queue;
+    let worker = &settings.worker;
+    let plugins = &settings.plugins;
     let concurrency =
         if worker.concurrency == auto_concurrency() { "auto".to_owned() } else { worker.concurrency.to_string() };
     let types = match &worker.types {
@@ -93,7 +95,8 @@ fn age(age: Option<Duration>) -> String {
 }
 
 fn rule(rule: &JobTypeOptions) -> Vec<String> {
-    let (limits, policy) = (&rule.limits, &rule.policy);
+    let limits = &rule.limits;
+    let policy = &rule.policy;
     vec![
         format!("timeout = {:?}", limits.timeout),
         format!("fuel = {:?}", limits.fuel),

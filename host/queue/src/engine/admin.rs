@@ -41,7 +41,8 @@ impl<E: Engine> Admin for E {
         steps: DropSteps,
         payload: Payload,
     ) -> Result<Retried, StoreError> {
-        let (id, edit) = (id.clone(), Edit { payload: Some(payload), ..Edit::default() });
+        let id = id.clone();
+        let edit = Edit { payload: Some(payload), ..Edit::default() };
         self.write(BatchOrder::First, async move |tx| {
             let retried = retry::one(tx, &id, &policies, &steps).await?;
             if matches!(retried, Retried::From(_)) {

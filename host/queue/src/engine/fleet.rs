@@ -11,7 +11,8 @@ use crate::{Daemon, Digest, Fleet, JobType, PushedPlugin, Refund, StoreError, Ve
 #[async_trait]
 impl<E: Engine> Fleet for E {
     async fn register(&self, worker: &WorkerName) -> Result<(), StoreError> {
-        let (workers, name) = (self.workers().clone(), worker.clone());
+        let workers = self.workers().clone();
+        let name = worker.clone();
         let registered = spawn_blocking(move || workers.register(name.as_str())).await;
         if let Err(error) = registered.unwrap_or_else(|error| Err(error.into())) {
             tracing::warn!(

@@ -22,7 +22,8 @@ impl<E: Engine> Inspector for E {
     }
 
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
-        let (id, workers) = (id.clone(), self.workers().clone());
+        let id = id.clone();
+        let workers = self.workers().clone();
         self.read(async move |tx| Ok(find::find(tx, &id).await?.map(|job| StartNotes::of(&workers).show(job)))).await
     }
 
@@ -51,7 +52,8 @@ impl<E: Engine> Inspector for E {
     }
 
     async fn history(&self, id: &Id) -> Result<Option<(Job, Vec<AttemptRecord>)>, StoreError> {
-        let (id, workers) = (id.clone(), self.workers().clone());
+        let id = id.clone();
+        let workers = self.workers().clone();
         self.read(async move |tx| {
             let Some(job) = find::find(tx, &id).await? else { return Ok(None) };
             Ok(Some((StartNotes::of(&workers).show(job), attempts::of_job(tx, &id).await?)))

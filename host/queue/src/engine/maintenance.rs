@@ -29,12 +29,14 @@ impl<E: Engine> Maintenance for E {
         max_lease: Option<Duration>,
         limit: usize,
     ) -> Result<Vec<Rescued>, StoreError> {
-        let (asked, workers) = (Instant::now(), self.workers().clone());
+        let asked = Instant::now();
+        let workers = self.workers().clone();
         let stopped = Arc::new(spawn_blocking(move || workers.stopped()).await.unwrap_or_default());
         if max_lease.is_none() && stopped.is_empty() {
             return Ok(Vec::new());
         }
-        let (workers, locked) = (self.workers().clone(), stopped.clone());
+        let workers = self.workers().clone();
+        let locked = stopped.clone();
         let evidence = self.read(async move |tx| {
             // A lease that expires while this call waits for the database doesn't count: its worker waits too.
             let expiry = max_lease.map(|max_lease| Expiry { horizon: tx.now().before(asked.elapsed()), max_lease });

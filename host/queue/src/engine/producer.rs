@@ -27,7 +27,8 @@ impl<E: Engine> Producer for E {
     }
 
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError> {
-        let (job_type, key) = (job_type.clone(), key.to_owned());
+        let job_type = job_type.clone();
+        let key = key.to_owned();
         self.read(async move |tx| holders::of_key(tx, &job_type, &key, except.as_ref()).await).await
     }
 }

@@ -25,7 +25,8 @@ impl<E: Engine> Scheduler for E {
     }
 
     async fn record_schedule_error(&self, name: &str, error: &str) -> Result<bool, StoreError> {
-        let (name, error) = (name.to_owned(), error.to_owned());
+        let name = name.to_owned();
+        let error = error.to_owned();
         self.write(BatchOrder::First, async move |tx| schedules::record_error(tx, &name, &error).await).await
     }
 

@@ -71,7 +71,10 @@ impl Header {
     fn parse(bytes: &[u8]) -> Option<(Self, (u64, u64))> {
         let text = str::from_utf8(bytes.get(..HEADER)?.split(|byte| *byte == 0).next()?).ok()?;
         let mut lines = text.strip_suffix('\n')?.split('\n');
-        let (first, worker, boot, file) = (lines.next()?, lines.next()?, lines.next()?, lines.next()?);
+        let first = lines.next()?;
+        let worker = lines.next()?;
+        let boot = lines.next()?;
+        let file = lines.next()?;
         let header = Self { worker: worker.strip_prefix("worker ")?.into(), boot: boot.strip_prefix("boot ")?.into() };
         let (device, inode) = file.strip_prefix("file ")?.split_once(' ')?;
         let file = (device.parse().ok()?, inode.parse().ok()?);
@@ -312,7 +315,8 @@ fn crash_record(crash: Crash) -> [u8; CRASH] {
 fn crash(record: &[u8; CRASH]) -> Option<Crash> {
     let (signal, rest) = record.split_first_chunk()?;
     let (note, digest) = rest.split_last_chunk()?;
-    let (signal, digest) = (i32::from_le_bytes(*signal), (*digest != [0; 32]).then_some(Digest(*digest)));
+    let signal = i32::from_le_bytes(*signal);
+    let digest = (*digest != [0; 32]).then_some(Digest(*digest));
     let alone = attempt(note).map(|(job, token)| Suspect { job: JobRef::from_seq(job), token, digest });
     (signal != 0).then_some(Crash { signal, alone })
 }
@@ -487,7 +491,8 @@ mod tests {
         for _ in 0..50 {
             let dir = tempfile::tempdir().unwrap();
             drop(create(&dir));
-            let (locked, barrier) = (AtomicUsize::new(0), Barrier::new(4));
+            let locked = AtomicUsize::new(0);
+            let barrier = Barrier::new(4);
             std::thread::scope(|scope| {
                 for _ in 0..4 {
                     scope.spawn(|| {

@@ -75,7 +75,8 @@ impl Workers {
     /// Returns the workers whose files are in `directory` and have names that start with `prefix`. The directory is
     /// created with the first file. Without a directory there are no files, so no death can be proved.
     pub(crate) fn within(directory: PathBuf, prefix: OsString) -> Self {
-        let (own, warned) = (RwLock::default(), AtomicBool::new(false));
+        let own = RwLock::default();
+        let warned = AtomicBool::new(false);
         Self { model: directory.clone(), directory, prefix, boot: boot_id(), own, warned }
     }
 
@@ -355,7 +356,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let workers = workers(&dir, "jobs", "b");
         let long_ago = FileTimes::new().set_modified(SystemTime::now() - 2 * UNFINISHED);
-        let (old, new) = ("queue.db-jobq-jobs-old", "queue.db-jobq-jobs-starting");
+        let old = "queue.db-jobq-jobs-old";
+        let new = "queue.db-jobq-jobs-starting";
         let unrelated = "queue.db-jobq-jobs-foreign";
         for (name, text) in [(old, ""), (new, ""), (unrelated, "notes of mine")] {
             fs::write(dir.path().join(name), text).unwrap();

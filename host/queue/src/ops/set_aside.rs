@@ -119,7 +119,8 @@ pub(crate) async fn naming<T>(tx: &dyn Tx, job: JobRef, work: impl Future<Output
 
 /// Returns the result of `work`, or why it was refused and undone.
 async fn attempt<T>(tx: &dyn Tx, jobs: &[JobRef], work: impl Future<Output = Result<T>>) -> Result<Result<T, String>> {
-    let (tally, mut done) = (tx.tally().clone(), None);
+    let tally = tx.tally().clone();
+    let mut done = None;
     let refusal = tx.unless_refused(jobs, Box::pin(async { work.await.map(|value| done = Some(value)) })).await?;
     if refusal.is_some() {
         (*tx.tally(), done) = (tally, None);

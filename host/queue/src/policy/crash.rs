@@ -129,7 +129,8 @@ impl Crash {
     }
 
     fn error(&self, outcome: Outcome, lease: &Lease, Crashes(crashes): Crashes) -> String {
-        let (signal, worker) = (self.signal_name(), &lease.worker);
+        let signal = self.signal_name();
+        let worker = &lease.worker;
         match outcome {
             Outcome::Trapped => format!(
                 "this job crashed the daemon ({signal}): it was running during {crashes} crashes, the last time alone\n\

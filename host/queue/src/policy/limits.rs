@@ -265,7 +265,9 @@ mod tests {
         ) {
             let period = Duration::from_millis(period);
             let quota = only(rate(starts, period, burst));
-            let (mut usage, mut now, mut log) = (Usage::default(), 0, Vec::new());
+            let mut usage = Usage::default();
+            let mut now = 0;
+            let mut log = Vec::new();
             for (pause, wanted) in steps {
                 now += pause;
                 let capacity = quota.capacity(usage, at(now)).min(wanted);

@@ -239,7 +239,8 @@ mod tests {
         #[test]
         fn delays_set_by_a_handler_are_bounded(ms in any::<u64>()) {
             let asked = Duration::from_millis(ms);
-            let (now, year_and_day) = (Timestamp::from_millis(0), Duration::from_secs(366 * 86_400));
+            let now = Timestamp::from_millis(0);
+            let year_and_day = Duration::from_secs(366 * 86_400);
             let snooze = snooze_delay(asked);
             prop_assert!(snooze >= Duration::from_millis(100) && snooze <= year_and_day);
             prop_assert!(snooze == asked || asked < Duration::from_millis(100) || asked > year_and_day);

@@ -222,8 +222,10 @@ impl Trial {
     /// Returns whether at least a third of the jobs end badly, and at least twice as large a share as on the previous
     /// version. Without a previous version, there is nothing better to roll back to.
     fn is_worse_than(&self, before: &Self, rules: &TrialRules) -> bool {
-        let (bad, bad_before) = (self.all_bad_jobs.len() as u64, before.all_bad_jobs.len() as u64);
-        let (all, all_before) = (bad + u64::from(self.returned), bad_before + u64::from(before.returned));
+        let bad = self.all_bad_jobs.len() as u64;
+        let bad_before = before.all_bad_jobs.len() as u64;
+        let all = bad + u64::from(self.returned);
+        let all_before = bad_before + u64::from(before.returned);
         let is_share_high = 3 * bad >= all && bad * all_before >= 2 * bad_before * all;
         self.all_bad_jobs.len() >= rules.min_share_jobs() && is_share_high
     }
@@ -366,7 +368,8 @@ mod tests {
     #[test]
     fn a_bad_job_counts_once_however_often_it_is_retried() {
         let (_, sound) = trial_of(None, |_| false);
-        let (rules, mut trial) = (TrialRules::default(), Trial::default());
+        let rules = TrialRules::default();
+        let mut trial = Trial::default();
         for attempt in 0..19 {
             trial.count(&rules, JobRef::from_seq(attempt % 9), Outcome::Trapped, None, NOW);
             trial.count(&rules, JobRef::from_seq(100 + attempt), Outcome::Completed, None, NOW);
@@ -377,7 +380,8 @@ mod tests {
     #[test]
     fn handlers_that_return_errors_for_days_are_not_held_against_a_version() {
         let (_, sound) = trial_of(None, |_| false);
-        let (rules, mut trial) = (TrialRules::default(), Trial::default());
+        let rules = TrialRules::default();
+        let mut trial = Trial::default();
         for job in 0..5_000 {
             let outcome = if job % 50 == 0 { Outcome::Trapped } else { Outcome::Failed };
             trial.count(&rules, JobRef::from_seq(job), outcome, None, NOW);

@@ -24,7 +24,8 @@ impl TrialAttempt {
     pub fn judge(&self, versions: &[VersionRecord], ended: EndedAttempt<'_>, now: Timestamp) -> Vec<VersionRecord> {
         let mut after = versions.to_vec();
         let Some(index) = versions.iter().position(|version| version.digest == self.digest) else { return after };
-        let (own, mut is_evidence) = (&versions[index], true);
+        let own = &versions[index];
+        let mut is_evidence = true;
         if self.rules.on.contains(&ended.outcome) {
             for other in
                 after.iter_mut().filter(|other| other.digest != own.digest && ended.crashed.contains(&other.digest))

@@ -145,7 +145,8 @@ pub fn import(
             // A daemon may have written its settings there.
             target.batch(&format!(r#"DELETE FROM "{table}""#)).await?;
             copy(&source, &target, table, &mut progress).await?;
-            let (found, expected) = (target.count(table).await?, source.count(table)?);
+            let found = target.count(table).await?;
+            let expected = source.count(table)?;
             if found != expected {
                 return Err(ImportError::Differs { table, found, expected });
             }
@@ -172,7 +173,8 @@ async fn copy(
     let mut sink = pin!(target.copy(&format!(r#"COPY "{table}" ({list}) FROM STDIN"#)).await?);
     let mut selection = source.select(table, &names)?;
     let mut rows = selection.rows()?;
-    let (mut text, mut sent) = (Vec::new(), 0);
+    let mut text = Vec::new();
+    let mut sent = 0;
     while let Some(row) = rows.next()? {
         copy_text::append(&row, &kinds, &mut text);
         sent += 1;

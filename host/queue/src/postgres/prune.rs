@@ -17,7 +17,8 @@ pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -
     let more = loop {
         let capacity = limit - deletion.deleted.len();
         let mut found = old::next(db, &mut cursor, capacity.saturating_add(1)).await?;
-        let (is_done, more) = (found.is_empty(), found.len() > capacity);
+        let is_done = found.is_empty();
+        let more = found.len() > capacity;
         found.truncate(capacity);
         cursor.last = found.last().copied().or(cursor.last);
         let unneeded = deletion.prunable(db, &found.into_iter().map(|(_, job)| job).collect::<Vec<_>>()).await?;

@@ -168,7 +168,8 @@ impl Engine for PostgresStore {
     }
 
     async fn measure_storage(&self) -> Result<Storage, StoreError> {
-        let (writes, failed_writes) = (self.writer.times(), self.writer.failed_writes());
+        let writes = self.writer.times();
+        let failed_writes = self.writer.failed_writes();
         Ok(Storage { writes, failed_writes, database: self.readers.read(health::size).await?, ..Storage::default() })
     }
 }

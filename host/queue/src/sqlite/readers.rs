@@ -37,7 +37,8 @@ impl Readers {
         let (alive, ended) = tokio::sync::mpsc::channel(1);
         let waiting = Arc::new(Mutex::new(waiting));
         for _ in 0..THREADS {
-            let (waiting, alive) = (Arc::clone(&waiting), alive.clone());
+            let waiting = Arc::clone(&waiting);
+            let alive = alive.clone();
             let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
                 // Dropped after the connection. SQLite removes the log when the last connection is closed, and this one may not.

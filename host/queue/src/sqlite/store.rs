@@ -169,7 +169,8 @@ impl Engine for SqliteStore {
     }
 
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {
-        let (order, call) = (BatchOrder::of(&receipt), (receipt, result));
+        let order = BatchOrder::of(&receipt);
+        let call = (receipt, result);
         self.writer.write_joined(order, call, |db, calls| block_on(end_attempt::complete_calls(db, calls))).await
     }
 
@@ -240,8 +241,9 @@ impl Engine for SqliteStore {
     }
 
     async fn measure_storage(&self) -> Result<Storage, StoreError> {
-        let (writes, failed_writes, files) =
-            (self.writer.times(), self.writer.failed_writes(), Arc::clone(&self.files));
+        let writes = self.writer.times();
+        let failed_writes = self.writer.failed_writes();
+        let files = Arc::clone(&self.files);
         self.readers.read(move |_| Ok(Storage { writes, failed_writes, ..files.sizes() })).await
     }
 }

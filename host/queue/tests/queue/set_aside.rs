@@ -226,7 +226,8 @@ async fn the_end_of_its_attempt_is_refused_rather_than_taken_for_a_lost_lease() 
 async fn a_change_that_was_not_made_is_not_reported_as_made() {
     for fault in REFUSALS {
         let it = Poisoned::new().await;
-        let (store, id) = (&it.queue.store, bad().id);
+        let store = &it.queue.store;
+        let id = bad().id;
         store.enqueue(vec![NewJob { id: id.clone(), ..keyed("key") }]).await.unwrap();
         it.poison(fault).await;
         let replace =
@@ -263,12 +264,14 @@ async fn a_job_that_a_trigger_drops_is_not_reported_as_enqueued() {
 async fn other_jobs_get_their_attempts_refunded() {
     for fault in FAULTS {
         let it = Poisoned::new().await;
-        let (store, digest) = (&it.queue.store, Digest([7; 32]));
+        let store = &it.queue.store;
+        let digest = Digest([7; 32]);
         store.activate_version(job_type("work"), digest).await.unwrap();
         store.enqueue(vec![bad(), job("work")]).await.unwrap();
         for job in it.claim_all().await {
             let rules = TrialRules { trip: 2, ..TrialRules::default() };
-            let (job_type, scheduled_at) = (job.job_type.clone(), job.scheduled_at);
+            let job_type = job.job_type.clone();
+            let scheduled_at = job.scheduled_at;
             let trial = TrialAttempt { job_type, digest, scheduled_at, rules, dead_on: BTreeSet::new() };
             let crash = AttemptFailure { outcome: Outcome::Trapped, ..failure(Next::Dead) };
             store.fail(Receipt { trial: Some(Box::new(trial)), ..receipt(&job) }, crash).await.unwrap();
@@ -284,7 +287,8 @@ async fn other_jobs_get_their_attempts_refunded() {
 #[test]
 async fn a_trigger_may_skip_an_update_that_changes_nothing() {
     let it = Poisoned::new().await;
-    let (store, running) = (&it.queue.store, it.queue.running().await);
+    let store = &it.queue.store;
+    let running = it.queue.running().await;
     let sqlite = r#"CREATE TRIGGER redundant BEFORE UPDATE ON "Order"
         WHEN (new.status, new.payload, new.priority, new.lease_until) IS (old.status, old.payload, old.priority, old.lease_until)
         BEGIN SELECT RAISE(IGNORE); END"#;
@@ -293,7 +297,8 @@ async fn a_trigger_may_skip_an_update_that_changes_nothing() {
     it.application.execute(sqlite, postgres).await;
     // The clock stands still, so every round writes the same values.
     for _ in 0..3 {
-        let (tags, start_within) = (Tags::stored(r#"{"a":"b"}"#), Some(HOUR));
+        let tags = Tags::stored(r#"{"a":"b"}"#);
+        let start_within = Some(HOUR);
         let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
         let id = store.enqueue(vec![job]).await.unwrap()[0].id().clone();
         store.edit(&id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
@@ -315,7 +320,8 @@ async fn other_jobs_are_deleted() {
         it.wait(DAY).await;
         let (deleted, obstacles) = if by_retention {
             // A call may stop early if it takes long.
-            let (mut deleted, mut obstacles) = (0, BTreeSet::new());
+            let mut deleted = 0;
+            let mut obstacles = BTreeSet::new();
             loop {
                 let pruned = store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
                 deleted += pruned.deleted;

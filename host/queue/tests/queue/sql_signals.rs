@@ -28,7 +28,8 @@ async fn only_a_committed_signal_wakes_its_job_and_an_idle_daemon_notices_it() {
     let sql = format!("BEGIN; {}; ROLLBACK", insert(&job.id, "go", "0"));
     application.execute(&sql, &sql).await;
 
-    let (sql, poll) = (insert(&job.id, "go", "1"), Duration::from_millis(10));
+    let sql = insert(&job.id, "go", "1");
+    let poll = Duration::from_millis(10);
     let mut cursor = queue.store.wait_for_change(ChangeCursor::default(), poll, poll).await.unwrap();
     assert!(queue.claim(1).await.is_empty());
     application.execute(&sql, &sql).await;
@@ -46,7 +47,8 @@ async fn bad_signals_are_refused_at_the_same_limits_as_in_the_store() {
     let (queue, application) = open().await;
     let id = queue.running().await.id;
     let run = async |sql: String| application.try_execute(&sql, &sql).await;
-    let (name, value) = ("n".repeat(Signal::MAX_NAME), format!("\"{}\"", "v".repeat(Signal::MAX_VALUE - 2)));
+    let name = "n".repeat(Signal::MAX_NAME);
+    let value = format!("\"{}\"", "v".repeat(Signal::MAX_VALUE - 2));
     for (sql, expected) in [
         (insert(&Id::stored("nobody"), "go", "1"), "there is no such job"),
         (insert(&id, "", "1"), "name must have 1 to 128 bytes"),

@@ -123,7 +123,8 @@ impl DebugInfo {
         while offset < section(SectionId::DebugLine).len() {
             let program = dwarf.debug_line.program(DebugLineOffset(offset), 4, None, None)?;
             offset += usize::from(program.header().format().initial_length_size()) + program.header().unit_length();
-            let (mut rows, mut previous) = (program.rows(), None::<LineRow>);
+            let mut rows = program.rows();
+            let mut previous = None::<LineRow>;
             while let Some((header, row)) = rows.next_row()? {
                 if let Some(start) = previous.filter(|start| start.address() < row.address()) {
                     for (_, location) in found.range_mut(start.address()..row.address()) {
@@ -153,7 +154,8 @@ fn describe<'a>(dwarf: &Dwarf<Bytes<'a>>, header: &LineProgramHeader<Bytes<'a>>,
     let text = |value| {
         dwarf.attr_line_string(value).ok().filter(|text| text.len() <= MAX_NAME).map(|text| text.to_string_lossy())
     };
-    let (file, line) = (row.file(header)?, row.line()?);
+    let file = row.file(header)?;
+    let line = row.line()?;
     let directory = file.directory(header).and_then(text).unwrap_or_default();
     let path = Path::new(&*directory).join(&*text(file.path_name())?);
     Some(match row.column() {

@@ -23,7 +23,8 @@ pub(super) async fn open_granted(
     let failed =
         |error: io::Error| GuestOutcome::failed(format!("cannot open the directories granted by `dirs`: {error}"));
     files.use_threads_of(job_type).map_err(failed)?;
-    let (granted, shared) = (dirs.to_vec(), Arc::clone(&files.shared));
+    let granted = dirs.to_vec();
+    let shared = Arc::clone(&files.shared);
     let opening = files.threads.run(move || {
         let mut disks = Vec::new();
         for dir in &granted {

@@ -210,8 +210,8 @@ impl EndedAttempt<'_> {
     }
 
     fn responded_with_error(&self, response: &Response) -> GuestOutcome {
-        let (secrets, mut message) =
-            (self.output.secrets(), format!("the handler responded with {}", response.status.as_u16()));
+        let secrets = self.output.secrets();
+        let mut message = format!("the handler responded with {}", response.status.as_u16());
         message.extend(response.status.canonical_reason().map(|reason| format!(" {reason}")));
         // A truncated body may end partway through a secret.
         let end = response.body.len()
@@ -293,7 +293,8 @@ impl EndedAttempt<'_> {
             return self.out_of_fuel();
         }
         if trap == Some(&Trap::AllocationTooLarge) || error.is::<GcHeapOutOfMemory<()>>() {
-            let (limit, frames) = (ByteSize::b(self.limits.memory as u64), self.frames);
+            let limit = ByteSize::b(self.limits.memory as u64);
+            let frames = self.frames;
             return self.host_refusal().unwrap_or_else(|| {
                 GuestOutcome::OutOfMemory(format!(
                     "it had no room for an exception or a garbage-collected object within its memory limit of {limit} \
@@ -311,7 +312,8 @@ impl EndedAttempt<'_> {
 
     /// Returns the outcome if the guest reached a limit on host resources.
     fn host_limit(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
-        let (cause, frames) = (error.root_cause(), self.frames);
+        let cause = error.root_cause();
+        let frames = self.frames;
         if error.is::<HostMemoryExceeded>() {
             Some(GuestOutcome::OutOfMemory(format!("{cause}{frames}")))
         } else if error.is::<WriteRefused>() {
@@ -355,7 +357,8 @@ impl EndedAttempt<'_> {
     }
 
     fn raise_handles(&self) -> String {
-        let (more, table) = (self.limits.max_handles.saturating_mul(2), table_of(self.job_type));
+        let more = self.limits.max_handles.saturating_mul(2);
+        let table = table_of(self.job_type);
         format!("add `max_handles = {more}` under `{table}` in jobq.toml")
     }
 
@@ -413,7 +416,9 @@ impl EndedAttempt<'_> {
 
     /// The end of stderr, which has the trace of languages that print one, the cause of the trap, and the stack.
     fn trap_message(&self, error: &wasmtime::Error) -> String {
-        let (tail, cause, frames) = (self.output.stderr_tail(), explained(error), self.frames);
+        let tail = self.output.stderr_tail();
+        let cause = explained(error);
+        let frames = self.frames;
         if tail.is_empty() { format!("{cause}{frames}") } else { format!("{tail}\n{cause}{}", trace::named(frames)) }
     }
 

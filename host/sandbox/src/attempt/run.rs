@@ -77,7 +77,8 @@ impl Sandbox {
             Ok(prepared) => prepared,
             Err(outcome) => return AttemptReport::not_started(outcome),
         };
-        let (mut store, command) = (store(plugin, host, limits), Arc::clone(&call.command));
+        let mut store = store(plugin, host, limits);
+        let command = Arc::clone(&call.command);
         let result = {
             let run = pin!(plugin.enter(&mut store, call));
             until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
@@ -125,7 +126,8 @@ impl Sandbox {
     ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
         let mut wasi = wasi::builder(plugin.kind(), call, grants, output);
         let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants)?;
-        let (mut files, mut stdout) = (FileGate::new(Arc::clone(&self.files)), None);
+        let mut files = FileGate::new(Arc::clone(&self.files));
+        let mut stdout = None;
         if !grants.dirs.is_empty() {
             let opening = Box::pin(async {
                 let mut wasi = dirs::open_granted(&mut files, wasi, &call.job_type, &grants.dirs, limits).await?;
@@ -149,9 +151,11 @@ impl Sandbox {
         wasi.ctx().table.set_max_capacity(self.max_handles(limits));
         let gate = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
         let steps = StepGate::new(services.steps, grants.secrets.clone());
-        let (enqueued_at, scheduled_at) = (call.enqueued_at, call.scheduled_at);
+        let enqueued_at = call.enqueued_at;
+        let scheduled_at = call.scheduled_at;
         let times = Times { enqueued_at, scheduled_at, started_at: SystemTime::now() };
-        let (network, ticks) = (Arc::clone(&self.network), self.ticker.subscribe());
+        let network = Arc::clone(&self.network);
+        let ticks = self.ticker.subscribe();
         let mut host =
             Host::new(wasi, files, network, limits, grants, Arc::clone(output), gate, steps, times, deadline, ticks);
         host.http.continue_trace(call.trace_parent.as_deref());
@@ -239,10 +243,13 @@ fn report(
     frames: &str,
 ) -> AttemptReport {
     let host = store.data();
-    let (limits, output) = (&host.limits, &host.output);
+    let limits = &host.limits;
+    let output = &host.output;
     let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
-    let (kind, job_type, max_copy) = (plugin.kind(), host.gate.job_type(), store.hostcall_fuel());
+    let kind = plugin.kind();
+    let job_type = host.gate.job_type();
+    let max_copy = store.hostcall_fuel();
     let outcome =
         EndedAttempt { kind, job_type, command, limits, handles, max_copy, memory: &host.memory, output, frames }
             .outcome(result);

@@ -117,7 +117,9 @@ impl Host {
     pub(crate) fn files(&mut self) -> Files<'_> {
         let WasiCtxView { ctx, table } = self.wasi.ctx();
         let inner = WasiFilesystemCtxView { ctx: ctx.filesystem(), table };
-        let (gate, denials, tmp) = (&mut self.files, &mut self.denials, &mut self.tmp);
+        let gate = &mut self.files;
+        let denials = &mut self.denials;
+        let tmp = &mut self.tmp;
         Files { inner, gate, dirs: &self.dirs, denials, tmp, job_type: self.gate.job_type(), limits: &self.limits }
     }
 

@@ -35,7 +35,8 @@ pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants, output: &Arc<Out
         wasi.env(name, value);
     }
     if is_program {
-        let (attempt, max_attempts) = (call.attempt.to_string(), call.max_attempts.to_string());
+        let attempt = call.attempt.to_string();
+        let max_attempts = call.max_attempts.to_string();
         for (name, value) in JOB_VARIABLES.iter().zip([&call.id, &call.job_type, &attempt, &max_attempts]) {
             wasi.env(name, value);
         }

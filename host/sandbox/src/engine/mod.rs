@@ -239,7 +239,8 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
     for reservation in [Reservation::Full, Reservation::Minimal, Reservation::OnDemand] {
         let is_full = matches!(reservation, Reservation::Full);
         let memory_reservation = (!is_full).then_some(options.max_memory as u64);
-        let (counts_fuel, has_extensions) = (metering == Metering::Fuel, options.wasm_extensions);
+        let counts_fuel = metering == Metering::Fuel;
+        let has_extensions = options.wasm_extensions;
         let code = CodeSettings { counts_fuel, has_extensions, memory_reservation };
         let mut config = code.config();
         config.allocation_strategy(match reservation {

@@ -4,7 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// Returns whether a connection to `target` may reach a socket that is bound to `listener`.
 pub(crate) fn reaches(target: SocketAddr, listener: SocketAddr) -> bool {
-    let (to, bound) = (target.ip().to_canonical(), listener.ip().to_canonical());
+    let to = target.ip().to_canonical();
+    let bound = listener.ip().to_canonical();
     // Linux treats a connection to the unspecified address as one to loopback.
     target.port() == listener.port() && (to == bound || to.is_unspecified() || bound.is_unspecified())
 }
@@ -38,7 +39,8 @@ fn reserved_v6(address: Ipv6Addr) -> Option<&'static str> {
     match segments {
         // IPv4 in IPv6: mapped, and NAT64, through which IPv6-only networks reach IPv4.
         [0, 0, 0, 0, 0, 0xffff, high, low] | [0x64, 0xff9b, 0, 0, 0, 0, high, low] => {
-            let ([a, b], [c, d]) = (high.to_be_bytes(), low.to_be_bytes());
+            let [a, b] = high.to_be_bytes();
+            let [c, d] = low.to_be_bytes();
             reserved_v4(Ipv4Addr::new(a, b, c, d))
         }
         [0, 0, 0, 0, 0, 0, 0, 1] => Some("a loopback address"),

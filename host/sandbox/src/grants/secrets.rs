@@ -182,8 +182,8 @@ fn forms_of(name: &str, value: &str) -> Vec<Form> {
         let json = in_json(plain);
         let spellings = [json.replace('/', "\\/"), for_html(&json), json];
         for text in spellings {
-            let (lower, upper) =
-                (in_ascii(&text, |unit| format!("\\u{unit:04x}")), in_ascii(&text, |unit| format!("\\u{unit:04X}")));
+            let lower = in_ascii(&text, |unit| format!("\\u{unit:04x}"));
+            let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
             texts.extend([text, lower, upper]);
         }
         // Lower case as the host of a URL.
@@ -302,7 +302,8 @@ mod tests {
     #[test]
     fn no_cut_reveals_part_of_a_secret() {
         let value = "Z".repeat(40);
-        let (secrets, text) = (secrets(&value), format!("é{value}é").repeat(8));
+        let secrets = secrets(&value);
+        let text = format!("é{value}é").repeat(8);
         let whole = secrets.redact(text.clone());
         for max_len in 0..=text.len() {
             let (kept, cut) = secrets.redact_truncated(text.clone(), max_len);
@@ -323,7 +324,8 @@ mod tests {
 
     #[test]
     fn a_search_through_a_long_text_yields() {
-        let (secrets, text) = (secrets("hunter2hunter2"), "x".repeat(2 * SLICE));
+        let secrets = secrets("hunter2hunter2");
+        let text = "x".repeat(2 * SLICE);
         let search = std::pin::pin!(secrets.found_in_long(&text));
         assert!(search.poll(&mut std::task::Context::from_waker(std::task::Waker::noop())).is_pending());
     }

@@ -105,11 +105,14 @@ mod tests {
     #[test]
     fn a_type_whose_calls_all_hang_blocks_only_its_own_threads() {
         let runtime = Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
-        let (pools, mount, started) = (FilePools::default(), Arc::new(RwLock::new(())), Arc::new(AtomicUsize::new(0)));
+        let pools = FilePools::default();
+        let mount = Arc::new(RwLock::new(()));
+        let started = Arc::new(AtomicUsize::new(0));
         let _hung = mount.write();
         runtime.block_on(async {
             for _ in 0..600 {
-                let (mount, started) = (Arc::clone(&mount), Arc::clone(&started));
+                let mount = Arc::clone(&mount);
+                let started = Arc::clone(&started);
                 let hang = move || {
                     started.fetch_add(1, Ordering::SeqCst);
                     drop(mount.read());

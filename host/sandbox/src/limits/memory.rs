@@ -51,7 +51,8 @@ enum Refused {
 
 impl Memory {
     pub(crate) fn new(limits: &Limits) -> Self {
-        let (limit, max_table_elements) = (limits.memory, limits.max_table_elements);
+        let limit = limits.memory;
+        let max_table_elements = limits.max_table_elements;
         Self { limit, max_table_elements, held: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
     }
 

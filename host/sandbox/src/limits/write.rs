@@ -106,7 +106,8 @@ impl FileMeter {
         let size = self.size.load(Relaxed);
         let offset = offset.filter(|_| len > 0).unwrap_or(size);
         self.extend_to(offset.saturating_add(len));
-        let (hole, inside) = (offset.saturating_sub(size), size.saturating_sub(offset).min(len));
+        let hole = offset.saturating_sub(size);
+        let inside = size.saturating_sub(offset).min(len);
         let filled = inside.min(self.prepaid.fetch_add(hole, Relaxed));
         self.prepaid.fetch_sub(filled, Relaxed);
         self.budget.charge(hole.saturating_add(len - filled), len)

@@ -88,7 +88,9 @@ enum Form {
 /// Parses the whole file once, so that a truncated file is detected before anything is compiled.
 fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
     let mut imports = Vec::new();
-    let (mut is_component, mut has_world, mut has_start) = (false, false, false);
+    let mut is_component = false;
+    let mut has_world = false;
+    let mut has_start = false;
     for (position, payload) in sections(wasm).enumerate() {
         match payload? {
             Payload::Version { encoding, .. } if position == 0 => is_component = encoding == Encoding::Component,

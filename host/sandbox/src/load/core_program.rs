@@ -117,7 +117,8 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
     }
     let mut linker = Cow::Borrowed(linker);
     for import in module.imports().filter(is_repeated) {
-        let (module, name) = (import.module(), import.name());
+        let module = import.module();
+        let name = import.name();
         // A failure is reported below.
         _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
     }

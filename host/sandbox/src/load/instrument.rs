@@ -30,8 +30,10 @@ const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 ///
 /// Fails if `wasm` is malformed, or if its instances would need too much host memory or time.
 pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
-    let (mut output, mut instances) = (Nested::default(), Instances::default());
-    let (mut remaining_bodies, mut passive_elements) = (0, PassiveElements::default());
+    let mut output = Nested::default();
+    let mut instances = Instances::default();
+    let mut remaining_bodies = 0;
+    let mut passive_elements = PassiveElements::default();
     for payload in Parser::new(0).parse_all(wasm) {
         let payload = payload?;
         passive_elements.count(&payload)?;
@@ -95,10 +97,14 @@ impl Nested {
 }
 
 fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
-    let (bytes, mut reader) = (body.as_bytes(), body.get_operators_reader()?);
-    let (mut flow, mut output, mut copied) = (Flow::default(), Vec::with_capacity(bytes.len()), 0);
+    let bytes = body.as_bytes();
+    let mut reader = body.get_operators_reader()?;
+    let mut flow = Flow::default();
+    let mut output = Vec::with_capacity(bytes.len());
+    let mut copied = 0;
     while bytes.len() > MAX_UNCHECKED && !reader.eof() {
-        let (position, operator) = (reader.original_position() - body.range().start, reader.read()?);
+        let position = reader.original_position() - body.range().start;
+        let operator = reader.read()?;
         // A catch in the same function restarts the count, so the path to a throw must end in a check.
         let throws = matches!(operator, Operator::Throw { .. } | Operator::ThrowRef);
         if flow.unchecked.take_if(|count| throws || *count >= MAX_UNCHECKED).is_some() {
@@ -223,7 +229,8 @@ mod tests {
             ("(block (try_table (catch_all 0) call 0 unreachable)) WORK WORK", 1),
             ("call 0 WORK (block (try_table (catch_all 0) (throw_ref (ref.null exn)))) WORK", 1),
         ] {
-            let (before, after) = (component(body), instrument(&component(body)).unwrap());
+            let before = component(body);
+            let after = instrument(&component(body)).unwrap();
             wasmparser::validate(&after).unwrap();
             assert_eq!(after.len(), before.len() + checks * EMPTY_LOOP.len(), "{body}");
         }

@@ -44,7 +44,8 @@ impl Sandbox {
             None => component.resources_required(),
         };
         let pages = required.as_ref().and_then(|required| required.max_initial_memory_size).unwrap_or(0);
-        let (minimum_memory, limit) = (pages.saturating_mul(PAGE), self.options().max_memory as u64);
+        let minimum_memory = pages.saturating_mul(PAGE);
+        let limit = self.options().max_memory as u64;
         if minimum_memory > limit {
             return Err(LoadError::Memory { minimum: minimum_memory, limit });
         }
@@ -62,7 +63,8 @@ impl Sandbox {
             }
             None => link_component(&pool.linker, component)?,
         };
-        let (engine, slots) = (pool.engine.clone(), Arc::clone(&pool.slots));
+        let engine = pool.engine.clone();
+        let slots = Arc::clone(&pool.slots);
         let debug_info = DebugInfo::of(wasm).map(Arc::new);
         Ok(Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, minimum_table, debug_info }))
     }
@@ -117,7 +119,8 @@ where
     Arguments: ComponentNamedList + Lower,
     Return: ComponentNamedList + Lift,
 {
-    let (engine, component_type) = (linked.engine(), linked.component().component_type());
+    let engine = linked.engine();
+    let component_type = linked.component().component_type();
     let export = component_type.get_export(engine, interface).map(|item| item.ty);
     let Some(ComponentItem::ComponentInstance(interface)) = export else {
         wasmtime::bail!("it is not an interface");
@@ -131,7 +134,8 @@ where
 }
 
 fn names(component: &Component) -> (Vec<String>, Vec<String>) {
-    let (engine, component_type) = (component.engine(), component.component_type());
+    let engine = component.engine();
+    let component_type = component.component_type();
     let imports = component_type.imports(engine).map(|(name, _)| name.to_owned()).collect();
     let exports = component_type.exports(engine).map(|(name, _)| name.to_owned()).collect();
     (imports, exports)

@@ -73,7 +73,9 @@ fn add_tools(section: &[u8], tools: &mut BTreeSet<Tool>) -> wasmparser::Result<(
         let field = field?;
         for value in field.values.into_iter().take(MAX_TOOLS - tools.len()) {
             let value = value?;
-            let (role, name, version) = (field.name.to_owned(), value.name.to_owned(), value.version.to_owned());
+            let role = field.name.to_owned();
+            let name = value.name.to_owned();
+            let version = value.version.to_owned();
             tools.insert(Tool { role, name, version });
         }
     }

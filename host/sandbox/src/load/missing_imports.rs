@@ -96,7 +96,9 @@ impl MissingImports {
 
     /// Returns the functions and resources that a component imports and [`bounds`] doesn't list.
     pub(super) fn of_component(component: &Component) -> Option<Self> {
-        let (engine, mut names, mut resources) = (component.engine(), BTreeMap::new(), Vec::new());
+        let engine = component.engine();
+        let mut names = BTreeMap::new();
+        let mut resources = Vec::new();
         // An interface may re-export a resource of an earlier one, which then needs no implementation.
         let mut is_new = |resource| {
             let is_new = !resources.contains(&resource);

@@ -158,7 +158,8 @@ impl Plugin {
 
 /// The imports of a component.
 fn interfaces(component: &Component) -> Vec<Interface> {
-    let (engine, component_type) = (component.engine(), component.component_type());
+    let engine = component.engine();
+    let component_type = component.component_type();
     let interface = |name: &str, item: ComponentItem| {
         let functions = match item {
             ComponentItem::ComponentInstance(interface) => {
@@ -175,7 +176,8 @@ fn interfaces(component: &Component) -> Vec<Interface> {
 
 impl fmt::Debug for Plugin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (kind, metering) = (self.kind(), self.metering());
+        let kind = self.kind();
+        let metering = self.metering();
         f.debug_struct("Plugin").field("kind", &kind).field("metering", &metering).finish_non_exhaustive()
     }
 }

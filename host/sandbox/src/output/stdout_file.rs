@@ -63,7 +63,8 @@ impl StdoutFile {
         files: &FileGate,
         output: Arc<Output>,
     ) -> Result<Self, StdoutFailed> {
-        let (threads, guest_path) = (files.threads.clone(), destination.guest_path());
+        let threads = files.threads.clone();
+        let guest_path = destination.guest_path();
         let staged = threads.run(move || StagedFile::create(&destination)).await?.map_err(at(&guest_path))?;
         for _ in 0..=staged.missing.len() {
             files.create()?;
@@ -82,7 +83,8 @@ impl StdoutFile {
     pub(crate) async fn sync(&self) -> Result<(), StdoutFailed> {
         let writer = &self.stream.writer;
         poll_fn(|context| writer.lock().poll_finish(context)).await?;
-        let (threads, file) = (writer.lock().threads.clone(), self.staged.file.try_clone()?);
+        let threads = writer.lock().threads.clone();
+        let file = self.staged.file.try_clone()?;
         Ok(threads.run(move || file.sync_all()).await??)
     }
 

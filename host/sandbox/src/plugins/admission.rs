@@ -80,7 +80,8 @@ impl Admission {
 
 /// Returns the message for a version that isn't the pinned one.
 pub fn not_pinned(found: [u8; 32], pinned: [u8; 32]) -> String {
-    let (found, pinned) = (hex::encode(found), hex::encode(pinned));
+    let found = hex::encode(found);
+    let pinned = hex::encode(pinned);
     format!("its digest is sha256:{found}, but the settings pin sha256:{pinned}")
 }
 

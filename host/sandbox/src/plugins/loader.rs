@@ -240,9 +240,11 @@ impl Loader {
         compiler: Compiler,
         done: impl Fn(Loaded) + Clone + Send + 'static,
     ) -> io::Result<Self> {
-        let (cache, compiler) = (Arc::new(cache), Arc::new(compiler));
+        let cache = Arc::new(cache);
+        let compiler = Arc::new(compiler);
         let load = {
-            let (cache, compiler) = (Arc::clone(&cache), Arc::clone(&compiler));
+            let cache = Arc::clone(&cache);
+            let compiler = Arc::clone(&compiler);
             move |request: &LoadRequest| {
                 let load = |bytes: &[u8]| load_bytes(bytes, request.metering, &sandbox, &cache, &compiler);
                 match &request.from {
@@ -285,7 +287,8 @@ impl Drop for Loader {
 fn start_threads(load: Box<Load>, done: impl Fn(Loaded) + Clone + Send + 'static) -> io::Result<Arc<Shared>> {
     let shared = Arc::new(Shared { load, queue: Mutex::default(), changed: Condvar::new() });
     for lane in THREADS {
-        let (shared, done) = (Arc::clone(&shared), done.clone());
+        let shared = Arc::clone(&shared);
+        let done = done.clone();
         std::thread::Builder::new().name("compile".into()).spawn(move || work(&shared, &lane, done))?;
     }
     Ok(shared)

@@ -71,9 +71,12 @@ mod tests {
 
     #[test]
     fn each_change_of_what_serves_has_its_result() {
-        let (one, two) = (Some([1; 32]), Some([2; 32]));
-        let (serving, compiling) = (&State::Serving, &State::Compiling);
-        let (broken, refused) = (&State::Broken("b".into()), &State::Refused("r".into()));
+        let one = Some([1; 32]);
+        let two = Some([2; 32]);
+        let serving = &State::Serving;
+        let compiling = &State::Compiling;
+        let broken = &State::Broken("b".into());
+        let refused = &State::Refused("r".into());
         for (old, new, expected) in [
             (None, (compiling, None), None),
             (Some((compiling, None)), (serving, one), Some(LoadResult::Loaded)),

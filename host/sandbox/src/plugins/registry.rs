@@ -106,7 +106,8 @@ impl Registry {
             move |loaded| _ = messages.lock().send(Message::Loaded(Box::new(loaded)))
         })?;
         let watch = Watch::new(options.dir.clone(), {
-            let (messages, hinted) = (Mutex::new(messages.clone()), hinted.clone());
+            let messages = Mutex::new(messages.clone());
+            let hinted = hinted.clone();
             move || {
                 if !hinted.swap(true, Ordering::AcqRel) {
                     _ = messages.lock().send(Message::Scan);
@@ -488,7 +489,8 @@ impl RegistryThread {
     /// Requests the earlier versions that may have to serve, and drops the others.
     fn load_earlier(&mut self) {
         let earlier = |wanted: &TypeSource| {
-            let (newest, mut versions) = (self.newest_of(wanted)?.digest(), self.choose(wanted)?.versions);
+            let newest = self.newest_of(wanted)?.digest();
+            let mut versions = self.choose(wanted)?.versions;
             let count = VERSIONS - usize::from(versions.contains(&newest));
             versions.retain(|digest| *digest != newest);
             Some((versions, wanted.source.metering, count))

@@ -81,7 +81,8 @@ pub(crate) struct FollowUpGate {
 
 impl FollowUpGate {
     pub(crate) fn new(job_type: String, grants: &Grants, accepted: Arc<dyn FollowUps>) -> Self {
-        let (granted, secrets) = (grants.enqueue.clone(), grants.secrets.clone());
+        let granted = grants.enqueue.clone();
+        let secrets = grants.secrets.clone();
         Self { job_type, granted, secrets, accepted, jobs: 0, bytes: 0 }
     }
 
@@ -127,7 +128,9 @@ impl FollowUpGate {
     fn not_granted(&self, wanted: String) -> String {
         let (wanted, _) = self.secrets.redact_truncated(wanted, 64);
         let all: Vec<_> = self.granted.iter().chain([&wanted]).map(|name| format!("{name:?}")).collect();
-        let (job_type, list, table) = (&self.job_type, all.join(", "), table_of(&self.job_type));
+        let job_type = &self.job_type;
+        let list = all.join(", ");
+        let table = table_of(&self.job_type);
         format!("`{job_type}` may not enqueue `{wanted}`: it needs `enqueue = [{list}]` under `{table}` in jobq.toml")
     }
 }

@@ -44,7 +44,8 @@ impl StepLimits {
     ///
     /// Returns [`StepError::Invalid`] if it exceeds [`AWAITED`](Self::AWAITED).
     pub fn check_awaited(ids: &[String]) -> Result<(), StepError> {
-        let (len, limit) = (ids.len(), Self::AWAITED);
+        let len = ids.len();
+        let limit = Self::AWAITED;
         if len > limit {
             return Err(StepError::Invalid(format!(
                 "can't wait for {len} jobs at once; split them into waits of {limit}"

@@ -102,7 +102,8 @@ async fn a_failure_leaves_the_directory_as_it_was() {
 
 #[test]
 async fn stdout_never_follows_a_link() {
-    let (dir, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let outside = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink(outside.path(), dir.path().join("dir")).unwrap();
     std::os::unix::fs::symlink(outside.path().join("target"), dir.path().join("file")).unwrap();
     let run = |path| writing_to(dir.path(), path, Run::tool("tool_p1", &["print", "x"]));

@@ -20,7 +20,8 @@ async fn a_guest_without_fuel_is_stopped() {
 
 #[test]
 async fn the_same_work_uses_the_same_fuel() {
-    let (first, second) = (burning(10_000).alone().await, burning(10_000).alone().await);
+    let first = burning(10_000).alone().await;
+    let second = burning(10_000).alone().await;
     assert!(matches!(first.outcome, GuestOutcome::Completed(_)), "{first:?}");
     assert_eq!(first.fuel, second.fuel);
     assert!(first.fuel.is_some_and(|fuel| fuel > 10_000), "{first:?}");

@@ -279,7 +279,8 @@ async fn a_denied_change_logs_the_missing_setting() {
 #[test]
 async fn a_read_only_directory_stays_read_only_however_it_is_opened() {
     let outer = tempfile::tempdir().expect("a directory");
-    let (read, write) = (outer.path().join("read"), outer.path().join("write"));
+    let read = outer.path().join("read");
+    let write = outer.path().join("write");
     for dir in [&read, &write] {
         fs::create_dir_all(dir.join("sub")).expect("a directory");
         fs::write(dir.join("a"), "as it was").expect("written");

@@ -85,7 +85,8 @@ async fn upload_after(response: &'static str, mut request: Value) -> (GuestOutco
         async move {
             head_of(&mut stream).await;
             stream.write_all(response.as_bytes()).await.unwrap();
-            let (mut body, mut buffer) = (Vec::new(), [0; 4096]);
+            let mut body = Vec::new();
+            let mut buffer = [0; 4096];
             while let Ok(len @ 1..) = stream.read(&mut buffer).await {
                 body.extend(&buffer[..len]);
                 if body.ends_with(LAST_CHUNK) {
@@ -148,7 +149,8 @@ async fn a_request_body_is_sent() {
 
 #[test]
 async fn a_denied_request_never_connects() {
-    let (server, other) = (Server::responding(ok("")).await, Server::responding(ok("")).await);
+    let server = Server::responding(ok("")).await;
+    let other = Server::responding(ok("")).await;
     let port = server.address.port();
     for (grants, url) in [
         (vec![], server.http()),

@@ -33,7 +33,8 @@ async fn result(guest: &str, request: Value, origins: [&str; 2]) -> String {
 
 #[test]
 async fn both_interfaces_add_the_header_for_its_origin_only() {
-    let (api, other) = (server().await.http(), server().await.http());
+    let api = server().await.http();
+    let other = server().await.http();
     let own = [json!({ "authorization": "own" }), json!([["authorization", "own"], ["Authorization", "own"]])];
     for (guest, own) in ["http", "http_send"].into_iter().zip(own) {
         for (request, expected) in [
@@ -60,7 +61,8 @@ async fn a_denial_does_not_suggest_a_list_without_the_headers() {
 
 #[test]
 async fn another_origin_cannot_redirect_to_an_authenticated_request() {
-    let (api, other) = (server().await.http(), server().await.http());
+    let api = server().await.http();
+    let other = server().await.http();
     for url in [format!("{other}/?{api}/"), format!("{api}/?{other}/?{api}/?{api}/")] {
         let result = result("http_send", json!({ "url": url }), [&api, &other]).await;
         assert!(result.contains("<>"), "{url}: {result}");

@@ -11,7 +11,8 @@ use super::server::{Server, header};
 /// Redirects everything below `/from` to `to` with this status, and records the other requests: head and body.
 async fn redirecting(status: u16, to: &str) -> (Server, Arc<Mutex<Vec<(String, String)>>>) {
     let arrived = Arc::new(Mutex::new(Vec::new()));
-    let (to, seen) = (to.to_owned(), Arc::clone(&arrived));
+    let to = to.to_owned();
+    let seen = Arc::clone(&arrived);
     let server = Server::serving(move |head, body| {
         if head.split(' ').nth(1).is_some_and(|path| path.starts_with("/from")) {
             let response = moved(status, &to);

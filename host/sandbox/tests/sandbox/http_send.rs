@@ -292,7 +292,8 @@ async fn of_a_thousand_addresses_only_the_permitted_ones_are_tried() {
     let thousand: Vec<IpAddr> =
         (0..=999_u16).rev().map(|n| Ipv4Addr::new(127, 0, (n >> 8) as u8, n as u8 | 1).into()).collect();
     resolves("thousand.test", &[&thousand]);
-    let (name, address) = (format!("http://thousand.test:{port}"), server.http());
+    let name = format!("http://thousand.test:{port}");
+    let address = server.http();
     let denied = response(json!({"url": name}), &[&name]).await;
     assert_failed(&denied, "denied", "a loopback address, which needs a grant of its own");
     assert_eq!(response(json!({"url": name}), &[&name, &address]).await["body"], "reached");

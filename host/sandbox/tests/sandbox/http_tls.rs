@@ -61,7 +61,8 @@ pub(super) fn acceptor(issuer: &Issuer, name: &str, is_expired: bool, protocols:
 /// HTTP/1.1 over TLS: responds to each request with `response`.
 async fn secure(acceptor: TlsAcceptor, response: String) -> Server {
     Server::doing(move |stream, _| {
-        let (acceptor, response) = (acceptor.clone(), response.clone());
+        let acceptor = acceptor.clone();
+        let response = response.clone();
         async move {
             let Ok(mut stream) = acceptor.accept(stream).await else { return };
             while request_of(&mut stream).await.is_some() && stream.write_all(response.as_bytes()).await.is_ok() {}
@@ -137,9 +138,11 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
 /// HTTP/2: responds with the version, the length of the body and the `host`, or with 1,000 headers or trailers.
 async fn http2() -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
-    let (acceptor, seen) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]), Arc::clone(&requests));
+    let acceptor = acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]);
+    let seen = Arc::clone(&requests);
     let server = Server::doing(move |stream, closed_tx| {
-        let (acceptor, seen) = (acceptor.clone(), Arc::clone(&seen));
+        let acceptor = acceptor.clone();
+        let seen = Arc::clone(&seen);
         async move {
             let Ok(stream) = acceptor.accept(stream).await else { return };
             let service = service_fn(move |request: http::Request<hyper::body::Incoming>| {
@@ -225,10 +228,14 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 async fn a_server_cannot_fill_memory_with_padding_around_an_unread_response() {
     const ROUNDS: usize = 10_000;
     const HEADERS: u8 = 1;
-    let (acceptor, sent) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]), Arc::new(AtomicUsize::new(0)));
-    let (turn, counter) = (Arc::new(tokio::sync::Mutex::new(())), Arc::clone(&sent));
+    let acceptor = acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]);
+    let sent = Arc::new(AtomicUsize::new(0));
+    let turn = Arc::new(tokio::sync::Mutex::new(()));
+    let counter = Arc::clone(&sent);
     let server = Server::doing(move |stream, _| {
-        let (acceptor, turn, sent) = (acceptor.clone(), Arc::clone(&turn), Arc::clone(&counter));
+        let acceptor = acceptor.clone();
+        let turn = Arc::clone(&turn);
+        let sent = Arc::clone(&counter);
         async move {
             let mut stream = acceptor.accept(stream).await.unwrap();
             stream.write_all(&frame(4, 0, 0, &[])).await.unwrap();
@@ -258,9 +265,11 @@ async fn a_server_cannot_fill_memory_with_padding_around_an_unread_response() {
 
 #[test]
 async fn an_early_success_does_not_truncate_the_request() {
-    let (acceptor, (sizes, mut received)) = (acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]), unbounded_channel());
+    let acceptor = acceptor(&AUTHORITY, "127.0.0.1", false, &["h2"]);
+    let (sizes, mut received) = unbounded_channel();
     let server = Server::doing(move |stream, _| {
-        let (acceptor, sizes) = (acceptor.clone(), sizes.clone());
+        let acceptor = acceptor.clone();
+        let sizes = sizes.clone();
         let service = service_fn(move |request: http::Request<hyper::body::Incoming>| {
             let sizes = sizes.clone();
             tokio::spawn(async move { sizes.send(request.collect().await.map(|body| body.to_bytes().len()).ok()) });

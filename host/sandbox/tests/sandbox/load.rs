@@ -241,7 +241,8 @@ fn a_newer_contract_is_refused() {
 fn a_patch_of_the_contract_is_served() {
     let module = handler_doing("", "");
     let bytes = jobq_sandbox::componentize(&module).expect("a component");
-    let (old, new) = (b"jobq:handler/handler@0.1.1", b"jobq:handler/handler@0.1.9");
+    let old = b"jobq:handler/handler@0.1.1";
+    let new = b"jobq:handler/handler@0.1.9";
     let mut newer = bytes.into_owned();
     for at in 0..newer.len() - old.len() {
         if newer[at..].starts_with(old) {

@@ -29,7 +29,8 @@ impl Server {
     pub(super) async fn at(ip: impl Into<std::net::IpAddr>, conduct: ConnectionHandler) -> Self {
         let listener = TcpListener::bind(SocketAddr::new(ip.into(), 0)).await.expect("a port");
         let address = listener.local_addr().expect("an address");
-        let (seen, (closed_tx, closed)) = (Arc::new(AtomicUsize::new(0)), unbounded_channel());
+        let seen = Arc::new(AtomicUsize::new(0));
+        let (closed_tx, closed) = unbounded_channel();
         tokio::spawn({
             let seen = Arc::clone(&seen);
             async move {

@@ -29,7 +29,8 @@ async fn run(
     payload: &'static str,
     handle: Arc<AttemptHandle>,
 ) -> GuestOutcome {
-    let (limits, grants) = (generous_limits(Metering::Time), Grants::default());
+    let limits = generous_limits(Metering::Time);
+    let grants = Grants::default();
     sandbox
         .run(&plugin, call(payload), &limits, &grants, handle, Services::without_steps(Arc::new(Taken::default())))
         .await

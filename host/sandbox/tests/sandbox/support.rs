@@ -139,7 +139,9 @@ pub(super) struct Run {
 impl Run {
     pub(super) fn of(plugin: Plugin, payload: &str) -> Self {
         let limits = generous_limits(plugin.metering());
-        let (handle, follow_ups, steps) = (Arc::default(), Arc::default(), Arc::default());
+        let handle = Arc::default();
+        let follow_ups = Arc::default();
+        let steps = Arc::default();
         Self { plugin, call: call(payload), limits, grants: Grants::default(), handle, follow_ups, steps }
     }
 

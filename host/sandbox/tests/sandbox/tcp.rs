@@ -75,7 +75,8 @@ const EXCHANGE_RESULTS: [&str; 5] = ["ok", "hello", "ok", "a", "ok"];
 #[test]
 async fn a_granted_peer_is_reached_by_name_and_by_address() {
     let mut server = plain().await;
-    let (address, port) = (server.address.to_string(), server.address.port());
+    let address = server.address.to_string();
+    let port = server.address.port();
     resolves("peer.test", &[&[LOCALHOST]]);
     let named = format!("peer.test:{port}");
     assert_eq!(results(&operating(&exchange(&address), &[&address])).await, EXCHANGE_RESULTS);
@@ -164,8 +165,9 @@ async fn what_is_no_address_or_no_name_is_refused() {
 async fn after_a_change_in_dns_only_addresses_that_were_found_are_reached() {
     let server = plain().await;
     let port = server.address.port();
-    let (named, first, second) =
-        (format!("moved.test:{port}"), format!("127.0.0.1:{port}"), format!("127.0.0.2:{port}"));
+    let named = format!("moved.test:{port}");
+    let first = format!("127.0.0.1:{port}");
+    let second = format!("127.0.0.2:{port}");
     let other = Server::at([127, 0, 0, 2], std::sync::Arc::new(|stream, _| tokio::spawn(async { drop(stream) }))).await;
     resolves("moved.test", &[&[LOCALHOST], &[[127, 0, 0, 2].into()]]);
     // The name is granted at the port of the other server too, but leads there only after the second lookup.

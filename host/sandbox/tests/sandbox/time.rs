@@ -75,7 +75,8 @@ async fn timers_fire_while_guests_spin() {
     let spinning: Vec<_> = (0..4)
         .map(|_| tokio::spawn(async { Run::guest("spin", "{}").timeout(Duration::from_secs(2)).alone().await }))
         .collect();
-    let (start, mut fired) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut fired = 0;
     while !spinning.iter().all(|guest| guest.is_finished()) {
         tokio::time::sleep(Duration::from_millis(10)).await;
         fired += 1;

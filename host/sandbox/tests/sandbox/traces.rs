@@ -51,7 +51,8 @@ async fn lines_are_exact_after_an_instrumented_function() {
         let program = wat::Parser::new().generate_dwarf(GenerateDwarf::Lines).parse_str(Some("p.wat".as_ref()), text);
         format!("{:?}", Run::of(load(&program.unwrap(), Metering::Time).unwrap(), "{}").alone().await.outcome)
     };
-    let (instrumented, unchanged) = (trace("call 1").await, trace("nop nop").await);
+    let instrumented = trace("call 1").await;
+    let unchanged = trace("nop nop").await;
     assert!(instrumented.contains("p.wat:") && instrumented == unchanged, "{instrumented} {unchanged}");
 }
 

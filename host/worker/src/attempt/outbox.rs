@@ -40,7 +40,8 @@ struct Totals {
 impl Outbox {
     /// For the running job `job`.
     pub(crate) fn new(pool: Arc<PoolState>, job_types: Arc<JobTypes>, job: &Claimed, is_plugin: bool) -> Self {
-        let (lease, trace_parent) = (job.lease.clone(), job.trace_parent.clone());
+        let lease = job.lease.clone();
+        let trace_parent = job.trace_parent.clone();
         let plugin_type = is_plugin.then(|| job.job_type.clone());
         Self { pool, plugin_type, job_types, lease, trace_parent, jobs: Mutex::default(), totals: Mutex::default() }
     }
@@ -60,7 +61,8 @@ impl Outbox {
                 "the follow-up jobs of one attempt can have at most {MAX_DEPENDENCIES} dependencies in total"
             )));
         }
-        let (capacity, store) = (&self.pool.capacity, &*self.pool.store);
+        let capacity = &self.pool.capacity;
+        let store = &*self.pool.store;
         let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
         // Half, so that a guest that fills the disk up to the reserve doesn't stop the follow-ups of others.
         if capacity.disk(store).await.is_some_and(|(free, total)| free < reserve.bytes(total) / 2) {
@@ -184,7 +186,9 @@ mod tests {
 
     fn follow_up(key: &str, options: &str) -> Result<NewJob, FollowUpError> {
         let unique_key = Some(key.to_owned());
-        let (job_type, payload, options) = ("next".to_owned(), "{}".to_owned(), options.to_owned());
+        let job_type = "next".to_owned();
+        let payload = "{}".to_owned();
+        let options = options.to_owned();
         let job =
             FollowUp { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key, options };
         JobTypes::default().follow_up(job)

@@ -94,7 +94,8 @@ async fn run_and_record(
         receipt.group_hold = type_options.group_hold(*after);
     }
     if let GuestOutcome::HostShortage(reason) = &outcome {
-        let (id, job_type) = (&job.id, &job.job_type);
+        let id = &job.id;
+        let job_type = &job.job_type;
         tracing::warn!("job {id} of type `{job_type}` will run again later, without counting this attempt: {reason}");
         // Fewer guests that ask for memory give the host time to recover.
         _ = tokio::time::timeout(SHORTAGE_PAUSE, handle.wait_for_stop()).await;
@@ -166,8 +167,8 @@ async fn run(
         command: Arc::clone(&type_options.command),
     };
     let limits = limits(job, type_options);
-    let (started, running) =
-        (Instant::now(), handler.run(call, &limits, &type_options.grants, handle.clone(), services));
+    let started = Instant::now();
+    let running = handler.run(call, &limits, &type_options.grants, handle.clone(), services);
     // Unwinding drops the guest's store, so nothing uses its state afterwards.
     let report = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|_| {
         let outcome = GuestOutcome::Trapped(HOST_PANIC.to_owned());

@@ -46,8 +46,12 @@ impl JobSteps {
         hold: Duration,
         options: &JobTypeOptions,
     ) -> Self {
-        let (reuse, readable) = (options.step_reuse, options.read_results.clone());
-        let (id, lease, attempt, has_stored) = (job.id.clone(), job.lease.clone(), job.attempt, job.has_steps);
+        let reuse = options.step_reuse;
+        let readable = options.read_results.clone();
+        let id = job.id.clone();
+        let lease = job.lease.clone();
+        let attempt = job.attempt;
+        let has_stored = job.has_steps;
         Self { pool, outbox, id, lease, attempt, digest, hold, reuse, readable, has_stored, cache: Mutex::default() }
     }
 
@@ -87,7 +91,9 @@ impl JobSteps {
     }
 
     fn step(&self, name: &str, position: u32) -> StepBegin {
-        let (lease, attempt, digest) = (self.lease.clone(), self.attempt, self.digest);
+        let lease = self.lease.clone();
+        let attempt = self.attempt;
+        let digest = self.digest;
         StepBegin { lease, attempt, digest, name: name.to_owned(), position }
     }
 
@@ -139,9 +145,12 @@ impl Steps for JobSteps {
         if !cache.finish(name, value.len())? {
             return Ok(());
         }
-        let (asked, follow_ups) = (Instant::now(), self.outbox.jobs().of_step(name)?);
+        let asked = Instant::now();
+        let follow_ups = self.outbox.jobs().of_step(name)?;
         let finish = || {
-            let (lease, name, hold) = (self.lease.clone(), name.to_owned(), self.hold);
+            let lease = self.lease.clone();
+            let name = name.to_owned();
+            let hold = self.hold;
             let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: follow_ups.clone() };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };

@@ -99,7 +99,8 @@ impl ExternalClaims {
     }
 
     async fn granted(&self, wanted: &Wanted, mut changes: watch::Receiver<u64>) -> Result<Option<Granted>, StoreError> {
-        let (line, deadline) = (self.lines.of(&wanted.types), Instant::now() + wanted.wait);
+        let line = self.lines.of(&wanted.types);
+        let deadline = Instant::now() + wanted.wait;
         if wanted.wait.is_zero() || line.has_more() {
             let (granted, _) = self.poll(wanted, &line).await?;
             if granted.is_some() || wanted.wait.is_zero() {

@@ -47,7 +47,9 @@ impl ExternalWorkers {
         };
         // This attempt may have begun it before, and repeat the call because the response was lost.
         started.interrupted = stored.map_or(0, |step| step.interrupted(Some(lease.token)));
-        let (lease, attempt, name) = (lease.clone(), job.attempt, name.to_owned());
+        let lease = lease.clone();
+        let attempt = job.attempt;
+        let name = name.to_owned();
         let begin = StepBegin { lease, attempt, digest: None, name, position };
         Ok(to_response(self.pool.store.begin_step(begin).await?, started))
     }
@@ -76,7 +78,9 @@ impl ExternalWorkers {
             Ok(false) => return Ok(StepResponse::Done(())),
             Err(error) => return Ok(StepResponse::Refused(error)),
         }
-        let (lease, name, hold) = (lease.clone(), name.to_owned(), self.lease());
+        let lease = lease.clone();
+        let name = name.to_owned();
+        let hold = self.lease();
         let follow_ups = in_trace_of(&job, follow_ups);
         let finish = StepFinish { lease, name, value: value.into_bytes(), hold, follow_ups: follow_ups.clone() };
         Ok(to_response(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?, ()))

@@ -69,7 +69,8 @@ mod tests {
         let lines = Lines::default();
         let line = lines.of(&types(&["a", "b"]));
         let first = line.acquire().now_or_never().unwrap();
-        let (mut second, mut third) = (Box::pin(line.acquire()), Box::pin(line.acquire()));
+        let mut second = Box::pin(line.acquire());
+        let mut third = Box::pin(line.acquire());
         assert!(second.as_mut().now_or_never().is_none() && third.as_mut().now_or_never().is_none());
         assert!(lines.of(&types(&["a"])).acquire().now_or_never().is_some(), "others don't wait for them");
         drop(first);

@@ -106,7 +106,9 @@ impl ExternalWorkers {
         Ok(match cache.begin(name)? {
             Begin::Replay(value) => Found::Finished(value),
             Begin::Write { position, .. } => {
-                let (lease, attempt, name) = (lease.clone(), job.attempt, name.to_owned());
+                let lease = lease.clone();
+                let attempt = job.attempt;
+                let name = name.to_owned();
                 Found::Open(job.job_type, StepBegin { lease, attempt, digest: None, name, position }, cache.room())
             }
         })
@@ -114,7 +116,9 @@ impl ExternalWorkers {
 
     async fn store_sleep(&self, step: StepBegin, duration: Duration) -> Result<Vec<u8>, Failure> {
         let value = Timestamp::now().after(duration).as_millis().to_string().into_bytes();
-        let (lease, name, hold) = (step.lease.clone(), step.name.clone(), self.lease());
+        let lease = step.lease.clone();
+        let name = step.name.clone();
+        let hold = self.lease();
         written(self.pool.store.begin_step(step).await?)?;
         let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: Vec::new() };
         written(self.pool.store.finish_step(finish).await?)?;

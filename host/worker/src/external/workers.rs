@@ -265,7 +265,8 @@ mod tests {
 
     #[test]
     fn a_repeated_report_gets_the_same_response_as_the_first() {
-        let (done, failed) = (Report::Completed("1".into(), Vec::new()), Report::Failed("no".into(), None));
+        let done = Report::Completed("1".into(), Vec::new());
+        let failed = Report::Failed("no".into(), None);
         let ended = LeaseState::Ended;
         for (report, state, expected) in [
             (&done, ended(Outcome::Completed), Reported::Recorded),

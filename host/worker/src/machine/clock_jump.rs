@@ -52,7 +52,8 @@ mod tests {
 
     #[test]
     fn a_jump_in_either_direction_is_reported_once() {
-        let (wall, monotonic) = (SystemTime::now(), Instant::now());
+        let wall = SystemTime::now();
+        let monotonic = Instant::now();
         let mut detector = ClockJumpDetector::new(wall, monotonic);
         let second = Duration::from_secs(1);
         assert_eq!(detector.take_jump(wall + second, monotonic + second), None);

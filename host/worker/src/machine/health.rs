@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn only_errors_that_go_on_count() {
-        let (mut streaks, start) = (Streaks::default(), Instant::now());
+        let mut streaks = Streaks::default();
+        let start = Instant::now();
         for now in [start, start + MAX_GAP] {
             streaks.failed(Call::Other, "blip".into(), now);
             assert_eq!(streaks.failure(now), None);
@@ -79,7 +80,8 @@ mod tests {
 
     #[test]
     fn a_claim_that_succeeds_ends_a_streak_of_claims() {
-        let (mut streaks, start) = (Streaks::default(), Instant::now());
+        let mut streaks = Streaks::default();
+        let start = Instant::now();
         let now = start + MIN_STREAK;
         [start, now].into_iter().for_each(|at| streaks.failed(Call::Claim, "no".into(), at));
         assert_eq!(streaks.failure(now), Some("no"));
@@ -89,7 +91,8 @@ mod tests {
 
     #[test]
     fn a_refusal_outlasts_claims_that_find_nothing() {
-        let (mut streaks, now) = (Streaks::default(), Instant::now());
+        let mut streaks = Streaks::default();
+        let now = Instant::now();
         streaks.claimed(&Claims { refusal: Some("refused".into()), ..Claims::default() }, now);
         streaks.claimed(&Claims::default(), now);
         assert_eq!([streaks.failure(now), streaks.failure(now + REFUSAL)], [Some("refused"), None]);

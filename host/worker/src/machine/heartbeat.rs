@@ -150,7 +150,8 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn started() -> (Heartbeat, SystemTime, Instant) {
-        let (wall, now) = (SystemTime::now(), Instant::now());
+        let wall = SystemTime::now();
+        let now = Instant::now();
         (Heartbeat::new(LEASE, wall, now), wall, now)
     }
 

@@ -105,7 +105,8 @@ mod tests {
     }
 
     fn died(number: i64, job_type: &str) -> Incident {
-        let (kind, at) = (IncidentKind::Died, NOW.before(Duration::from_secs(1)));
+        let kind = IncidentKind::Died;
+        let at = NOW.before(Duration::from_secs(1));
         Incident { number, kind, at, job_type: job_type.into(), subject: number.to_string(), error: None }
     }
 

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn a_flood_is_cut_and_counted_for_each_kind() {
-        let (mut limit, now) = (LogLimit::default(), Instant::now());
+        let mut limit = LogLimit::default();
+        let now = Instant::now();
         assert_eq!(admitted(&mut limit, "a", 1_000, now), LINES);
         assert_eq!(admitted(&mut limit, "b", LINES, now), LINES);
         assert_eq!(limit.take_suppressed(), [("a", 1_000 - LINES)]);
@@ -79,7 +80,8 @@ mod tests {
 
     #[test]
     fn a_slow_stream_is_never_cut() {
-        let (mut limit, start) = (LogLimit::default(), Instant::now());
+        let mut limit = LogLimit::default();
+        let start = Instant::now();
         for second in 0..10 {
             assert_eq!(admitted(&mut limit, "a", LINES, start + second * WINDOW), LINES);
         }
@@ -88,7 +90,8 @@ mod tests {
 
     #[test]
     fn suppressed_events_are_counted_until_they_are_taken() {
-        let (mut limit, start) = (LogLimit::default(), Instant::now());
+        let mut limit = LogLimit::default();
+        let start = Instant::now();
         admitted(&mut limit, "a", LINES + 1, start);
         assert_eq!(admitted(&mut limit, "a", 2, start + 10 * WINDOW), 0);
         assert_eq!(limit.take_suppressed(), [("a", 3)]);

@@ -61,7 +61,8 @@ mod tests {
 
     #[test]
     fn batches_follow_each_other_until_no_old_job_is_left() {
-        let (wall, start) = (SystemTime::now(), Instant::now());
+        let wall = SystemTime::now();
+        let start = Instant::now();
         let mut retention = Retention::new(wall, start);
         assert!(retention.may_delete(LEASE, wall, start));
         retention.deleted(true, start);
@@ -74,7 +75,8 @@ mod tests {
 
     #[test]
     fn after_a_jump_ahead_nothing_is_deleted_for_a_lease_and_then_one_batch_per_round() {
-        let (wall, start) = (SystemTime::now(), Instant::now());
+        let wall = SystemTime::now();
+        let start = Instant::now();
         let mut retention = Retention::new(wall, start);
         let wall = wall + Duration::from_secs(86_400);
         assert!(!retention.may_delete(LEASE, wall, start));

@@ -61,7 +61,8 @@ impl StepCache {
     /// The steps that earlier attempts have stored. Also returns the names of those that must be deleted, because another
     /// version of the handler finished them. What another version didn't finish is kept: its effects may have happened.
     pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
-        let (mut cache, mut dropped) = (Self::default(), Vec::new());
+        let mut cache = Self::default();
+        let mut dropped = Vec::new();
         for StoredStep { name, position, begun, digest: of, value } in stored {
             cache.next = cache.next.max(position.saturating_add(1));
             if reuse == StepReuse::SameVersion && value.is_some() && of != digest {

@@ -224,7 +224,8 @@ mod tests {
 
     #[test]
     fn daemons_with_different_files_do_not_alternate() {
-        let (mut one, mut two) = (Trials::default(), Trials::default());
+        let mut one = Trials::default();
+        let mut two = Trials::default();
         let old_is_last = records(&[(NEW, VersionState::Good), (OLD, VersionState::Good)]);
         let new_is_last = records(&[(OLD, VersionState::Good), (NEW, VersionState::Good)]);
         assert_eq!(poll(&mut one, NEW, AfterTrip::Rollback, &old_is_last), [Action::Activate(work(), NEW)]);
@@ -240,7 +241,8 @@ mod tests {
         poll(&mut trials, NEW, AfterTrip::Report, &records);
         let rules = TrialRules { then: AfterTrip::Report, ..TrialRules::default() };
         for job in 0..i64::from(rules.trip) {
-            let (job, now) = (JobRef::from_seq(job), Timestamp::from_millis(0));
+            let job = JobRef::from_seq(job);
+            let now = Timestamp::from_millis(0);
             records[0].trial.count(&rules, job, Outcome::Trapped, None, now);
         }
         assert_eq!(poll(&mut trials, NEW, AfterTrip::Report, &records), [Action::Report(work(), NEW)]);

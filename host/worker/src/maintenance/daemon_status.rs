@@ -23,8 +23,11 @@ const DEBOUNCE: Duration = Duration::from_millis(250);
 
 /// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
 pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut last_warning, mut errors, mut published) = (None, RepeatedError::default(), None);
-    let (mut changes, mut written) = (pool.handlers.changes(), pool.written.subscribe());
+    let mut last_warning = None;
+    let mut errors = RepeatedError::default();
+    let mut published = None;
+    let mut changes = pool.handlers.changes();
+    let mut written = pool.written.subscribe();
     loop {
         written.mark_unchanged();
         match pool.store.health().await {
@@ -133,7 +136,8 @@ mod tests {
 
     #[test]
     fn an_unchanged_status_is_written_again_after_a_while() {
-        let (start, now) = (Instant::now(), Timestamp::now());
+        let start = Instant::now();
+        let now = Timestamp::now();
         let daemon = |busy, seen_at| Daemon {
             worker: "w".into(),
             pid: 1,

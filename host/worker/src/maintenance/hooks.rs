@@ -32,7 +32,8 @@ const MAX_MESSAGE: usize = 1 << 20;
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut writes, mut oldest_due) = (Writes::of(&pool), pool.oldest_due.subscribe());
+    let mut writes = Writes::of(&pool);
+    let mut oldest_due = pool.oldest_due.subscribe();
     let mut errors = RepeatedError::default();
     loop {
         let hooks = options.borrow_and_update().hooks.clone();
@@ -151,7 +152,8 @@ mod tests {
     use super::*;
 
     fn incident(kind: IncidentKind, subject: &str, error: &str) -> Incident {
-        let (at, job_type) = (Timestamp::from_millis(1_800_000_000_000), "mail".to_owned());
+        let at = Timestamp::from_millis(1_800_000_000_000);
+        let job_type = "mail".to_owned();
         Incident { number: 1, kind, at, job_type, subject: subject.into(), error: Some(error.into()) }
     }
 

@@ -13,7 +13,9 @@ const SHARE: u32 = 100;
 
 /// Takes a sample for each period of the charts, until it is cancelled.
 pub(crate) async fn sample(pool: Arc<PoolState>) {
-    let (mut pause, mut may_be_waiting, mut writes) = (Activities::PERIOD, true, Writes::of(&pool));
+    let mut pause = Activities::PERIOD;
+    let mut may_be_waiting = true;
+    let mut writes = Writes::of(&pool);
     loop {
         // A waiting job becomes due without a write.
         if may_be_waiting {
@@ -33,7 +35,8 @@ pub(crate) async fn sample(pool: Arc<PoolState>) {
 
 /// Returns whether any job is waiting. Writes only if one is due: a write would wake every daemon of an idle queue.
 async fn note(pool: &PoolState) -> Result<bool, StoreError> {
-    let (backlog, now) = (pool.store.backlog().await?, Timestamp::now());
+    let backlog = pool.store.backlog().await?;
+    let now = Timestamp::now();
     let ages: Vec<_> = backlog.iter().filter_map(|it| Some((it.job_type.clone(), now.since(it.oldest_due?)))).collect();
     let is_idle = ages.is_empty();
     pool.oldest_due.send_replace(Some(ages));

@@ -26,7 +26,8 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut taken, mut writes) = (None, Writes::of(&pool));
+    let mut taken = None;
+    let mut writes = Writes::of(&pool);
     let mut errors = RepeatedError::default();
     loop {
         let polled_at = Instant::now();

@@ -26,7 +26,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     // The rescue may quarantine the version that crashed the previous daemon.
     pool.recovered.cancelled().await;
-    let (mut handlers, mut writes) = (pool.handlers.changes(), Writes::of(&pool));
+    let mut handlers = pool.handlers.changes();
+    let mut writes = Writes::of(&pool);
     let mut machine = Trials::default();
     let mut retry = RetryPause::default();
     let mut errors = RepeatedError::default();
@@ -114,7 +115,9 @@ fn admitted(decision: Decision, newest: Option<&VersionRecord>) -> Admitted {
 
 /// Returns a one-line explanation of why a version is quarantined.
 pub fn quarantine(record: &VersionRecord) -> String {
-    let (digest, since, job_type) = (short(record.digest), record.since, &record.job_type);
+    let digest = short(record.digest);
+    let since = record.since;
+    let job_type = &record.job_type;
     let evidence = evidence(record);
     format!(
         "version {digest} has been quarantined since {since}: {evidence}; run `jobq plugin release {job_type}` to try \
@@ -124,7 +127,8 @@ pub fn quarantine(record: &VersionRecord) -> String {
 
 /// Summarises a version's bad attempts, with an example error.
 fn evidence(record: &VersionRecord) -> String {
-    let (in_a_row, jobs) = (record.trial.bad_in_a_row, record.trial.all_bad_jobs());
+    let in_a_row = record.trial.bad_in_a_row;
+    let jobs = record.trial.all_bad_jobs();
     let (what, which) = if jobs > in_a_row as usize {
         (format!("{jobs} jobs ended badly"), "one")
     } else {

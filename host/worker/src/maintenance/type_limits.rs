@@ -20,7 +20,8 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// Writes the limits of the settings where the queue has others, however long that takes. The latest start or reload of a daemon
 /// decides.
 pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions) {
-    let (mut errors, mut retry) = (RepeatedError::default(), RetryPause::default());
+    let mut errors = RepeatedError::default();
+    let mut retry = RetryPause::default();
     while let Err(error) = try_to_publish(pool, options).await {
         errors.failed(pool, "write the limits of job types to the queue", &error);
         if !error.is_transient() {
@@ -44,7 +45,8 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
 
 /// Publishes the limits after each reload, and warns when another daemon has set others.
 pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let (mut reported, mut writes) = (BTreeMap::new(), Writes::of(&pool));
+    let mut reported = BTreeMap::new();
+    let mut writes = Writes::of(&pool);
     loop {
         tokio::select! {
             changed = options.changed() => {

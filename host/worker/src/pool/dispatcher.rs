@@ -37,7 +37,8 @@ pub(crate) struct Dispatcher {
 impl Dispatcher {
     pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let (handlers, is_quiet) = (pool.handlers.changes(), pool.is_quiet.subscribe());
+        let handlers = pool.handlers.changes();
+        let is_quiet = pool.is_quiet.subscribe();
         let capacity = capacity(&pool, &options.borrow_and_update());
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
         Self { pool, options, handlers, is_quiet, machine, parked: None, drain: None, actions: Vec::new() }

@@ -22,7 +22,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_rest_of_the_grace_period_may_be_used_unless_somebody_hurries() {
-        let (force, grace_end) = (CancellationToken::new(), Instant::now() + Duration::from_secs(3600));
+        let force = CancellationToken::new();
+        let grace_end = Instant::now() + Duration::from_secs(3600);
         let moments = final_flush(grace_end, &force, Duration::ZERO);
         tokio::pin!(moments);
         tokio::select! {

@@ -74,8 +74,9 @@ impl Pool {
         let (dispatcher, inbox) = mpsc::unbounded_channel();
         let state = Arc::new(PoolState::new(store, handlers, options.job_types.clone(), dispatcher, tracer));
         let (options, current) = watch::channel(Arc::new(options));
-        let (stopping, background_stop, background) =
-            (CancellationToken::new(), CancellationToken::new(), TaskTracker::new());
+        let stopping = CancellationToken::new();
+        let background_stop = CancellationToken::new();
+        let background = TaskTracker::new();
         let spawn = |task: BoxedTask| {
             background.spawn(background_stop.clone().run_until_cancelled_owned(fail_on_panic(state.clone(), task)));
         };
@@ -176,7 +177,8 @@ impl Pool {
     ///
     /// Returns within the grace period plus one second, whatever the guests do.
     pub async fn stop(self, force: CancellationToken) {
-        let (grace, now) = (self.options.borrow().shutdown_grace, Instant::now());
+        let grace = self.options.borrow().shutdown_grace;
+        let now = Instant::now();
         let mut machine = Shutdown::begin(grace, now);
         self.stopping.cancel();
         let state = &self.state;

@@ -165,7 +165,8 @@ mod tests {
             ("0 0 0 2,3,4 * */2", ["06-02T00:00", "06-04T00:00"]),
             ("0 0 1-31/10 * MON", ["06-08T00:00", "06-11T00:00"]),
         ] {
-            let (cron, mut time) = (CronExpression::parse(expression).unwrap(), "2026-06-01T00:00Z".parse().unwrap());
+            let cron = CronExpression::parse(expression).unwrap();
+            let mut time = "2026-06-01T00:00Z".parse().unwrap();
             for expected in expected {
                 time = cron.next_after(time, &TimeZone::UTC).unwrap();
                 assert_eq!(time.to_string(), format!("2026-{expected}:00Z"), "{expression}");

@@ -185,7 +185,8 @@ impl Plan {
 
 fn millis(column: &'static str, value: i64, range: &RangeInclusive<Duration>) -> Result<Duration, PlanError> {
     let duration = u64::try_from(value).ok().map(Duration::from_millis).filter(|duration| range.contains(duration));
-    let (min, max) = (range.start().as_millis(), range.end().as_millis());
+    let min = range.start().as_millis();
+    let max = range.end().as_millis();
     duration.ok_or(PlanError::Number { column, value, min, max })
 }
 

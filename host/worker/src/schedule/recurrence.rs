@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn the_latest_slots_are_found_among_years_of_them() {
-        let (first, now) = (at("2006-12-01T00:00:00.5Z"), at("2026-12-01T02:31:07.5Z"));
+        let first = at("2006-12-01T00:00:00.5Z");
+        let now = at("2026-12-01T02:31:07.5Z");
         let seconds = Recurrence::Every(Duration::from_secs(1));
         let latest = seconds.latest(first, now, 3);
         assert_eq!(latest, ["2026-12-01T02:31:05Z", "2026-12-01T02:31:06Z", "2026-12-01T02:31:07Z"].map(at));

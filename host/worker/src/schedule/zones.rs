@@ -90,7 +90,8 @@ fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
 fn compare(name: &str) {
     let zone = TimeZone::get(name).unwrap();
     let minute = |date: &str| date.parse::<jiff::Timestamp>().unwrap().as_second() / 60;
-    let (from, to) = (minute("2020-01-01T00:00Z"), minute("2036-01-01T00:00Z"));
+    let from = minute("2020-01-01T00:00Z");
+    let to = minute("2036-01-01T00:00Z");
     for ((expression, ..), expected) in SCHEDULES.iter().zip(walk(&zone, from, to)) {
         let recurrence = Recurrence::Cron(CronExpression::parse(expression).unwrap(), zone.clone());
         let start = Timestamp::from_millis(from * MINUTE).before(Duration::from_millis(1));

@@ -78,8 +78,9 @@ mod tests {
 
     /// The threads that an attempt began and ended on, if its guest computes for this many ticks.
     async fn threads_of(ticks: usize) -> (ThreadId, ThreadId) {
-        let (runtime, handle, (sender, receiver)) =
-            (CpuRuntime::default(), Arc::new(AttemptHandle::default()), mpsc::channel());
+        let runtime = CpuRuntime::default();
+        let handle = Arc::new(AttemptHandle::default());
+        let (sender, receiver) = mpsc::channel();
         let guest = handle.clone();
         let attempt = async move {
             sender.send(std::thread::current().id()).unwrap();

@@ -70,7 +70,8 @@ mod tests {
 
     #[test]
     fn only_a_bounded_number_of_recent_workers_is_listed() {
-        let (demand, start) = (Demand::default(), Timestamp::from_millis(1_800_000_000_000));
+        let demand = Demand::default();
+        let start = Timestamp::from_millis(1_800_000_000_000);
         let types = [JobType::parse("invoice").unwrap()];
         for number in 0..=MAX_WORKERS as u64 {
             demand.asked(&format!("web-{number}"), &types, start.after(Duration::from_millis(number)));

@@ -44,7 +44,8 @@ impl StoreHealth {
     }
 
     fn update(&self, change: impl FnOnce(&mut Streaks, Instant)) {
-        let (mut streaks, now) = (self.streaks.lock(), Instant::now());
+        let mut streaks = self.streaks.lock();
+        let now = Instant::now();
         let was_failing = streaks.failure(now).is_some();
         change(&mut streaks, now);
         if was_failing != streaks.failure(now).is_some() {

@@ -63,7 +63,9 @@ impl Failures {
 
     fn add(&self, id: &Id, job_type: &JobType, outcome: Outcome, error: &str) {
         if self.0.receiver_count() > 0 {
-            let (id, job_type, error) = (id.clone(), job_type.clone(), error.to_owned());
+            let id = id.clone();
+            let job_type = job_type.clone();
+            let error = error.to_owned();
             _ = self.0.send(FailedAttempt { id, job_type, outcome, error, at: Timestamp::now() });
         }
     }
@@ -134,7 +136,9 @@ impl JobEvents {
             }
             AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Dead }) => {
                 if self.admit(Kind::Dead, job_type) {
-                    let (outcome, digest, error) = (outcome.as_str(), short(*digest), one_line(error));
+                    let outcome = outcome.as_str();
+                    let digest = short(*digest);
+                    let error = one_line(error);
                     tracing::warn!(job = %id(), "type" = %job_type, attempt, trace_id, outcome = %outcome, digest, error, "job is dead");
                 }
             }
@@ -142,7 +146,9 @@ impl JobEvents {
                 self.failures.add(job, job_type, *outcome, error);
                 if tracing::enabled!(Level::INFO) && self.admit(Kind::Retry, job_type) {
                     let retry_at = Timestamp::now().after(*delay);
-                    let (outcome, digest, error) = (outcome.as_str(), short(*digest), one_line(error));
+                    let outcome = outcome.as_str();
+                    let digest = short(*digest);
+                    let error = one_line(error);
                     tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, outcome = %outcome, digest, %retry_at, error, "attempt failed, retry scheduled");
                 }
             }
@@ -165,8 +171,10 @@ impl JobEvents {
             return;
         }
         let Rescued { id, job_type, worker, status, crash_error } = rescued;
-        let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
-        let (worker, status) = (one_line(worker.as_deref().unwrap_or("unknown")), status.as_str());
+        let id = one_line(id.as_str());
+        let job_type = one_line(job_type);
+        let worker = one_line(worker.as_deref().unwrap_or("unknown"));
+        let status = status.as_str();
         match (rescued.status, crash_error.as_deref().map(one_line)) {
             (Status::Dead, Some(error)) => {
                 tracing::warn!(job = %id, "type" = %job_type, %worker, status = %status, error, "job is dead");
@@ -194,7 +202,8 @@ impl JobEvents {
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
         // Not limited per type, because a client can enqueue expiring jobs with arbitrary type names.
         if self.admit_any(Kind::Expired, None) {
-            let (id, job_type) = (one_line(id.as_str()), one_line(job_type));
+            let id = one_line(id.as_str());
+            let job_type = one_line(job_type);
             tracing::warn!(job = %id, "type" = %job_type, "job cancelled: it missed its start deadline");
         }
     }

@@ -20,7 +20,8 @@ const UNDOCUMENTED: [&str; 9] =
     ["bench latency", "bench throughput", "completions", "health", "man", "plugin dev", "run", "schema", "top"];
 
 pub(super) fn page(openapi: &Value) -> Vec<String> {
-    let (shared, examples) = (json_samples::shared(), json_samples::examples());
+    let shared = json_samples::shared();
+    let examples = json_samples::examples();
     let usages = shared.iter().map(|sample| sample.usages).chain(examples.iter().map(|sample| sample.usages));
     assert_complete(&usages.flatten().copied().collect::<Vec<_>>());
     let rows = shared.iter().map(|sample| row(sample, &openapi["components"]["schemas"]));
@@ -43,7 +44,8 @@ fn command_lines(usages: &[&str]) -> String {
 
 fn row(Shared { usages, schema, output }: &Shared, schemas: &Value) -> [String; 2] {
     let keys = |object: &Value| entries(object).map(|(key, _)| key.clone()).collect::<BTreeSet<_>>();
-    let (printed, documented) = (keys(output), keys(&schemas[*schema]["properties"]));
+    let printed = keys(output);
+    let documented = keys(&schemas[*schema]["properties"]);
     assert!(!printed.is_empty() && printed.is_subset(&documented), "{schema} doesn't describe {output}");
     let omitted = codes(documented.difference(&printed));
     let link = format!("[{schema}](http.md#{})", anchor(schema));

@@ -43,7 +43,8 @@ pub(super) fn page() -> Vec<String> {
 
 /// Every line that isn't a comment in prose, with the comment above it.
 fn commented_lines(text: &str) -> Vec<(String, &str)> {
-    let (mut lines, mut comment) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut comment = Vec::new();
     for line in text.lines() {
         match line.strip_prefix("# ") {
             Some(text) => comment.push(text),

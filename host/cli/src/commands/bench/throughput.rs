@@ -66,7 +66,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     options.concurrency = args.concurrency.unwrap_or(options.concurrency);
     let plans = plans(args, workload)?;
     let reports = args.workspace.run(async |workspace| {
-        let (mut reports, mut progress) = (Vec::new(), progress());
+        let mut reports = Vec::new();
+        let mut progress = progress();
         for plan in &plans {
             progress(&describe(plan));
             reports.push(measure(plan, &options, &workspace).await?);
@@ -82,7 +83,10 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
 
 /// The combinations to measure.
 fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
-    let (load, runs, server, has_floors) = (Load::from(args.load), args.runs, args.database.clone(), !args.no_floors);
+    let load = Load::from(args.load);
+    let runs = args.runs;
+    let server = args.database.clone();
+    let has_floors = !args.no_floors;
     if !args.all {
         return Ok(vec![Plan { load, durability: args.durability.into(), server, workload, runs, has_floors }]);
     }
@@ -94,9 +98,13 @@ fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
         {
             let few = if outstanding == 1 { 10 } else { 1 };
             let number = |number: usize| NonZeroUsize::new(number).unwrap_or(NonZeroUsize::MIN);
-            let (jobs, outstanding, batch) = (number(load.jobs.get() / few), number(outstanding), number(batch));
+            let jobs = number(load.jobs.get() / few);
+            let outstanding = number(outstanding);
+            let batch = number(batch);
             let load = Load { jobs, outstanding, batch };
-            let (durability, server, workload) = (durability.into(), server.clone(), workload.clone());
+            let durability = durability.into();
+            let server = server.clone();
+            let workload = workload.clone();
             plans.push(Plan { load, durability, server, workload, runs, has_floors });
         }
     }

@@ -431,7 +431,8 @@ fn render_text(findings: &Findings, is_settings_only: bool) -> String {
     let slots = |schedule: &Upcoming| format!("schedule `{}`: {}, …\n", schedule.name, schedule.shown);
     parts.extend(findings.schedules.iter().map(slots));
     let count = |count: usize, what: &str| if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") };
-    let (problems, notes) = (count(findings.problems.len(), "problem"), count(findings.notes.len(), "note"));
+    let problems = count(findings.problems.len(), "problem");
+    let notes = count(findings.notes.len(), "note");
     if is_settings_only {
         parts.push(format!("{problems}, {notes} in the settings"));
         return parts.concat();

@@ -61,7 +61,8 @@ pub(crate) fn table_obstacle(options: QueueOptions) -> Option<Obstacle> {
 /// Describes why the database file can't be used, if it can't.
 fn database_problem(database: &Path) -> Option<String> {
     let dir = database.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let (database, shown_dir) = (database, dir.display());
+    let database = database;
+    let shown_dir = dir.display();
     if !dir.is_dir() {
         let what = if dir.exists() { "is not a directory" } else { "does not exist" };
         return Some(format!("the directory `{shown_dir}` of the database {what}"));
@@ -125,7 +126,8 @@ fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
 pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
     let needed = max_total_memory(slots, types);
     let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;
-    let (needed_text, limit) = (size(needed), size(bytes));
+    let needed_text = size(needed);
+    let limit = size(bytes);
     (needed > bytes).then(|| {
         format!(
             "{slots} concurrent attempts may use up to {needed_text}, but {of} is {limit}, so the kernel may kill the \
@@ -137,7 +139,8 @@ pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<
 /// Returns the worst-case total memory, by giving slots to the types with the highest limits first.
 fn max_total_memory(slots: u32, mut types: Vec<(u64, Option<u32>)>) -> u64 {
     types.sort_by(|a, b| b.cmp(a));
-    let (mut free, mut sum) = (slots, 0_u64);
+    let mut free = slots;
+    let mut sum = 0_u64;
     for (memory, concurrency) in types {
         let taken = concurrency.map_or(free, |limit| limit.min(free));
         sum = sum.saturating_add(memory.saturating_mul(u64::from(taken)));

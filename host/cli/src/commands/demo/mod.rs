@@ -110,7 +110,8 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
 async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result<()> {
     let is_terminal = std::io::stderr().is_terminal();
     let started = Instant::now();
-    let (mut last, mut changed_at) = (String::new(), started);
+    let mut last = String::new();
+    let mut changed_at = started;
     loop {
         let counts = store.counts().await?;
         let line = summary(&counts);

@@ -51,7 +51,8 @@ struct Added {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let (settings, plugin @ Bundled { name, wasm }) = (context.settings()?, args.plugin);
+    let settings = context.settings()?;
+    let plugin @ Bundled { name, wasm } = args.plugin;
     let Some(settings_file) = &settings.file else {
         let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
         return Err(failure.hint("create one with `jobq init`, or pass its path with `--config`").into());

@@ -117,7 +117,8 @@ impl Setup<'_> {
     /// # Errors
     /// Fails if the host lacks the resources to run the guest.
     pub(super) async fn attempt(&self, job: &LocalJob, on_line: impl Fn(&Line)) -> anyhow::Result<Attempt> {
-        let (number, steps) = (job.attempt, job.steps_file.as_ref());
+        let number = job.attempt;
+        let steps = job.steps_file.as_ref();
         let max_attempts = self.max_attempts().max(number);
         let call = Call {
             id: job.id.clone(),
@@ -131,15 +132,18 @@ impl Setup<'_> {
             command: Arc::clone(&self.rule().command),
         };
         let handle = Arc::new(AttemptHandle::default());
-        let (job_type, rules) = (self.job_type.clone(), Arc::clone(&self.rules));
+        let job_type = self.job_type.clone();
+        let rules = Arc::clone(&self.rules);
         let collector =
             Arc::new(Collector::new(job_type, rules, job, self.skips_sleeps, self.outcomes.with(&job.outcomes)));
-        let (plugin, grants) = (self.version.plugin(), &self.grants);
+        let plugin = self.version.plugin();
+        let grants = &self.grants;
         let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
         let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
         let mut ctrl_c = signal(SignalKind::interrupt()).context("cannot listen for signals")?;
         let mut polls = tokio::time::interval(POLL_INTERVAL);
-        let (mut lines, mut progress) = (Vec::new(), None);
+        let mut lines = Vec::new();
+        let mut progress = None;
         let mut collect = || {
             let new = handle.take_lines();
             new.iter().for_each(&on_line);
@@ -188,7 +192,8 @@ impl Setup<'_> {
     ) -> Attempt {
         let AttemptReport { outcome, duration, fuel, peak_memory } = report;
         let was_stopped = outcome == GuestOutcome::Stopped;
-        let (fatal, delay) = (outcome.is_fatal(), outcome.requested_delay());
+        let fatal = outcome.is_fatal();
+        let delay = outcome.requested_delay();
         let end = decide(outcome, tries(attempt, max_attempts), self.rule(), 0.5);
         Attempt {
             r#type: self.job_type.to_string(),

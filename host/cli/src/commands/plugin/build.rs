@@ -41,7 +41,8 @@ pub(super) struct Built {
 
 impl Built {
     pub(super) fn summary(&self) -> String {
-        let (size, seconds) = (ByteSize::b(self.bytes).display().si(), self.duration_ms as f64 / 1000.0);
+        let size = ByteSize::b(self.bytes).display().si();
+        let seconds = self.duration_ms as f64 / 1000.0;
         format!("built {} ({size}) in {seconds:.1}s", self.file)
     }
 }

@@ -84,7 +84,8 @@ fn including_null<'de, D: serde::Deserializer<'de>>(value: D) -> Result<Option<V
 /// # Errors
 /// When lines are invalid: reports all of them, with line and column.
 pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<Case>, Failure> {
-    let (mut cases, mut problems) = (Vec::new(), Vec::new());
+    let mut cases = Vec::new();
+    let mut problems = Vec::new();
     for (at, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if line.trim_ascii().is_empty() {
             continue;
@@ -119,7 +120,8 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
     if !(keys.contains_key("payload") && keys.contains_key("expect")) {
         serde_json::from_str::<IgnoredAny>(text).map_err(|error| with_column(&error))?;
         let payload = payload(text.trim_ascii(), max_payload)?;
-        let (outcomes, expected) = (Outcomes::default(), Expected::default());
+        let outcomes = Outcomes::default();
+        let expected = Expected::default();
         return Ok(Case { line: number, name: None, payload, attempt: None, outcomes, expected });
     }
     let line: CaseLine = serde_json::from_str(text).map_err(|error| with_column(&error))?;
@@ -175,7 +177,8 @@ impl Case {
     pub(super) fn difference(&self, run: &Attempt) -> Option<String> {
         let Expected { outcome, error, result, fatal, after_ms } = &self.expected;
         let message = run.error.as_deref().map_or(String::new(), |error| format!(": {error}"));
-        let (wanted, got) = (outcome.as_deref().unwrap_or("completed"), run.outcome.as_str());
+        let wanted = outcome.as_deref().unwrap_or("completed");
+        let got = run.outcome.as_str();
         if wanted != got {
             return Some(format!("expected {wanted}, got {got}{message}"));
         }

@@ -90,7 +90,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let file = PluginFile::of(&args.file, context)?;
     let bytes = read(&file.file).map_err(|error| file.load_failure(&error))?;
     let digest: [u8; 32] = Sha256::digest(&bytes).into();
-    let (sandbox, cache) = (file.sandbox()?, file.cache());
+    let sandbox = file.sandbox()?;
+    let cache = file.cache();
     let cached = is_compiled(digest, file.metering(), &sandbox, &cache)?;
     let started = Instant::now();
     let loaded = file.load(&sandbox, &cache);

@@ -95,7 +95,8 @@ impl StoredJob {
 
 /// Returns the ids of all follow-ups of a job.
 async fn children(store: &dyn Inspector, id: Id) -> Result<BTreeSet<Id>, StoreError> {
-    let (mut filter, mut ids) = (Filter { enqueued_by: Some(id), limit: PAGE, ..Filter::default() }, BTreeSet::new());
+    let mut filter = Filter { enqueued_by: Some(id), limit: PAGE, ..Filter::default() };
+    let mut ids = BTreeSet::new();
     loop {
         let page = store.summaries(filter.clone()).await?;
         ids.extend(page.jobs.into_iter().map(|job| job.id));

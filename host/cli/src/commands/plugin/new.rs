@@ -47,7 +47,8 @@ struct Report<'a> {
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     template::check_name(&args.name)?;
-    let (language, available) = (args.lang, template::languages(args.program));
+    let language = args.lang;
+    let available = template::languages(args.program);
     if !available.contains(&language) {
         let (this, other) = if args.program { ("program", "without") } else { ("handler", "with") };
         let failure = Failure::usage(format!("there is no {this} template for {language}"));

@@ -116,7 +116,8 @@ impl Outcomes {
         let given = match self.0.get(name) {
             Some(Outcome::Jobs(jobs)) if jobs.len() == ids.len() => &jobs[..],
             Some(Outcome::Jobs(jobs)) => {
-                let (ids, outcomes) = (ids.len(), jobs.len());
+                let ids = ids.len();
+                let outcomes = jobs.len();
                 return Err(StepError::Invalid(format!(
                     "the wait `{name}` needs one outcome for each id; ids: {ids}, outcomes: {outcomes}"
                 )));

@@ -77,7 +77,8 @@ impl PluginFile {
 
     /// The cache of the project; outside a project, that of the user. A daemon looks in both.
     pub(super) fn cache(&self) -> Cache {
-        let (dir, users) = (&self.settings.plugins.cache_dir, users_cache());
+        let dir = &self.settings.plugins.cache_dir;
+        let users = users_cache();
         if self.settings.file.is_some() || dir.is_dir() {
             return Cache::open(dir).with_shared(users.as_deref());
         }

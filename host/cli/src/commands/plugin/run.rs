@@ -149,7 +149,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         outcomes,
         max_attempts: args.max_attempts.or(stored.and_then(|job| job.max_attempts)),
     };
-    let (first, format) = (args.attempt.unwrap_or(1), context.format());
+    let first = args.attempt.unwrap_or(1);
+    let format = context.format();
     match (work, &args.steps) {
         (Work::One(payload), None) => context.block_on(one(&setup, &LocalJob::new(&payload, first), format)),
         (Work::One(payload), Some(path)) => {
@@ -203,7 +204,8 @@ fn without_effects(grants: &Grants) -> Grants {
 /// Says how the rerun of a stored job differs from an attempt in the daemon.
 fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool) {
     let finished = steps.iter().filter(|step| step.value.is_some()).count();
-    let (id, status) = (cell(job.id.as_str(), 255), job.status.as_str());
+    let id = cell(job.id.as_str(), 255);
+    let status = job.status.as_str();
     print_stderr(format!("rerunning a copy of job {id} ({status}); steps with a stored result: {finished}"));
     if job.status == Status::Completed && steps.is_empty() {
         print_stderr(
@@ -286,7 +288,9 @@ fn show(case: &CaseResult<'_>) -> anyhow::Result<()> {
     let name = case.name.map_or(String::new(), |name| format!(" {}", cell(name, SHOWN)));
     let result = case.run.result.as_deref().filter(|result| !result.is_empty());
     let result = result.map_or(String::new(), |result| format!(": {}", cell(result, SHOWN)));
-    let (line, outcome, took) = (case.line, case.run.outcome.as_str(), case.run.took());
+    let line = case.line;
+    let outcome = case.run.outcome.as_str();
+    let took = case.run.took();
     output::print(&format!("{word} line {line}{name}: {outcome} after {took}{result}"))?;
     if let Some(difference) = &case.difference {
         difference.lines().try_for_each(|line| output::print(&format!("     {}", cell(line, usize::MAX))))?;

@@ -119,7 +119,9 @@ impl StepsFile {
             }
             Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
         };
-        let (document, crashed, has_crashed) = (Mutex::new(document), Notify::new(), Mutex::new(false));
+        let document = Mutex::new(document);
+        let crashed = Notify::new();
+        let has_crashed = Mutex::new(false);
         Ok(Self { path: path.to_owned(), document, crash, crashed, has_crashed })
     }
 

@@ -50,8 +50,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let listen = |kind| signal(kind).context("cannot listen for signals");
-        let (mut resized, mut interrupted, mut terminated) =
-            (listen(SignalKind::window_change())?, listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let mut resized = listen(SignalKind::window_change())?;
+        let mut interrupted = listen(SignalKind::interrupt())?;
+        let mut terminated = listen(SignalKind::terminate())?;
         let mut ticks = interval(args.every.max(MIN_INTERVAL));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Read once before switching screens, so that an error stays visible.

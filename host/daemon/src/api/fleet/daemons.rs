@@ -109,7 +109,8 @@ pub fn mixed_versions(daemons: &[Daemon], now: Timestamp) -> Vec<String> {
     }
     let describe = |(job_type, versions): (&str, BTreeMap<&str, Vec<&str>>)| {
         let each = versions.iter().map(|(digest, workers)| {
-            let (digest, first) = (digest.chars().take(12).collect::<String>(), cell(workers.first()?, 80));
+            let digest = digest.chars().take(12).collect::<String>();
+            let first = cell(workers.first()?, 80);
             let more = workers.len() - 1;
             Some(format!("{digest} on {first}{}", if more > 0 { format!(" and {more} more") } else { String::new() }))
         });

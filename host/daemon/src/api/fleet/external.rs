@@ -30,6 +30,7 @@ fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item =
 /// Returns a warning if no worker has polled for jobs of this type recently.
 pub(crate) fn no_worker_warning(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
     let since = last_polled(job_type, daemons).filter(|since| now.since(*since) >= ExternalWorker::SILENT)?;
-    let (job_type, time) = (cell(job_type, 64), when::coarse(now.since(since)));
+    let job_type = cell(job_type, 64);
+    let time = when::coarse(now.since(since));
     Some(format!("`{job_type}` is served by external workers, and none has polled for jobs for {time}"))
 }

@@ -74,7 +74,8 @@ impl TypeFacts {
     /// Reads the current state from `store`, in several queries that don't share a snapshot. Fails if any of them
     /// fails.
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
-        let (types, daemons) = (store.backlog().await?, daemons::running(store).await?);
+        let types = store.backlog().await?;
+        let daemons = daemons::running(store).await?;
         Ok(Self { types, daemons, versions: store.versions().await?, states: store.types().await? })
     }
 }

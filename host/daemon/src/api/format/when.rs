@@ -7,7 +7,8 @@ use jobq_queue::{Job, JobSummary, Status, Timestamp, Waiting};
 
 /// Formats `at` relative to `now`, such as `in 3m` or `2h ago`.
 pub fn relative(at: Timestamp, now: Timestamp) -> String {
-    let (ahead, behind) = (at.since(now), now.since(at));
+    let ahead = at.since(now);
+    let behind = now.since(at);
     if ahead >= Duration::from_secs(1) {
         format!("in {}", coarse(ahead))
     } else if behind >= Duration::from_secs(1) {

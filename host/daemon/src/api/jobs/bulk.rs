@@ -52,7 +52,9 @@ pub enum BulkError {
 /// Fails if the body is malformed, a job is invalid, or there are too many jobs or over 500,000 tags and dependencies.
 pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_>) -> Result<Vec<NewJob>, BulkError> {
     let max_len = many.max_len();
-    let (mut jobs, mut errors, mut entries) = (Vec::new(), Vec::new(), 0);
+    let mut jobs = Vec::new();
+    let mut errors = Vec::new();
+    let mut entries = 0;
     let items = split(body, format, max_jobs.saturating_add(1))?;
     for (index, item) in items.into_iter().enumerate() {
         if index == max_jobs {

@@ -157,7 +157,8 @@ impl Change {
             // that is in a later batch.
             jobs.sort_unstable();
         }
-        let (mut left, mut size) = (jobs.as_slice(), BATCH);
+        let mut left = jobs.as_slice();
+        let mut size = BATCH;
         while !left.is_empty() {
             let (now, later) = left.split_at(size.min(left.len()));
             let batch = match self.batch(queue, now.to_vec(), from.to_vec()).await {
@@ -242,7 +243,8 @@ pub(crate) async fn retry(
     payload: Option<Payload>,
     may_read: bool,
 ) -> Result<Status, RequestError> {
-    let (policies, dropped) = (queue.policies.clone(), steps.clone());
+    let policies = queue.policies.clone();
+    let dropped = steps.clone();
     let retried = match payload {
         Some(payload) => queue.store.retry_with(id, policies, dropped, payload).await?,
         None => queue.store.retry(id, policies, dropped).await?,

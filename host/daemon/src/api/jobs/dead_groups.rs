@@ -79,14 +79,18 @@ impl From<Page<JobSummary>> for DeadGroups {
 
 /// Groups jobs, which must be sorted with the most recently finished first.
 fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
-    let (mut groups, mut indexes) = (Vec::<DeadGroup>::new(), HashMap::new());
+    let mut groups = Vec::<DeadGroup>::new();
+    let mut indexes = HashMap::new();
     for job in jobs {
         let error = first_line(job.error.as_deref().unwrap_or_default(), MAX_ERROR);
         let same = error_pattern(&error);
         let at = job.completed_at.unwrap_or(Timestamp::from_millis(0));
         let index = *indexes.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
-            let (r#type, fingerprint) = (job.job_type.clone(), fingerprint(&job.job_type, &same));
-            let (first_at, last_at, example) = (Instant(at), Instant(at), job.id.as_str().to_owned());
+            let r#type = job.job_type.clone();
+            let fingerprint = fingerprint(&job.job_type, &same);
+            let first_at = Instant(at);
+            let last_at = Instant(at);
+            let example = job.id.as_str().to_owned();
             groups.push(DeadGroup {
                 r#type,
                 error,

@@ -21,7 +21,8 @@ const FILE_EXTENSIONS: [&str; 10] = ["csv", "jpeg", "jpg", "json", "pdf", "png",
 /// Replaces numbers, ids, quoted values, email addresses and paths with `…`. Keeps status codes and the hosts of URLs.
 pub(super) fn error_pattern(error: &str) -> String {
     let text = mask_quoted(error);
-    let (mut pattern, mut rest) = (String::new(), text.as_str());
+    let mut pattern = String::new();
+    let mut rest = text.as_str();
     while let Some(start) = rest.find(is_in_token) {
         pattern += &rest[..start];
         rest = &rest[start..];
@@ -51,7 +52,8 @@ fn is_one_of(word: &str, words: &[&str]) -> bool {
 }
 
 fn mask_quoted(text: &str) -> String {
-    let (mut masked, mut rest) = (String::new(), text);
+    let mut masked = String::new();
+    let mut rest = text;
     while let Some(c) = rest.chars().next() {
         // An apostrophe inside a word opens no quotation.
         let opens = matches!(c, '"' | '\'' | '`') && !masked.ends_with(char::is_alphanumeric);

@@ -187,8 +187,10 @@ impl JobDetails {
     /// Fails if there is no such job, or the store fails.
     pub async fn read(store: &dyn Inspector, id: &Id) -> Result<(jobq_queue::Job, Self), RequestError> {
         let (job, attempts) = store.history(id).await?.ok_or_else(|| no_such_job(id))?;
-        let (steps, relatives) = (store.steps(id).await?, store.relatives(id).await?);
-        let (changes, waits) = (store.manual_changes(id).await?, store.waits(id).await?);
+        let steps = store.steps(id).await?;
+        let relatives = store.relatives(id).await?;
+        let changes = store.manual_changes(id).await?;
+        let waits = store.waits(id).await?;
         let details = Self {
             job: Job::from(&job),
             attempts_log: attempts.into_iter().map(Attempt::from).collect(),

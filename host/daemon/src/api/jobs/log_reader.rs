@@ -54,7 +54,8 @@ mod tests {
     use super::*;
 
     fn line(lease: i64, message: &str) -> LogLine {
-        let (time, message) = (Timestamp::from_millis(0), message.to_owned());
+        let time = Timestamp::from_millis(0);
+        let message = message.to_owned();
         LogLine { attempt: 1, lease, time, source: LogSource::Log, level: None, message }
     }
 

@@ -103,7 +103,8 @@ struct Facts {
 impl Facts {
     async fn read(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
         let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
-        let (parents, obstacle) = (store.relatives(id).await?.parents, store.obstacle(id).await?);
+        let parents = store.relatives(id).await?.parents;
+        let obstacle = store.obstacle(id).await?;
         let wait = Wait::read(store, id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
         let of_type =
@@ -200,7 +201,8 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
 /// The database refuses to change its row.
 fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     let Some(Obstacle::SetAside { error, retry_at }) = obstacle else { return None };
-    let (error, at) = (first_line(error, MAX_ERROR), when::both(*retry_at, *now));
+    let error = first_line(error, MAX_ERROR);
+    let at = when::both(*retry_at, *now);
     let message = format!(
         "it is set aside ({error}) and will be tried again {at}: fix the trigger or constraint that rejects it, or \
          delete the job"
@@ -217,13 +219,15 @@ fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
             // A handler chooses the name, and the command may be pasted into a shell.
             let is_word = !wait.name.starts_with('-')
                 && wait.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
-            let (id, name) = (cell(job.id.as_str(), 255), if is_word { &wait.name } else { "NAME" });
+            let id = cell(job.id.as_str(), 255);
+            let name = if is_word { &wait.name } else { "NAME" };
             let message = format!("{waits}: `jobq signal {id} {name}` sends it");
             Reason { until: wait.until.map(|until| until.0), ..Reason::new("signal", message) }
         }
         WaitKind::Jobs => {
             let first = wait.jobs.first()?;
-            let (id, status) = (cell(&first.id, 255), first.status.0);
+            let id = cell(&first.id, 255);
+            let status = first.status.0;
             Reason::new("jobs", format!("{waits}, including {id}, which is {status}: `jobq why {id}` shows why"))
         }
     })
@@ -240,7 +244,8 @@ fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
         let message = "the jobs that it was waiting for have finished: a running daemon will release it within seconds";
         return Some(Reason::new("parents", message.to_owned()));
     };
-    let (id, status) = (cell(first.id.as_str(), 255), first.status);
+    let id = cell(first.id.as_str(), 255);
+    let status = first.status;
     let count = if waiting.len() > 1 { format!("{} jobs, including", waiting.len()) } else { "job".to_owned() };
     Some(Reason::new(
         "parents",
@@ -256,7 +261,8 @@ fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     let at = when::both(job.scheduled_at, *now);
     let reason = match (job.status, &job.error) {
         (Status::Failed, Some(error)) => {
-            let (error, id) = (first_line(error, MAX_ERROR), cell(job.id.as_str(), 255));
+            let error = first_line(error, MAX_ERROR);
+            let id = cell(job.id.as_str(), 255);
             Reason::new(
                 "retry",
                 format!("it failed ({error}) and will be retried {at}: `jobq retry {id}` retries it now"),
@@ -309,7 +315,8 @@ fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
             used_up("group_limit", format!("the group `{group}`"), quota, *until)
         }
         Obstacle::GroupHeld(until) => {
-            let (group, end) = (cell(job.group.as_deref().unwrap_or_default(), 64), when::both(*until, *now));
+            let group = cell(job.group.as_deref().unwrap_or_default(), 64);
+            let end = when::both(*until, *now);
             let message = format!(
                 "a job in the group `{group}` was asked to retry later, so the whole group is waiting until {end}"
             );
@@ -325,7 +332,8 @@ fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
         .map(|daemon| Some((&daemon.worker, daemon.failure.as_ref()?)))
         .collect();
     let (worker, failure) = failures?.into_iter().next()?;
-    let (worker, failure) = (cell(worker, 80), first_line(failure, MAX_ERROR));
+    let worker = cell(worker, 80);
+    let failure = first_line(failure, MAX_ERROR);
     Some(Reason::new("failing", format!("the claims or writes of {worker} are failing ({failure}): see its log")))
 }
 

@@ -51,7 +51,8 @@ impl Exposure {
     /// Returns a problem for each grant that exposes the database, a cache, a secret or a TLS key; that can modify
     /// plugins or settings; or whose path leads through a writable grant.
     pub fn admit(&mut self, settings: &Settings) -> Result<(), ConfigError> {
-        let (assets, grants) = (assets::of(settings, self.shared_cache.as_deref()), grants(settings));
+        let assets = assets::of(settings, self.shared_cache.as_deref());
+        let grants = grants(settings);
         let written = Written::of(settings);
         let removed = self.earlier_grants.iter().filter(|grant| !grants.contains(grant));
         let mut problems = Vec::new();
@@ -106,7 +107,9 @@ impl Grant {
             _ if self.is_writable && (self.route.contains(route) || self.route.can_redirect(route)) => "replace",
             _ => return None,
         };
-        let (job_type, dir, path) = (&self.job_type, self.path.display(), path.display());
+        let job_type = &self.job_type;
+        let dir = self.path.display();
+        let path = path.display();
         let or_move =
             setting.map_or(String::new(), |setting| format!(", or move `{path}` elsewhere and update `{setting}`"));
         Some(Conflict {

@@ -36,7 +36,8 @@ impl Place {
 
 impl Route {
     pub(super) fn of(path: &Path) -> Self {
-        let (mut route, mut target) = (Self::default(), PathBuf::new());
+        let mut route = Self::default();
+        let mut target = PathBuf::new();
         route.walk(&mut target, &std::env::current_dir().unwrap_or_default().join(path), &mut 0);
         Self { ancestors: target.ancestors().map(Place::at).collect(), ..route }
     }

@@ -28,7 +28,8 @@ const THEN: &[(&str, AfterTrip)] =
 /// Reads the options of one table. An absent key keeps its value from `base`.
 pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobTypeOptions {
     let mut options = base.clone();
-    let (limits, policy) = (&mut options.limits, &mut options.policy);
+    let limits = &mut options.limits;
+    let policy = &mut options.policy;
     section.key("timeout", duration(TIMEOUT, limits.timeout), &mut limits.timeout);
     section.key("fuel", fuel(), &mut limits.fuel);
     section.key("memory", size(MEMORY), &mut limits.memory);

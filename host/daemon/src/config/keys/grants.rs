@@ -79,7 +79,8 @@ fn dirs(base: &Path) -> Kind<'_, Vec<DirGrant>> {
     let one = dir(base);
     Kind::with_findings(json!({ "type": "array", "items": one.schema() }), move |setting, findings| {
         let items = findings.take(setting.list("a list such as [{ host = \"data\", guest = \"/data\" }]"))?;
-        let (mut grants, mut guests) = (Vec::new(), BTreeSet::new());
+        let mut grants = Vec::new();
+        let mut guests = BTreeSet::new();
         for value in &items {
             let setting = Setting { path: setting.path.clone(), value };
             let Some(grant) = one.read(&setting, findings) else { continue };

@@ -64,7 +64,8 @@ fn read_one(section: &mut Section<'_, '_>, name: &str, job_types: &JobTypes) -> 
     let mut on: BTreeSet<HookEvent> = HookEvent::WORDS.iter().map(|(_, event)| *event).collect();
     let events = list("a list such as [\"dead\", \"late\"]", word(HookEvent::WORDS));
     section.key("on", events.map(|events| events.into_iter().collect()), &mut on);
-    let (mut late_after, mut every) = (Duration::from_secs(300), Duration::from_secs(60));
+    let mut late_after = Duration::from_secs(300);
+    let mut every = Duration::from_secs(60);
     section.key("late_after", duration(LATE, late_after), &mut late_after);
     section.key("every", duration(EVERY, every), &mut every);
     let mut types = ServedTypes::All;

@@ -29,7 +29,8 @@ pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<H
             findings.problems.push(secrets::written_out(&format!("{}.headers", setting.path), &value.span));
             return None;
         }
-        let (mut origins, mut headers) = (Vec::new(), Vec::<SecretSource>::new());
+        let mut origins = Vec::new();
+        let mut headers = Vec::<SecretSource>::new();
         for item in items.read(setting, findings)? {
             origins.extend(item.origin);
             for header in item.headers {

@@ -63,7 +63,8 @@ fn rate<'k>() -> Kind<'k, Rate> {
             return Err(setting.problem("is out of range", format!("expected 1 to {} starts", COUNT.end())));
         };
         if !PERIOD.contains(&period) {
-            let (min, max) = (jobq_duration::format(*PERIOD.start()), jobq_duration::format(*PERIOD.end()));
+            let min = jobq_duration::format(*PERIOD.start());
+            let max = jobq_duration::format(*PERIOD.end());
             return Err(setting.problem("is out of range", format!("expected an interval from {min} to {max}")));
         }
         Ok(Rate { starts, period, burst: starts })

@@ -115,10 +115,12 @@ pub(super) fn headers<'k>(
     let schema =
         json!({ "type": "object", "additionalProperties": { "oneOf": [source_schema("env"), source_schema("file")] } });
     Kind::with_findings(schema, move |setting, findings| {
-        let (table, origin) = (findings.take(setting.table("a table"))?, origin?);
+        let table = findings.take(setting.table("a table"))?;
+        let origin = origin?;
         let header = |entry: &Entry| {
             let setting = Setting { path: format!("{}.{}", setting.path, shown(&entry.key)), value: &entry.value };
-            let (from, span) = (store(&setting, base)?, entry.value.span.clone());
+            let from = store(&setting, base)?;
+            let span = entry.value.span.clone();
             let source = SecretSource {
                 job_type: job_type.clone(),
                 name: entry.key.clone(),

@@ -231,7 +231,8 @@ fn digest<'k>() -> Kind<'k, [u8; 32]> {
             Ok(()) => Ok(digest),
             // The line may hold the token itself, so it is not printed.
             Err(_) => {
-                let (span, path) = (&setting.value.span, &setting.path);
+                let span = &setting.value.span;
+                let path = &setting.path;
                 let (line, _) = span.line_and_column();
                 Err(Problem::new(format!("{}:{line}: `{path}` is not {expected}", span.source.text.name()))
                     .with_help("`jobq token new NAME` prints it with the token"))

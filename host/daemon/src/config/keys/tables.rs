@@ -96,7 +96,8 @@ pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions)
     let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
     section.key("concurrency", slots.help("\"auto\" is 4 per core"), &mut options.concurrency);
     section.key("types", served_types(), &mut options.types);
-    let (min, max) = (&mut options.poll_interval, &mut options.max_poll_interval);
+    let min = &mut options.poll_interval;
+    let max = &mut options.max_poll_interval;
     section.key("poll_interval", duration(INTERVAL, *min), min);
     section.key("max_poll_interval", duration(INTERVAL, *max), max);
     section.in_order(("poll_interval", *min), ("max_poll_interval", *max));
@@ -124,7 +125,9 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
 /// Reads `[plugins]`: the directory of the handlers, whether they are fetched from the queue, and the directory of
 /// their compiled code.
 pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> (PathBuf, bool, PathBuf) {
-    let (mut dir, mut fetches, mut cache_dir) = (base.join("plugins"), false, base.join(".jobq/cache"));
+    let mut dir = base.join("plugins");
+    let mut fetches = false;
+    let mut cache_dir = base.join(".jobq/cache");
     section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
     section.key("source", word(&[("directory", false), ("database", true)]), &mut fetches);
     section.key("cache_dir", kind::path("the path of a directory, such as \".jobq/cache\"", base), &mut cache_dir);
@@ -133,7 +136,8 @@ pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> (PathBuf, b
 
 /// Reads the compiler's limits and `wasm_extensions` from `[plugins]`.
 pub(crate) fn compiling(section: &mut Section<'_, '_>) -> (CompileLimits, bool) {
-    let (mut limits, mut wasm_extensions) = (CompileLimits::default(), true);
+    let mut limits = CompileLimits::default();
+    let mut wasm_extensions = true;
     section.key("compiler_memory", size(64 << 20..=1 << 40).map(|bytes| bytes as u64), &mut limits.memory);
     section.key("compiler_cpu_time", duration(Duration::from_secs(1)..=DAY, limits.cpu_time), &mut limits.cpu_time);
     section.key("wasm_extensions", kind::switch(wasm_extensions), &mut wasm_extensions);

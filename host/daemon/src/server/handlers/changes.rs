@@ -133,7 +133,8 @@ pub(crate) async fn retry(
     author: Author,
     JsonBody(options): JsonBody<RetryOptions>,
 ) -> Result<Json<ChangedJob>, Problem> {
-    let (id, steps) = (View::new(&app, &client).resolve(&id).await?, options.steps()?);
+    let id = View::new(&app, &client).resolve(&id).await?;
+    let steps = options.steps()?;
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;

@@ -93,7 +93,9 @@ pub(crate) async fn add_many(
     let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
     // Hashing and parsing can take a second each, which would delay other requests on an async thread.
-    let (headers, bytes, owner) = (body.headers.clone(), body.bytes.clone(), client.clone());
+    let headers = body.headers.clone();
+    let bytes = body.bytes.clone();
+    let owner = client.clone();
     let key = tokio::task::spawn_blocking(move || idempotency::key_of(&headers, &bytes, &owner)).await??;
     let jobs = validate_many(&app, &client, force, body).await;
     let (results, is_replay) = idempotency::enqueue(&app, key, jobs, lock_timeout).await?;
@@ -109,7 +111,8 @@ async fn validate_many(
 ) -> Result<Vec<NewJob>, Problem> {
     let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
-    let (settings, trace) = (app.settings(), trace_of(&body.headers));
+    let settings = app.settings();
+    let trace = trace_of(&body.headers);
     let known = known(force, FORCE, client, &settings);
     let parse = move || -> Result<_, Problem> {
         let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, ManyJobs::new(&settings, &known))?;

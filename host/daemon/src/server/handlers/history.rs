@@ -133,7 +133,8 @@ pub(crate) async fn history(
 fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
     let mut all = Vec::new();
     for version in versions {
-        let (r#type, digest) = (version.job_type.clone(), version.digest.to_string());
+        let r#type = version.job_type.clone();
+        let digest = version.digest.to_string();
         let deployed =
             Deployment { time: Instant(version.activated_at), r#type, digest, kind: DeploymentKind::Deployed };
         if version.state == VersionState::Quarantined {

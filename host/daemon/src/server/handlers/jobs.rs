@@ -106,7 +106,10 @@ async fn in_order(view: &View<'_>, which: &JobFilter, sort: Option<Order>) -> Re
 }
 
 async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
-    let (started, mut rest, mut jobs, mut searched) = (time::Instant::now(), filter.clone(), Vec::new(), 0);
+    let started = time::Instant::now();
+    let mut rest = filter.clone();
+    let mut jobs = Vec::new();
+    let mut searched = 0;
     loop {
         let page = view.summaries(&rest).await?;
         jobs.extend(page.jobs.into_iter().map(ListedJob::from));
@@ -143,7 +146,9 @@ pub(crate) async fn count(
         let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
     }
-    let (started, mut rest, mut count) = (time::Instant::now(), Filter { limit: COUNTED, ..filter }, 0);
+    let started = time::Instant::now();
+    let mut rest = Filter { limit: COUNTED, ..filter };
+    let mut count = 0;
     loop {
         let page = view.summaries(&rest).await?;
         count += page.jobs.len();

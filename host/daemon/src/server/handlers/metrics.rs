@@ -89,7 +89,8 @@ impl Facts {
         let idle = known.difference(&with_jobs);
         let idle = idle.map(|name| TypeOverview { job_type: (*name).to_owned(), ..TypeOverview::default() });
         let types = bounded(self.overview.types.iter().cloned().chain(idle), &self.activities);
-        let (mut jobs, mut ages) = (Vec::new(), Vec::new());
+        let mut jobs = Vec::new();
+        let mut ages = Vec::new();
         for (job_type, found) in &types {
             for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {
                 let count = found.counts.get(&status).copied().unwrap_or_default();
@@ -215,7 +216,11 @@ impl Facts {
 const PEAK: Duration = Duration::from_secs(300);
 
 fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
-    let (mut enqueued, mut attempts, mut waits, mut runs, mut fuel) = (vec![], vec![], vec![], vec![], vec![]);
+    let mut enqueued = vec![];
+    let mut attempts = vec![];
+    let mut waits = vec![];
+    let mut runs = vec![];
+    let mut fuel = vec![];
     for (job_type, activity) in &activities.by_type() {
         let labels = [("type", *job_type)];
         enqueued.push(counter(&labels, activity.enqueued));
@@ -259,7 +264,10 @@ fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
 }
 
 fn of_gates(states: &TypeStates) -> [MetricFamily; 4] {
-    let (mut paused, mut limits, mut starts, mut used) = (vec![], vec![], vec![], vec![]);
+    let mut paused = vec![];
+    let mut limits = vec![];
+    let mut starts = vec![];
+    let mut used = vec![];
     paused.extend(states.all.iter().map(|_| gauge(&[("type", "*")], 1.0)));
     for (job_type, state) in &states.by_type {
         let labels = [("type", job_type.as_str())];
@@ -373,14 +381,16 @@ fn labelled(labels: &[(&str, &str)]) -> Metric {
 }
 
 fn gauge(labels: &[(&str, &str)], value: f64) -> Metric {
-    let (mut metric, mut gauge) = (labelled(labels), Gauge::default());
+    let mut metric = labelled(labels);
+    let mut gauge = Gauge::default();
     gauge.set_value(value);
     metric.set_gauge(gauge);
     metric
 }
 
 fn counter(labels: &[(&str, &str)], value: u64) -> Metric {
-    let (mut metric, mut counter) = (labelled(labels), Counter::default());
+    let mut metric = labelled(labels);
+    let mut counter = Counter::default();
     counter.set_value(value as f64);
     metric.set_counter(counter);
     metric

@@ -85,7 +85,8 @@ struct Version {
 
 /// Lists the plugins of each daemon.
 pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Result<Json<Plugins>, Problem> {
-    let (facts, settings) = (PluginFacts::read(&*app.reads).await?, app.settings());
+    let facts = PluginFacts::read(&*app.reads).await?;
+    let settings = app.settings();
     let plugin = |object: PluginObject| Plugin {
         grants: grants(&object.r#type, &settings),
         limits: limits(&object.r#type, &settings),

@@ -74,7 +74,8 @@ impl Recent {
         let percentile = |percent| activity.runs.percentile(percent).map(millis);
         let durations =
             || Some(Durations { p50_ms: percentile(50)?, p95_ms: percentile(95)?, p99_ms: percentile(99)? });
-        let (completed, failed) = (activity.completed(), activity.failed());
+        let completed = activity.completed();
+        let failed = activity.failed();
         let ended = completed + failed;
         Self { durations: durations(), error_rate: (ended > 0).then(|| failed as f64 / ended as f64) }
     }

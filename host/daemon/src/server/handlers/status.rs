@@ -33,7 +33,8 @@ pub(crate) struct QueueStatus {
 /// `completed` and `cancelled` may be a few seconds old if there are millions.
 pub(crate) async fn status(State(app): State<Arc<App>>) -> Result<Json<QueueStatus>, Problem> {
     let overview = app.overview().await?;
-    let (running, states) = (daemons::running(&*app.reads).await?, app.reads.types().await?);
+    let running = daemons::running(&*app.reads).await?;
+    let states = app.reads.types().await?;
     let oldest_due = overview.types.iter().filter_map(|found| found.oldest_due).min();
     Ok(Json(QueueStatus {
         status: StatusObject::new(&overview, &running, &states, &app.settings()),

@@ -76,7 +76,8 @@ impl FromStr for WorkLease {
     fn from_str(text: &str) -> Result<Self, String> {
         let parse = || {
             let mut parts = text.splitn(3, '.');
-            let (job, token) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+            let job = parts.next()?.parse().ok()?;
+            let token = parts.next()?.parse().ok()?;
             Some(Lease { job: JobRef::from_seq(job), token, worker: WorkerName::new(parts.next()?) })
         };
         // Only external leases are accepted, so a worker can't use a daemon's lease.

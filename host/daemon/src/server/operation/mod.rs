@@ -156,7 +156,8 @@ pub(super) struct Description {
 impl Default for Description {
     fn default() -> Self {
         let settings = || SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = SCHEMAS.into());
-        let (requests, responses) = (settings().for_deserialize(), settings().for_serialize());
+        let requests = settings().for_deserialize();
+        let responses = settings().for_serialize();
         Self { paths: Map::new(), requests: requests.into_generator(), responses: responses.into_generator() }
     }
 }

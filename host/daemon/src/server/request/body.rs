@@ -75,7 +75,8 @@ pub(crate) async fn read(
     if declared.is_some_and(|len| len > limit) {
         return Err(too_large(limit));
     }
-    let (mut bytes, mut permit) = (Vec::new(), None);
+    let mut bytes = Vec::new();
+    let mut permit = None;
     fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
     if (UNMETERED + 1..=limit).contains(&bytes.len()) {
         let expected = declared.unwrap_or(limit);

@@ -46,9 +46,11 @@ impl JobSet {
 
 impl From<JobSet> for String {
     fn from(set: JobSet) -> Self {
-        let (mut text, mut end) = (Self::new(), 0);
+        let mut text = Self::new();
+        let mut end = 0;
         for run in set.0.chunk_by(|row, next| row.abs_diff(*next) == 1) {
-            let (gap, more) = (run[0].wrapping_sub(end), run.len() - 1);
+            let gap = run[0].wrapping_sub(end);
+            let more = run.len() - 1;
             _ = if more == 0 { write!(text, "{gap}.") } else { write!(text, "{gap}+{more}.") };
             end = run[more];
         }
@@ -65,7 +67,8 @@ impl TryFrom<String> for JobSet {
             let (gap, more) = run.split_once('+').unwrap_or((run, "0"));
             let start = rows.last().unwrap_or(&0).wrapping_add(gap.parse().ok()?);
             let more = more.parse::<u32>().ok().filter(|more| rows.len() + (*more as usize) < Self::MAX_JOBS)?;
-            let (end, is_ascending) = (start.checked_add(more.into())?, rows.last() < Some(&start));
+            let end = start.checked_add(more.into())?;
+            let is_ascending = rows.last() < Some(&start);
             is_ascending.then(|| rows.extend(start..=end))
         };
         text.split_terminator('.').try_for_each(add).ok_or("`only` is not the `selection` of a dry run")?;

@@ -54,7 +54,8 @@ pub(crate) async fn accept(
     router: Router,
     stop: CancellationToken,
 ) {
-    let (mut slots, mut tasks) = (Slots::default(), JoinSet::new());
+    let mut slots = Slots::default();
+    let mut tasks = JoinSet::new();
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,

@@ -110,7 +110,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_greediest_client_loses_its_longest_idle_connection() {
-        let (modest, greedy) = (IpAddr::from([192, 0, 2, 1]), IpAddr::from([192, 0, 2, 2]));
+        let modest = IpAddr::from([192, 0, 2, 1]);
+        let greedy = IpAddr::from([192, 0, 2, 2]);
         let mut slots = Slots::default();
         let mut open = vec![slots.admit(modest).await];
         while open.len() < MAX_CONNECTIONS {
@@ -129,7 +130,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_few_new_connections_are_not_awaited_while_older_ones_are_idle() {
-        let (mut slots, mut open) = (Slots::default(), Vec::new());
+        let mut slots = Slots::default();
+        let mut open = Vec::new();
         for address in (2..MAX_CONNECTIONS as u32).chain([0, 0]) {
             open.push(slots.admit(IpAddr::from(address.to_be_bytes())).await);
         }

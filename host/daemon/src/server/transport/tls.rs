@@ -72,7 +72,8 @@ impl Certificate {
             Timestamp::from_millis(i64::try_from(time.to_unix_duration().as_millis()).unwrap_or(i64::MAX))
         };
         let validity = parsed.tbs_certificate().validity();
-        let (valid_from, valid_until) = (at(validity.not_before), at(validity.not_after));
+        let valid_from = at(validity.not_before);
+        let valid_until = at(validity.not_after);
         let key = PrivateKeyDer::from_pem_file(&files.key);
         let key = key.map_err(|error| unreadable(error, &files.key, "private key"))?;
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))

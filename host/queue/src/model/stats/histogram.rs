@@ -47,7 +47,8 @@ impl Histogram {
             seen += *count;
             seen >= rank
         })?;
-        let (first, next) = (lower_bound(*bin), lower_bound(bin.saturating_add(1)));
+        let first = lower_bound(*bin);
+        let next = lower_bound(bin.saturating_add(1));
         Some(Duration::from_millis(first + next.saturating_sub(first) / 2))
     }
 

@@ -33,7 +33,10 @@ impl TraceParent {
                 |part: &&str| part.len() == length && part.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
             parts.next().filter(is_hex).ok_or(TraceParentError)
         };
-        let (version, trace, span, flags) = (next(2)?, next(32)?, next(16)?, next(2)?);
+        let version = next(2)?;
+        let trace = next(32)?;
+        let span = next(16)?;
+        let flags = next(2)?;
         let is_zero = |id: &str| id.bytes().all(|c| c == b'0');
         let has_more = parts.next().is_some();
         if version == "ff" || version == "00" && has_more || is_zero(trace) || is_zero(span) {

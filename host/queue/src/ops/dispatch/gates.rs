@@ -28,7 +28,8 @@ impl Admission {
     /// `has_states`: whether any type has a pause or limits. Usually none has, which saves a query.
     pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, has_states: bool) -> Result<Self> {
         let states = if has_states { types::states(tx).await? } else { TypeStates::default() };
-        let (mut admission, mut running) = (Self::default(), Running::default());
+        let mut admission = Self::default();
+        let mut running = Running::default();
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
             let job_type = &want.job_type;
             let limits = states.by_type.get(job_type.as_str()).map(|state| state.limits).unwrap_or_default();
@@ -65,8 +66,8 @@ pub(super) struct Running(Option<HashMap<String, usize>>);
 impl Running {
     async fn of(&mut self, tx: &dyn Tx, job_type: &JobType) -> Result<usize> {
         if self.0.is_none() {
-            let (counts, read) =
-                (self.0.insert(HashMap::new()), |row: &dyn Row| Ok((row.get("type")?, row.get("running")?)));
+            let counts = self.0.insert(HashMap::new());
+            let read = |row: &dyn Row| Ok((row.get("type")?, row.get("running")?));
             for (name, count) in tx.all::<(String, usize)>(RUNNING, &[], read).await? {
                 *counts.entry(name).or_default() += count;
             }
@@ -116,7 +117,8 @@ impl Limited {
 
 /// Returns the pauses and limits of all types, with their current usage.
 pub(crate) async fn states(tx: &dyn Tx) -> Result<TypeStates> {
-    let (mut states, mut running) = (types::states(tx).await?, Running::default());
+    let mut states = types::states(tx).await?;
+    let mut running = Running::default();
     for (name, state) in &mut states.by_type {
         let Ok(job_type) = JobType::parse(name) else { continue };
         let Limited { usage, .. } = Limited::read(tx, &job_type, state.limits, &mut running).await?;

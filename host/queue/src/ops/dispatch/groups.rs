@@ -88,7 +88,8 @@ impl GroupsOfType {
         priority: i64,
         after: Option<JobRef>,
     ) -> Result<Option<(Head, Usage)>> {
-        let (has_max, has_rate) = (self.quota.max_running.is_some(), self.quota.rate.is_some());
+        let has_max = self.quota.max_running.is_some();
+        let has_rate = self.quota.rate.is_some();
         let params: Params<'_> = &[&has_max, &has_rate, &self.has_holds, &self.job_type, &priority, &after];
         tx.first(NEXT_GROUP, params, |row| Ok((head(row)?, usage(row)?))).await
     }

@@ -78,7 +78,8 @@ pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) ->
     for (job_type, limits @ TypeLimits { total, per_group }) in limits {
         rates::follow_limits(tx, job_type, limits).await?;
         let parts = |rate: Option<Rate>| (rate.map(|it| it.starts), rate.map(|it| it.period), rate.map(|it| it.burst));
-        let (of_type, of_group) = (parts(total.rate), parts(per_group.rate));
+        let of_type = parts(total.rate);
+        let of_group = parts(per_group.rate);
         let row: Params<'_> = &[
             job_type,
             &total.max_running,

@@ -58,7 +58,8 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
         retire(tx, &silent).await?;
     }
     let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
-    let (failure, schedules) = (daemon.failure.as_deref().map(AnyText), daemon.schedules.join(" "));
+    let failure = daemon.failure.as_deref().map(AnyText);
+    let schedules = daemon.schedules.join(" ");
     let external = encode_workers(&daemon.external_workers);
     tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &external, &session_key])
         .await?;

@@ -26,7 +26,8 @@ pub(crate) async fn remove(tx: &dyn Tx, name: &JobType) -> Result<bool> {
 /// Skips rows that another program has given an invalid name or digest.
 pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<PushedPlugin>> {
     let read = |row: &dyn Row| {
-        let (pushed_at, pushed_by) = (row.get("pushed_at")?, row.get("pushed_by")?);
+        let pushed_at = row.get("pushed_at")?;
+        let pushed_by = row.get("pushed_by")?;
         let valid = JobType::parse(&row.get::<String>("name")?).ok().zip(row.get("digest").ok());
         Ok(valid.map(|(name, digest)| PushedPlugin { name, digest, pushed_at, pushed_by }))
     };

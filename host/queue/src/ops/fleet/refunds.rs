@@ -64,7 +64,8 @@ pub(crate) async fn is_due(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
 
 /// Refunds the attempts that jobs have spent on a version. Running jobs are left for a later call.
 pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<Refund> {
-    let (mut refund, mut refunded) = (Refund::default(), Vec::new());
+    let mut refund = Refund::default();
+    let mut refunded = Vec::new();
     for (spent, status, token) in tx.all(SPENT, &[job_type, &digest], read).await? {
         let restore = restore(tx, &spent, status, token);
         let Some(Some(one)) = set_aside::one(tx, "refund its attempts", spent.job, restore).await? else { continue };
@@ -80,7 +81,8 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
 
 /// Refunds the attempts of one job. Returns `None` if that has to wait.
 async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64) -> Result<Option<Refund>> {
-    let (SpentAttempts { job, attempts, scheduled_at, .. }, is_dead) = (spent, status == Status::Dead);
+    let SpentAttempts { job, attempts, scheduled_at, .. } = spent;
+    let is_dead = status == Status::Dead;
     let refund = Refund { attempts: u64::from(*attempts), ..Refund::default() };
     Ok(Some(match spent.restore(status, token) {
         Restore::Later => return Ok(None),
@@ -101,7 +103,9 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
 
 /// Returns what a job has spent, and its current status and token.
 fn read(row: &dyn Row) -> Result<(SpentAttempts, Status, i64)> {
-    let (job, token, attempts) = (row.get("seq")?, row.get("lease")?, row.get("attempts")?);
+    let job = row.get("seq")?;
+    let token = row.get("lease")?;
+    let attempts = row.get("attempts")?;
     Ok((
         SpentAttempts { job, token, attempts, scheduled_at: row.get("scheduled_at")? },
         row.get("status")?,

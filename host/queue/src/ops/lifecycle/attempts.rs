@@ -41,7 +41,10 @@ const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $
 /// Records the attempt that a worker has just ended, with its last log lines.
 pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
     let Receipt { ref lease, attempt, duration, fuel, peak_memory, digest, .. } = *receipt;
-    let (job, token, error, started_at) = (lease.job, lease.token, error.map(AnyText), started_at(tx, receipt));
+    let job = lease.job;
+    let token = lease.token;
+    let error = error.map(AnyText);
+    let started_at = started_at(tx, receipt);
     tx.execute(
         INSERT,
         &[
@@ -83,9 +86,11 @@ pub(crate) struct Interrupted<'a> {
 impl Interrupted<'_> {
     pub(crate) async fn add(&self, tx: &dyn Tx, outcome: Outcome, error: Option<&str>) -> Result<()> {
         let Self { job, job_type, token, .. } = self;
-        let (attempt, error, started_at) =
-            (self.attempts.saturating_add(1), error.map(AnyText), self.started_at.unwrap_or(tx.now()));
-        let (duration, unknown) = (tx.now().since(started_at), None::<i64>);
+        let attempt = self.attempts.saturating_add(1);
+        let error = error.map(AnyText);
+        let started_at = self.started_at.unwrap_or(tx.now());
+        let duration = tx.now().since(started_at);
+        let unknown = None::<i64>;
         let worker = tx.first(WORKER, &[job], |row| row.get::<Option<String>>("worker")).await?.flatten();
         tx.execute(
             INSERT,

@@ -133,7 +133,8 @@ pub(super) struct Cancellable {
 
 pub(super) async fn lock_cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Cancellable>> {
     tx.all(CANCELLABLE, &[&job], |row| {
-        let (status, is_waiter) = (row.get("status")?, row.get("is_waiter")?);
+        let status = row.get("status")?;
+        let is_waiter = row.get("is_waiter")?;
         Ok(Cancellable { job: row.get("seq")?, id: row.get("id")?, status, is_waiter })
     })
     .await

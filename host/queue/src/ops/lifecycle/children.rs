@@ -72,7 +72,8 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
     if tx.exists(locks::DEPENDENCIES_ARE_TAKEN, &[]).await? {
         return Ok(false);
     }
-    let (mut left, mut skipped) = (BUDGET, JobRef::from_seq(i64::MIN));
+    let mut left = BUDGET;
+    let mut skipped = JobRef::from_seq(i64::MIN);
     while left > 0 {
         let Some(Some(job)) = tx.first(NEXT_CHANGED, &[&skipped], |row| row.get("parent")).await? else {
             return Ok(false);
@@ -125,7 +126,8 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
     let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
-    let (mut children, mut has_locked) = (Vec::new(), false);
+    let mut children = Vec::new();
+    let mut has_locked = false;
     for state in DependencyState::outdated(status) {
         let outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
@@ -168,7 +170,10 @@ struct Child {
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
-    let (mut cancelled, mut revived, mut to_revive, mut changed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut cancelled = Vec::new();
+    let mut revived = Vec::new();
+    let mut to_revive = Vec::new();
+    let mut changed = Vec::new();
     for child in children {
         let Child { job, consequence, was_blocked, is_blocked, timing, .. } = child;
         let is_revived = consequence == Consequence::Revive && (!child.is_exclusive || take_key(tx, job).await?);

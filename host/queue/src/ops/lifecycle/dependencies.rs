@@ -143,7 +143,8 @@ pub(super) async fn is_in_cycle(tx: &dyn Tx, job: JobRef) -> Result<bool> {
 pub(crate) async fn relatives(tx: &dyn Tx, id: &Id) -> Result<Relatives> {
     let read =
         |row: &dyn Row| Ok(Relative { id: row.get("id")?, status: row.get("status")?, dependency: row.get("state")? });
-    let (parents, mut children) = (tx.all(PARENTS, &[id, &Relatives::LISTED], read).await?, Vec::new());
+    let parents = tx.all(PARENTS, &[id, &Relatives::LISTED], read).await?;
+    let mut children = Vec::new();
     for state in DependencyState::ALL {
         children.extend(tx.all(CHILDREN, &[id, &state, &(Relatives::LISTED - children.len())], read).await?);
     }

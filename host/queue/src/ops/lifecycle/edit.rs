@@ -20,7 +20,8 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     if status.after(Event::Claim).is_none() {
         return Ok(Edited::Forbidden(status));
     }
-    let (Edit { payload, priority, max_attempts, group, .. }, now) = (edit, tx.now());
+    let Edit { payload, priority, max_attempts, group, .. } = edit;
+    let now = tx.now();
     let Timing { scheduled_at, start_by, .. } =
         edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));
     let timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1)));

@@ -70,7 +70,8 @@ pub(crate) async fn complete(
 
 /// Like [`complete`], for the attempts of many callers, without follow-ups.
 pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
-    let (mut written, mut done) = (Vec::with_capacity(calls.len()), Vec::with_capacity(calls.len()));
+    let mut written = Vec::with_capacity(calls.len());
+    let mut done = Vec::with_capacity(calls.len());
     for (receipt, result) in calls {
         let write = mark_completed(tx, receipt, result).await?;
         done.extend((write == AttemptWrite::Done).then_some(receipt));
@@ -80,7 +81,8 @@ pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) ->
 }
 
 async fn mark_completed(tx: &dyn Tx, receipt: &Receipt, result: &str) -> Result<AttemptWrite> {
-    let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
+    let Lease { job, token, worker } = &receipt.lease;
+    let started_at = attempts::started_at(tx, receipt);
     let is_held =
         fence::update(tx, COMPLETE, &[job, token, worker, &started_at, &receipt.attempt, &AnyText(result)]).await?;
     record(tx, is_held, receipt, Outcome::Completed, None).await
@@ -114,7 +116,8 @@ pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailur
 
 /// running → pending, due after `delay`. The attempt doesn't count.
 pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> Result<AttemptWrite> {
-    let (Lease { job, token, worker }, started_at) = (&receipt.lease, attempts::started_at(tx, receipt));
+    let Lease { job, token, worker } = &receipt.lease;
+    let started_at = attempts::started_at(tx, receipt);
     let is_held =
         fence::update(tx, SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
     if is_held {
@@ -183,7 +186,8 @@ impl FailedAttempt<'_> {
     /// running → failed or dead. Returns whether the lease was still held. The caller records the attempt.
     pub(crate) async fn update_job(&self, tx: &dyn Tx) -> Result<bool> {
         let Self { job, token, worker, attempt, started_at, error, next } = self;
-        let (status, due) = (next.status(), next.due(tx.now()));
+        let status = next.status();
+        let due = next.due(tx.now());
         let completed_at = status.is_terminal().then(|| tx.now());
         let row: Params<'_> = &[job, token, worker, &status, &due, &completed_at, started_at, attempt, &AnyText(error)];
         let is_held = fence::update(tx, FAIL, row).await?;

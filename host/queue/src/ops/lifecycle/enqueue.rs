@@ -38,7 +38,8 @@ pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -
     // All daemons take keys in the same order, to avoid deadlocks. The sort is stable.
     let mut sorted: Vec<_> = calls.iter().map(AsRef::as_ref).enumerate().collect();
     sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
-    let (mut plain, mut results) = (Vec::new(), vec![Vec::new(); calls.len()]);
+    let mut plain = Vec::new();
+    let mut results = vec![Vec::new(); calls.len()];
     for (call, jobs) in sorted {
         results[call] = add_all(tx, jobs, &mut plain).await?;
     }

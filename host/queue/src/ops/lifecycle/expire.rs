@@ -61,7 +61,8 @@ pub(crate) async fn overdue(
     let read = |row: &dyn Row| row.get::<JobRef>("seq");
     let mut found = tx.all(BY_OWN_DEADLINE, &[&limit], read).await?;
     for (job_type, within) in start_within {
-        let (due_before, mut priority) = (tx.now().before(*within), i64::from(Priority::MAX) + 1);
+        let due_before = tx.now().before(*within);
+        let mut priority = i64::from(Priority::MAX) + 1;
         while found.len() < limit
             && let Some(next) = tx.first(NEXT_PRIORITY, &[job_type, &priority], |row| row.get("priority")).await?
         {

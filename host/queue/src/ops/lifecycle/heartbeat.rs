@@ -40,7 +40,8 @@ const PROGRESS: Sql = sql!(
 
 /// Extends leases, and returns those that are no longer valid.
 pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Result<Vec<StaleLease>> {
-    let (jobs, tokens) = (column(leases, |lease| lease.job), column(leases, |lease| lease.token));
+    let jobs = column(leases, |lease| lease.job);
+    let tokens = column(leases, |lease| lease.token);
     let workers = column(leases, |lease| &lease.worker);
     let params: Params<'_> = &[&jobs, &tokens, &workers, &tx.now().after(hold)];
     if tx.execute(RENEW, params).await? == leases.len() {

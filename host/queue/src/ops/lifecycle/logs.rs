@@ -34,8 +34,10 @@ pub(super) async fn append(tx: &dyn Tx, lease: &Lease, attempt: u32, lines: &[Lo
     if lines.is_empty() {
         return Ok(());
     }
-    let (times, sources) = (column(lines, |line| line.time), column(lines, |line| line.source));
-    let (levels, messages) = (column(lines, |line| line.level), column(lines, |line| AnyText(&line.message)));
+    let times = column(lines, |line| line.time);
+    let sources = column(lines, |line| line.source);
+    let levels = column(lines, |line| line.level);
+    let messages = column(lines, |line| AnyText(&line.message));
     tx.execute(APPEND, &[&lease.job, &lease.token, &attempt, &times, &sources, &levels, &messages]).await.map(drop)
 }
 

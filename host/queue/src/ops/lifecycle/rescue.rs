@@ -198,8 +198,9 @@ async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: L
 
 async fn fail(tx: &dyn Tx, policies: &RetryPolicies, lost: &Lost, cause: LossCause) -> Result<Option<Status>> {
     let Lost { job, token, ref job_type, attempts, max_attempts, started_at, .. } = *lost;
-    let (policy, attempt, error) =
-        (policies.of(job_type), attempts.saturating_add(1), cause.error(lost.worker.as_deref()));
+    let policy = policies.of(job_type);
+    let attempt = attempts.saturating_add(1);
+    let error = cause.error(lost.worker.as_deref());
     let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
     let next =
         policy.after_failure(Outcome::Lost, Tries { attempt, max_attempts, earlier: &earlier }, None, fastrand::f64());

@@ -91,7 +91,8 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
     if !heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?.is_empty() {
         return Ok(StepWrite::LeaseLost);
     }
-    let (job, name) = (step.lease.job, AnyText(&step.name));
+    let job = step.lease.job;
+    let name = AnyText(&step.name);
     if tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? == 0 {
         return Ok(if tx.exists(EXISTS, &[&job, &name]).await? { StepWrite::Done } else { StepWrite::NotBegun });
     }
@@ -152,7 +153,8 @@ pub(crate) async fn values(tx: &dyn Tx, id: &Id) -> Result<Vec<StoredStep>> {
 
 async fn stored(tx: &dyn Tx, job: JobRef) -> Result<Vec<StoredStep>> {
     let read = |row: &dyn Row| {
-        let (position, begun) = (row.get("position")?, row.get("begun")?);
+        let position = row.get("position")?;
+        let begun = row.get("begun")?;
         Ok((
             position,
             StoredStep { name: name(row)?, position, begun, digest: row.get("digest")?, value: row.get("value")? },

@@ -42,7 +42,8 @@ const JOBS: &str = "jobs";
 pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &StepWait) -> Result<WaitReply> {
     let StepBegin { lease, attempt, digest, name, position } = step;
     let Some(has_steps) = steps::lock(tx, lease).await? else { return Ok(WaitReply::LeaseLost) };
-    let (job, now) = (lease.job, tx.now());
+    let job = lease.job;
+    let now = tx.now();
     let read = |row: &dyn Row| Ok((row.get::<Option<String>>("waits_for")?, row.get("deadline")?, row.get("value")?));
     let stored = if has_steps { tx.first(STORED, &[&job, &AnyText(name)], read).await? } else { None };
     let first_deadline: Option<Option<Timestamp>> = match stored {

@@ -91,7 +91,8 @@ pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Resu
     }
     tx.run(DEAD, &[], Some(&mut |row| add(row, Status::Dead, row.get("count")?, None))).await?;
     let mut leased = |row: &dyn Row| {
-        let (worker, attempt) = (row.get::<Option<String>>("worker")?, (row.get("seq")?, row.get("lease")?));
+        let worker = row.get::<Option<String>>("worker")?;
+        let attempt = (row.get("seq")?, row.get("lease")?);
         match notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
             true => add(row, Status::Pending, 1, Some((1, row.get("scheduled_at")?))),
             false => add(row, Status::Running, 1, None),

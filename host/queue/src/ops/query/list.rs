@@ -53,8 +53,10 @@ pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filt
 
 async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, sql: Sql) -> Result<Page<Job>> {
     let candidates = search::candidates(tx, filter).await?.map(|candidates| in_order(filter, candidates));
-    let (mut page, mut rest) = (Page { jobs: Vec::new(), next: None, compared: 0 }, filter.clone());
-    let (started, chunk_size) = (Instant::now(), if filter.search.is_some() { SEARCH_CHUNK_SIZE } else { usize::MAX });
+    let mut page = Page { jobs: Vec::new(), next: None, compared: 0 };
+    let mut rest = filter.clone();
+    let started = Instant::now();
+    let chunk_size = if filter.search.is_some() { SEARCH_CHUNK_SIZE } else { usize::MAX };
     loop {
         rest.limit = if filter.compares_each() { CHUNK_SIZE } else { filter.limit.saturating_sub(page.jobs.len()) };
         let positions = match &candidates {
@@ -147,7 +149,8 @@ pub(crate) async fn count(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, 
 }
 
 async fn count_by_listing(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, limit: usize) -> Result<usize> {
-    let (mut found, mut rest) = (0, Filter { after: None, ..filter.clone() });
+    let mut found = 0;
+    let mut rest = Filter { after: None, ..filter.clone() };
     while found < limit {
         rest.limit = limit - found;
         let page = page(tx, notes, &rest, SUMMARIES).await?;

@@ -88,7 +88,8 @@ async fn rows_created(tx: &dyn Tx, filter: &Filter) -> Result<(i64, i64)> {
         return Ok((i64::MIN, end));
     }
     let first_from = async |time: Timestamp| {
-        let (mut low, mut high) = (0, end);
+        let mut low = 0;
+        let mut high = end;
         while low < high {
             let middle = low + (high - low) / 2;
             let read = |row: &dyn Row| Ok((row.get::<i64>("seq")?, row.get::<Timestamp>("created_at")?));

@@ -77,8 +77,10 @@ pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mu
     let error = filter.error.as_deref().map(str::to_ascii_lowercase);
     let [key, error, group, id] =
         [&filter.key, &error, &filter.group, &filter.id].map(|text| text.as_deref().map(AnyText));
-    let (tags, digest) = (filter.tags.to_json(), filter.digest.as_ref().map(DigestPrefix::as_str));
-    let (jobs, waiting) = (column(positions, |position| position.job), filter.waiting.map(Waiting::as_str));
+    let tags = filter.tags.to_json();
+    let digest = filter.digest.as_ref().map(DigestPrefix::as_str);
+    let jobs = column(positions, |position| position.job);
+    let waiting = filter.waiting.map(Waiting::as_str);
     let params: Params<'_> =
         &[&jobs, &key, &error, &tags, &digest, &by, &first, &last, &group, &id, &filter.enqueued_by, &waiting];
     let mut matching = rows(tx, MATCHING, params).await?;
@@ -113,7 +115,8 @@ pub(super) struct Candidate {
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
     let read = |row: &dyn Row| {
-        let (completed_at, scheduled_at) = (row.get("completed_at")?, row.get("scheduled_at")?);
+        let completed_at = row.get("completed_at")?;
+        let scheduled_at = row.get("scheduled_at")?;
         Ok(Candidate { job: row.get("seq")?, status: row.get("status")?, completed_at, scheduled_at })
     };
     tx.all(CANDIDATES, &[&jobs, &filter.job_type], read).await.map(Some)
@@ -123,7 +126,8 @@ async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>>
     if filter.among.is_some() {
         return Ok(filter.among.clone());
     }
-    let (read, limit) = (|row: &dyn Row| row.get("seq"), MAX_CANDIDATES + 1);
+    let read = |row: &dyn Row| row.get("seq");
+    let limit = MAX_CANDIDATES + 1;
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
     if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {
         return tx.all(BY_KEY, &[&AnyText(key)], read).await.map(Some);

@@ -23,7 +23,8 @@ pub(crate) async fn many(
         Ok(may_go.then_some((row.get("seq")?, format!("{status} job {id} of type {job_type}"))))
     };
     let mut found: BTreeMap<JobRef, String> = tx.all(FIND, &[&jobs], read).await?.into_iter().flatten().collect();
-    let (requested, mut deletion) = (found.keys().copied().collect::<Vec<_>>(), Deletion::default());
+    let requested = found.keys().copied().collect::<Vec<_>>();
+    let mut deletion = Deletion::default();
     let unneeded = deletion.unneeded(tx, &requested).await?;
     delete_rows(&unneeded, &mut deletion).await?;
     let details: Vec<String> = deletion.deleted.iter().filter_map(|job| found.remove(job)).collect();

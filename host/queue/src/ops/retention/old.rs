@@ -30,7 +30,8 @@ pub(crate) async fn next(tx: &dyn Tx, cursor: &mut PruneCursor, limit: usize) ->
 
 /// Returns all jobs that are old enough and not needed now.
 pub(crate) async fn prunable(tx: &dyn Tx, retention: Retention) -> Result<Selected> {
-    let (mut cursor, mut jobs) = (PruneCursor::default().resume(retention), Vec::new());
+    let mut cursor = PruneCursor::default().resume(retention);
+    let mut jobs = Vec::new();
     loop {
         let found = scan(tx, OLD, &mut cursor, usize::MAX).await?;
         if found.is_empty() {

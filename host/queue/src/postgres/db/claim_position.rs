@@ -101,7 +101,8 @@ mod tests {
 
     #[test]
     fn only_slow_searches_of_a_busy_queue_leave_something_out_and_only_for_a_while() {
-        let (begun, ms) = (Instant::now(), Duration::from_millis);
+        let begun = Instant::now();
+        let ms = Duration::from_millis;
         let mut start = SearchStart::new(begun);
         start.record(at(1), 1, Some((begun, ms(100))));
         assert_eq!(start.position(begun + ms(100)), None, "few jobs");

@@ -131,8 +131,8 @@ impl Connection {
         let settings = SETTINGS.into_iter().chain(commits);
         let prelude =
             server.is_pooled.then(|| settings.clone().map(|setting| format!("; SET LOCAL {setting}")).collect());
-        let (names, clock) =
-            (Names { schema: options.schema.clone(), table: options.table.clone() }, options.clock.clone());
+        let names = Names { schema: options.schema.clone(), table: options.table.clone() };
+        let clock = options.clock.clone();
         let connection =
             Self { client, names, statements: RefCell::default(), prelude, clock, response_timeout, close };
         if !server.is_pooled {

@@ -34,7 +34,8 @@ impl Tx for Session {
             if values.iter().any(|value| matches!(value, Value::List(values) if values.is_empty())) {
                 return Ok(0);
             }
-            let (now, connection) = (self.now(), self.connection());
+            let now = self.now();
+            let connection = self.connection();
             let statement = connection.prepare(sql.0).await?;
             values.truncate(statement.params);
             values.extend(statement.uses_now.then(|| now.value()));

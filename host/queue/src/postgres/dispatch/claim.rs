@@ -145,7 +145,10 @@ impl Wanted {
 
     /// Leases the first jobs of all types, in the order of claims.
     async fn lease(&mut self, db: &Session, claim: &Claim) -> Result<Vec<Claimed>> {
-        let (mut free, mut order, mut picked, mut misses) = (claim.slots, Vec::new(), Vec::new(), 0);
+        let mut free = claim.slots;
+        let mut order = Vec::new();
+        let mut picked = Vec::new();
+        let mut misses = 0;
         while let Some(found) = next_type(&mut self.open, free).filter(|_| misses < set_aside::MAX_PER_CLAIM) {
             if found.scan.first() == found.first() {
                 picked.extend(found.scan.ready.pop_front().map(|position| (found.want.job_type.clone(), position)));
@@ -254,7 +257,8 @@ impl TypeClaim {
         let mut scans = front::read(db, wants.iter().map(|(want, _)| (&want.job_type, limit(want))).collect()).await?;
         let mut types = Vec::with_capacity(wants.len());
         for (want, limited) in wants {
-            let (name, limit) = (want.job_type.as_str(), want.limit(free));
+            let name = want.job_type.as_str();
+            let limit = want.limit(free);
             let scan = scans.remove(&want.job_type).unwrap_or_default().sorted(limit);
             let round_robin = if present.grouped.iter().any(|grouped| grouped == name) {
                 let quota = limited.map_or_else(Quota::default, |limited: Limited| limited.limits.per_group);
@@ -323,7 +327,8 @@ async fn lease_lanes(db: &Session, claim: &Claim, picked: &[(JobType, ClaimPosit
     }
     let names: Vec<&str> = lanes.keys().map(|(name, _)| *name).collect();
     let (first, counts): (Vec<ClaimPosition>, Vec<i64>) = lanes.into_values().unzip();
-    let (until, now) = (db.now().after(claim.lease), db.now());
+    let until = db.now().after(claim.lease);
+    let now = db.now();
     let (priorities, times, seqs) = claim_position::columns(&first);
     let params: Params<'_> = &[&until, &claim.worker, &now, &names, &priorities, &times, &seqs, &counts];
     let leased = run_lease(db, LEASE, params, claim).await?;
@@ -334,7 +339,8 @@ async fn lease_lanes(db: &Session, claim: &Claim, picked: &[(JobType, ClaimPosit
 }
 
 async fn lease_one(db: &Session, claim: &Claim, job: JobRef) -> sql::Result<Option<Leased>> {
-    let (until, now) = (db.now().after(claim.lease), db.now());
+    let until = db.now().after(claim.lease);
+    let now = db.now();
     let params: Params<'_> = &[&until, &claim.worker, &now, &job];
     let leased = run_lease(db, LEASE_ONE, params, claim).await?.pop();
     if leased.is_none() {

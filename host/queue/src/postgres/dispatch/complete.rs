@@ -49,7 +49,8 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
     // A job can be in the batch twice, with a stale lease and a valid one, so results are matched by call.
     let done = tx.all(COMPLETE_MANY, rows, |row| Ok(sorted[row.get::<usize>("call")? - 1].0)).await?;
     let done: HashSet<usize> = done.into_iter().collect();
-    let (mut written, mut completed) = (Vec::with_capacity(calls.len()), Vec::with_capacity(done.len()));
+    let mut written = Vec::with_capacity(calls.len());
+    let mut completed = Vec::with_capacity(done.len());
     for (call, (receipt, _)) in calls.iter().enumerate() {
         if done.contains(&call) {
             attempts::finish(tx, receipt, Outcome::Completed).await?;

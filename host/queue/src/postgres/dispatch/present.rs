@@ -55,7 +55,8 @@ impl Present {
 
     pub(super) async fn read(db: &Session, wanted: &[&str]) -> Result<Self> {
         let read = |row: &Row| {
-            let (states, grouped) = (row.try_get(0)?, row.try_get(1)?);
+            let states = row.try_get(0)?;
+            let grouped = row.try_get(1)?;
             let times = wanted.iter().zip(row.try_get::<_, Vec<Option<i64>>>(6)?);
             let times = times.filter_map(|(name, time)| Some(((*name).to_owned(), Timestamp::from_millis(time?))));
             Ok(Self {

@@ -53,7 +53,8 @@ pub(crate) struct SideLane {
 
 impl SideLane {
     pub(crate) fn new(link: impl Fn() -> Link, changes: Rc<Changes>, is_read_only: bool) -> Rc<Self> {
-        let (permits, idle) = (Semaphore::new(CONNECTIONS), RefCell::new((0..CONNECTIONS).map(|_| link()).collect()));
+        let permits = Semaphore::new(CONNECTIONS);
+        let idle = RefCell::new((0..CONNECTIONS).map(|_| link()).collect());
         Rc::new(Self {
             permits,
             idle,
@@ -68,7 +69,8 @@ impl SideLane {
 
     /// Runs `step` in the background, and replies to its caller.
     pub(super) fn add(self: &Rc<Self>, mut step: Box<dyn Step>) {
-        let (lane, mut tasks) = (self.clone(), self.tasks.borrow_mut());
+        let lane = self.clone();
+        let mut tasks = self.tasks.borrow_mut();
         while tasks.try_join_next().is_some() {}
         tasks.spawn_local(async move {
             let committed = lane.write(&mut *step).await;
@@ -83,7 +85,8 @@ impl SideLane {
     }
 
     async fn write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
-        let (deadline, mut place) = (Instant::now() + PATIENCE, None);
+        let deadline = Instant::now() + PATIENCE;
+        let mut place = None;
         loop {
             let written = self.try_to_write(step).await;
             place = place.or_else(|| self.blocked.try_acquire().ok());
@@ -102,7 +105,9 @@ impl SideLane {
         self.queued.update(|queued| queued - 1);
         let lock_timeout = if self.queued.get() == 0 { LOCK_TIMEOUT } else { CROWDED_LOCK_TIMEOUT };
         let mut link = self.idle.borrow_mut().pop().ok_or(StoreError::Closed)?;
-        let (shared, is_read_only, mut retries) = (&Rc::default(), self.is_read_only, Retries::default());
+        let shared = &Rc::default();
+        let is_read_only = self.is_read_only;
+        let mut retries = Retries::default();
         let written = loop {
             let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout };
             let error = match transaction.run(async |db| step.write(db).await).await {

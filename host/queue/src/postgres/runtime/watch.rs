@@ -50,7 +50,9 @@ impl ChangeWatcher {
         let poll_requested = Arc::<Notify>::default();
         let watcher =
             Self { cursor, poll_requested: poll_requested.clone(), polled_at: parking_lot::Mutex::new(Instant::now()) };
-        let (own, closed, is_dirty) = (Arc::default(), watch::Sender::default(), Cell::default());
+        let own = Arc::default();
+        let closed = watch::Sender::default();
+        let is_dirty = Cell::default();
         (watcher, Changes { sender, poll_requested, own, closed, is_dirty })
     }
 
@@ -133,7 +135,8 @@ impl Changes {
         session_key: SessionKey,
         is_standby: bool,
     ) -> Result<impl Future<Output = ()>> {
-        let (changes, me) = (Rc::downgrade(&self), session_key.number().to_string());
+        let changes = Rc::downgrade(&self);
+        let me = session_key.number().to_string();
         let notify =
             format!("BEGIN; SET LOCAL synchronous_commit = off; NOTIFY \"{{schema}}.{{jobs}}\", '{me}'; COMMIT");
         let on_notification = move |from: &str| {
@@ -151,10 +154,12 @@ impl Changes {
             Link::listening(options, outage, Rc::new(listener))
         };
         let first = link.connection().await?;
-        let (mut last, mut listening) = (last(&first).await?, Rc::downgrade(&first));
+        let mut last = last(&first).await?;
+        let mut listening = Rc::downgrade(&first);
         let link = Rc::new(Mutex::new(link));
         let send_notification = {
-            let (changes, link) = (self.clone(), link.clone());
+            let changes = self.clone();
+            let link = link.clone();
             async move {
                 loop {
                     // `select` prefers its first future.

@@ -198,7 +198,8 @@ impl WriterTask {
 
     /// Repeats the transaction until it is committed or cannot be.
     async fn write(&mut self, batch: &mut Batch) -> Result<(), StoreError> {
-        let (mut mode, mut retries) = (Mode::Together, Retries::default());
+        let mut mode = Mode::Together;
+        let mut retries = Retries::default();
         loop {
             let begun = Instant::now();
             let done = self.transact(batch, mode).await;

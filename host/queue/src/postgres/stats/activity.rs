@@ -93,7 +93,8 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
         if !known.contains(&period.job_type) {
             if (known.len() as u64) < Activity::MAX_TYPES && period.job_type != Activity::OTHER_TYPES {
                 known.insert(period.job_type.clone());
-                let (start, activity) = (Activities::BEGINNING, Activity::default());
+                let start = Activities::BEGINNING;
+                let activity = Activity::default();
                 periods.push((Duration::ZERO, ActivityPeriod { start, job_type: period.job_type.clone(), activity }));
             } else {
                 Activity::OTHER_TYPES.clone_into(&mut period.job_type);

@@ -170,7 +170,8 @@ impl Settings {
         let default_roots =
             || by_default("root.crt").filter(|_| matches!(mode, Some("require" | "verify-ca" | "verify-full")));
         let roots = self.path("sslrootcert").or_else(default_roots);
-        let (has_roots, roots) = (roots.is_some(), roots.filter(|file| file != Path::new("system")));
+        let has_roots = roots.is_some();
+        let roots = roots.filter(|file| file != Path::new("system"));
         // Anyone can get a certificate from one of the system's authorities, so those count only with the host name.
         let authority = if roots.is_some() { Verify::Authority } else { Verify::HostName };
         let if_roots = if has_roots { authority } else { Verify::Nothing };

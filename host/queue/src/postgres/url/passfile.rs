@@ -37,7 +37,8 @@ fn password(mut line: &str, login: &Login<'_>) -> Option<String> {
 
 /// Returns the first field without its escapes, and what follows its colon.
 fn field(line: &str) -> (String, Option<&str>) {
-    let (mut value, mut rest) = (String::new(), line.chars());
+    let mut value = String::new();
+    let mut rest = line.chars();
     while let Some(character) = rest.next() {
         match character {
             ':' => return (value, Some(rest.as_str())),

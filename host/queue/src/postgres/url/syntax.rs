@@ -39,7 +39,8 @@ impl Parts {
         }
         let (servers, database) = location.split_once('/').unwrap_or((location, ""));
         let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.split(',').map(host_and_port).unzip();
-        let (hosts, ports) = (hosts.join(","), ports.join(","));
+        let hosts = hosts.join(",");
+        let ports = ports.join(",");
         let given = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
         let given = given.into_iter().filter(|(name, value)| match *name {
             "port" => !value.trim_matches(',').is_empty(),

@@ -37,7 +37,8 @@ impl<'c> Statement<'c> {
     ) -> sql::Result<usize> {
         let params = &params[..self.single.params.min(params.len())];
         let elements = params.iter().find_map(|param| param.list_len()).unwrap_or(1);
-        let (mut next, mut count) = (0, 0);
+        let mut next = 0;
+        let mut count = 0;
         while next < elements {
             let fits = self.repeated.as_mut().filter(|repeated| next + repeated.rows <= elements);
             let prepared = fits.unwrap_or(&mut self.single);
@@ -95,7 +96,8 @@ impl<'c> Prepared<'c> {
     /// Returns how many rows it changed or returned.
     fn run(&mut self, on_row: &mut Option<OnRow<'_>>) -> sql::Result<usize> {
         let Some(on_row) = on_row else { return Ok(self.statement.raw_execute()?) };
-        let (mut rows, mut count) = (self.statement.raw_query(), 0);
+        let mut rows = self.statement.raw_query();
+        let mut count = 0;
         while let Some(row) = rows.next()? {
             on_row(&NamedRow { row, columns: &self.columns })?;
             count += 1;

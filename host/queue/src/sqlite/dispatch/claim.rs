@@ -94,7 +94,8 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> Result<Claims> {
     let open = open.collect::<Result<_>>()?;
     let mut types = Wanted { open, closed: wanted.closed, limited: wanted.limited };
     let mut free = claim.slots;
-    let (mut jobs, mut misses) = (Vec::new(), 0);
+    let mut jobs = Vec::new();
+    let mut misses = 0;
     while let Some(found) = next_type(&mut types.open, free).filter(|_| misses < set_aside::MAX_PER_CLAIM) {
         match found.lease_first(db, claim, &mut free)? {
             Some(job) => jobs.push(job),
@@ -199,7 +200,8 @@ fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestam
 
 /// Makes deferred jobs of the wanted types that are due now ready to be claimed. Returns whether there were any.
 fn promote_due(db: &Session<'_>, wanted: &mut [Opening]) -> Result<bool> {
-    let (types, mut is_any_due) = (wanted.len(), false);
+    let types = wanted.len();
+    let mut is_any_due = false;
     for opening in wanted.iter_mut().filter(|it| it.next_deferred.is_some_and(|instant| instant <= db.now())) {
         block_on(deferred::promote(db, &opening.want.job_type, types))?;
         opening.next_deferred = next_deferred(db, &opening.want.job_type)?;

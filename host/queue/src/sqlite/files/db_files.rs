@@ -62,7 +62,8 @@ impl DbFiles {
             name.push(suffix);
             OpenedFile::of(PathBuf::from(name))
         };
-        let (log, index) = (beside("-wal")?, beside("-shm")?);
+        let log = beside("-wal")?;
+        let index = beside("-shm")?;
         let log_header = File::open(&log.path)?;
         let database = OpenedFile::of(database)?;
         Ok(Self { named: named.to_owned(), database, log, log_header, index, fatal: OnceLock::new() })

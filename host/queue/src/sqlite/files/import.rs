@@ -91,7 +91,8 @@ pub fn import(options: &QueueOptions) -> Result<usize, ImportError> {
 }
 
 fn copy(connection: &Connection, table: &TableName) -> Result<usize, ImportError> {
-    let (mut rows, mut copy) = (connection.prepare(&table.put_into(ROWS))?, connection.prepare(&table.put_into(COPY))?);
+    let mut rows = connection.prepare(&table.put_into(ROWS))?;
+    let mut copy = connection.prepare(&table.put_into(COPY))?;
     let read = |row: &Row<'_>| <(i64, Option<String>, Option<String>)>::try_from(row);
     let mut jobs = 0;
     for row in rows.query_map([], read)? {

@@ -18,7 +18,8 @@ pub struct UnownedFile {
 impl UnownedFile {
     /// `None` if the file is missing, belongs to this user, or can be written.
     pub fn at(path: &Path) -> Option<Self> {
-        let (owner, user) = (path.metadata().ok()?.uid(), geteuid().as_raw());
+        let owner = path.metadata().ok()?.uid();
+        let user = geteuid().as_raw();
         if owner == user || access(path, Access::WRITE_OK).is_ok() {
             return None;
         }

@@ -122,8 +122,8 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
 
 /// An older daemon would misread the upgraded tables. Where its file proves nothing, its last report decides.
 fn refuse_beside_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
-    let (workers, silent_since) =
-        (Workers::of(&options.database, &options.table)?, Timestamp::now().before(Daemon::SILENT));
+    let workers = Workers::of(&options.database, &options.table)?;
+    let silent_since = Timestamp::now().before(Daemon::SILENT);
     let mut daemons = connection.prepare(&options.table.put_into(DAEMONS))?;
     for daemon in daemons.query_map([], |row| Ok((row.get::<_, String>(0)?, row.get(1)?)))? {
         let (worker, seen_at) = daemon?;

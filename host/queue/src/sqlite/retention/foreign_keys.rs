@@ -61,7 +61,8 @@ impl Referrer {
     fn query(&self, jobs: &str) -> String {
         let same = |(from, to): &(String, String)| format!("child.{} = job.{}", quoted(from), quoted(to));
         let on: Vec<String> = self.columns.iter().map(same).collect();
-        let (jobs, child) = (quoted(jobs), quoted(&self.table));
+        let jobs = quoted(jobs);
+        let child = quoted(&self.table);
         format!("SELECT 1 FROM {jobs} AS job JOIN {child} AS child ON {} WHERE job.seq = ?1 LIMIT 1", on.join(" AND "))
     }
 }

@@ -40,8 +40,10 @@ pub(crate) struct Prune {
 
 /// Deletes, and returns where the next call continues: at the start, if nothing is left.
 pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCursor)> {
-    let (started, referrers) = (Instant::now(), Referrers::find(db)?);
-    let (mut deletion, mut cursor) = (Deletion::default(), prune.from);
+    let started = Instant::now();
+    let referrers = Referrers::find(db)?;
+    let mut deletion = Deletion::default();
+    let mut cursor = prune.from;
     let more = 'scan: loop {
         let rows = block_on(old::next(db, &mut cursor, STRIDE))?;
         if rows.is_empty() {

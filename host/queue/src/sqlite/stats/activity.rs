@@ -160,7 +160,8 @@ mod tests {
     #[test]
     fn old_periods_are_folded_and_nothing_is_lost() {
         let directory = tempfile::tempdir().unwrap();
-        let (connection, table) = (fresh(&directory), TableName::default());
+        let connection = fresh(&directory);
+        let table = TableName::default();
         let db = Session::new(&connection, &table);
         db.execute(sql!("BEGIN"), []).unwrap();
         let minutes = 10 * 24 * 60;
@@ -184,7 +185,8 @@ mod tests {
     #[test]
     fn a_type_that_was_idle_for_a_week_makes_room_for_another() {
         let directory = tempfile::tempdir().unwrap();
-        let (connection, table) = (fresh(&directory), TableName::default());
+        let connection = fresh(&directory);
+        let table = TableName::default();
         let db = Session::new(&connection, &table);
         db.execute(sql!("BEGIN"), []).unwrap();
         let count = |job_type: &str, at| {

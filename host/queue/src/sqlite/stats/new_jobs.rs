@@ -29,7 +29,8 @@ pub(crate) struct NewJobs {
 
 /// Reads at most `limit` new jobs.
 pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
-    let (mut tally, mut completed) = (Tally::default(), 0);
+    let mut tally = Tally::default();
+    let mut completed = 0;
     let oldest = db.now().before(Activities::KEPT);
     let rows = db.all(NEW, [limit], |row| {
         let job_type = String::from_utf8_lossy(row.get_ref(1)?.as_bytes()?);

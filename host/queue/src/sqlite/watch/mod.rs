@@ -271,7 +271,8 @@ mod tests {
 
     #[test]
     fn an_error_that_lasts_is_logged_once_and_costs_less_and_less() {
-        let (mut last, mut pauses) = (None, Vec::new());
+        let mut last = None;
+        let mut pauses = Vec::new();
         for poll in 0..12 {
             let (last_error, is_new) = PersistentError::after(last, "too many open files".to_owned());
             assert_eq!(is_new, poll == 0);

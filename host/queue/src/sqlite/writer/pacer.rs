@@ -60,7 +60,8 @@ mod tests {
     }
 
     fn pause_after(held: Duration) -> Duration {
-        let (mut pacer, now) = (Pacer::default(), Instant::now());
+        let mut pacer = Pacer::default();
+        let now = Instant::now();
         pacer.external_commit(now);
         pacer.released(now, held);
         pacer.pause(now).unwrap()
@@ -68,7 +69,8 @@ mod tests {
 
     #[test]
     fn without_external_commits_there_is_no_pause() {
-        let (mut pacer, now) = (Pacer::default(), Instant::now());
+        let mut pacer = Pacer::default();
+        let now = Instant::now();
         pacer.released(now, ms(500));
         assert_eq!(pacer.pause(now), None);
         pacer.external_commit(now);
@@ -95,7 +97,8 @@ mod tests {
 
     #[test]
     fn idle_time_counts_as_pause() {
-        let (mut pacer, now) = (Pacer::default(), Instant::now());
+        let mut pacer = Pacer::default();
+        let now = Instant::now();
         pacer.external_commit(now);
         pacer.released(now, ms(2));
         assert_eq!(pacer.pause(now + ms(1)), Some(ms(2)));

@@ -62,7 +62,9 @@ impl Application {
             return store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1;
         }
         let insert = |time: String| {
-            let (name, value, author) = (signal.name(), signal.value(), author());
+            let name = signal.name();
+            let value = signal.value();
+            let author = author();
             format!(
                 r#"INSERT INTO "{TABLE}__signals" (seq, name, value, sent_at, sent_by)
                    VALUES ((SELECT seq FROM "{TABLE}" WHERE id = '{id}'), '{name}', '{value}', {time}, '{author}')"#

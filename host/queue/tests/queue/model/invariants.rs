@@ -155,7 +155,8 @@ impl Oracle {
             }
             Fact::Cancelled(ids) => {
                 for id in &self.with_awaited(ids, before)? {
-                    let (known, old) = (self.known.get_mut(id).unwrap(), find(before, id).unwrap());
+                    let known = self.known.get_mut(id).unwrap();
+                    let old = find(before, id).unwrap();
                     known.is_cancelled_by_hand = true;
                     known.ended.extend((old.status == Status::Running).then_some(old.lease));
                 }
@@ -290,7 +291,8 @@ impl Oracle {
     }
 
     fn record_work(&mut self, job: &Claimed, work: &Work, is_written: bool, now: Timestamp) {
-        let (known, token) = (self.known.get_mut(&job.id).unwrap(), job.lease.token);
+        let known = self.known.get_mut(&job.id).unwrap();
+        let token = job.lease.token;
         match work {
             _ if !is_written => {}
             Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
@@ -311,7 +313,9 @@ impl Oracle {
 
     fn check_claims(&mut self, claims: &Claims, before: &[Job], now: Timestamp) -> Checked {
         for claimed in &claims.jobs {
-            let (id, old, job) = (&claimed.id, find(before, &claimed.id).unwrap(), self.job(&claimed.id).unwrap());
+            let id = &claimed.id;
+            let old = find(before, &claimed.id).unwrap();
+            let job = self.job(&claimed.id).unwrap();
             ensure!(old.status != Status::Running && claimed.lease.token > old.lease, "I3: {id} has two leases");
             ensure!(job.scheduled_at <= now, "I2: {id} started early");
             ensure!(!self.is_paused(&job.job_type, now), "{id} started during a pause");
@@ -356,7 +360,8 @@ impl Oracle {
     }
 
     fn check_expiry(&self, job: &Job, before: &[Job], now: Timestamp) -> Checked {
-        let (id, known) = (&job.id, &self.known[&job.id]);
+        let id = &job.id;
+        let known = &self.known[&job.id];
         let waits = known.parents.keys().any(|parent| find(before, parent).is_some_and(|it| !it.status.is_terminal()));
         ensure!(!waits && known.ended.is_empty(), "{id} expired although it waits for a parent or has started");
         let deadline = known.ready_at.map(|ready_at| ready_at.after(START_WITHIN));
@@ -398,7 +403,8 @@ impl Oracle {
     }
 
     fn check_row(&self, job: &Job) -> Checked {
-        let (id, status) = (&job.id, job.status);
+        let id = &job.id;
+        let status = job.status;
         ensure!(job.completed_at.is_some() == status.is_terminal(), "{id} is {status} with {:?}", job.completed_at);
         ensure!(
             job.lease_until.is_some() == (status == Status::Running),

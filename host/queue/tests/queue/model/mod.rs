@@ -83,7 +83,8 @@ async fn compare(history: &[Operation], backends: &[Backend]) -> Result<(), (Bac
     for (backend, found) in transcripts {
         if let Some(line) = (0..expected.len()).find(|line| expected.get(*line) != found.get(*line)) {
             let before = expected[line.saturating_sub(30)..line].join("\n");
-            let (expected, found) = (&expected[line], found.get(line).map_or("nothing", String::as_str));
+            let expected = &expected[line];
+            let found = found.get(line).map_or("nothing", String::as_str);
             return Err((backend, format!("I24: {backend:?} differs\n{before}\nmodel: {expected}\nfound: {found}")));
         }
     }

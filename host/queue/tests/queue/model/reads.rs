@@ -19,7 +19,8 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
         found.push(Box::new((id.clone(), store.relatives(id).await?, store.obstacle(id).await?)));
         found.push(Box::new((store.manual_changes(id).await?, store.waits(id).await?)));
         if job.lease > 0 {
-            let (attempts, steps) = (store.attempts(id).await?, store.steps(id).await?);
+            let attempts = store.attempts(id).await?;
+            let steps = store.steps(id).await?;
             oracle.check_history(id, &attempts, &steps)?;
             found.push(Box::new((attempts, steps, store.logs(id, 0).await?)));
         }

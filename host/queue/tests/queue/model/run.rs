@@ -104,7 +104,8 @@ impl Run {
     }
 
     async fn apply(&mut self, operation: &Operation) -> Checked<Fact> {
-        let (store, now) = (self.store.clone(), self.clock.now());
+        let store = self.store.clone();
+        let now = self.clock.now();
         let scope = |index: Option<usize>| index.map_or(PauseScope::AllTypes, |index| PauseScope::Type(named(index)));
         match *operation {
             Operation::Enqueue(ref specs) => {
@@ -113,8 +114,8 @@ impl Run {
                 return Ok(Fact::Enqueued(jobs.into_iter().zip(results.unwrap_or_default()).collect()));
             }
             Operation::EnqueueOnce { key, body, ref specs } => {
-                let (request, jobs) =
-                    (RequestKey { key: Digest([key; 32]), body: Digest([body; 32]) }, self.new_jobs(specs, false));
+                let request = RequestKey { key: Digest([key; 32]), body: Digest([body; 32]) };
+                let jobs = self.new_jobs(specs, false);
                 self.note(&store.replay(request).await?);
                 let response = self.noted(unless_cycle(store.enqueue_once(request, jobs.clone()).await)?);
                 if let Some(KeyedResponse::First(results)) = response {
@@ -140,7 +141,9 @@ impl Run {
             Operation::Retry { job, drop_steps, new_payload } => return self.retry(job, drop_steps, new_payload).await,
             Operation::Edit { job, priority, due, group } => {
                 let Some(id) = self.pick(job, |status| !status.is_terminal()) else { return Ok(Fact::Nothing) };
-                let (payload, due, group) = (Some(self.payload()), due.map(|due| due.due(now)), group.map(group_of));
+                let payload = Some(self.payload());
+                let due = due.map(|due| due.due(now));
+                let group = group.map(group_of);
                 let edit = Edit { payload, priority, due, group, ..Edit::default() };
                 if self.noted(store.edit(&id, edit).await?) == Edited::Done {
                     return Ok(Fact::Edited(id));
@@ -275,7 +278,9 @@ impl Run {
     async fn work(&mut self, pick: Pick, is_valid: bool, work: &Work) -> Checked<Fact> {
         let leases: Vec<&Claimed> = self.leases.iter().filter(|job| !is_valid || self.oracle.holds(job)).collect();
         let Some(job) = pick.of(&leases).cloned() else { return Ok(Fact::Nothing) };
-        let (store, lease, end) = (self.store.clone(), job.lease.clone(), self.receipt(&job));
+        let store = self.store.clone();
+        let lease = job.lease.clone();
+        let end = self.receipt(&job);
         let mut follow_ups = Vec::new();
         let is_written = match *work {
             Work::Complete { follow_ups: ref specs, drops_steps } => {
@@ -315,7 +320,8 @@ impl Run {
             Work::Step { name, finishes, follow_ups: ref specs } => {
                 let is_written = self.begin_step(&job, name).await? == StepWrite::Done;
                 if finishes {
-                    let (name, value) = (step_name(name), self.payload().into_text().into_bytes());
+                    let name = step_name(name);
+                    let value = self.payload().into_text().into_bytes();
                     let stored = store.steps(&job.id).await?;
                     let is_first = stored.iter().any(|step| step.name == name && step.finished_at.is_none());
                     let jobs = self.new_jobs(specs, false);
@@ -342,7 +348,9 @@ impl Run {
     fn receipt(&self, job: &Claimed) -> Receipt {
         let digest = self.versions.get(&job.job_type).copied();
         let rules = TrialRules { attempts: 3, trip: 1, ..TrialRules::default() };
-        let (job_type, scheduled_at, dead_on) = (job.job_type.clone(), job.scheduled_at, BTreeSet::new());
+        let job_type = job.job_type.clone();
+        let scheduled_at = job.scheduled_at;
+        let dead_on = BTreeSet::new();
         let trial = digest.map(|digest| Box::new(TrialAttempt { job_type, digest, scheduled_at, rules, dead_on }));
         Receipt { digest, trial, ..receipt(job) }
     }
@@ -353,7 +361,8 @@ impl Run {
     }
 
     async fn next_step(&mut self, job: &Claimed, name: String) -> Checked<StepBegin> {
-        let (store, lease) = (self.store.clone(), job.lease.clone());
+        let store = self.store.clone();
+        let lease = job.lease.clone();
         let stored = self.noted(store.load_steps(lease.clone()).await?).unwrap_or_default();
         let position = stored.last().map_or(0, |last| last.position + 1);
         Ok(StepBegin { lease, attempt: job.attempt, digest: None, name, position })
@@ -363,7 +372,9 @@ impl Run {
         let (other, may_read) = match *condition {
             Condition::Jobs { other, may_read } => (other, may_read),
             Condition::Signal(minutes) => {
-                let (name, timeout, now) = (signal_name(name), minutes.map(|it| it * MINUTE), self.clock.now());
+                let name = signal_name(name);
+                let timeout = minutes.map(|it| it * MINUTE);
+                let now = self.clock.now();
                 let reply = self.request(job, &name, WaitCondition::Signal { timeout }).await?;
                 if reply != WaitReply::LeaseLost {
                     self.oracle.waits(&job.id).waited_for_signal(job, &name, timeout, &reply, now)?;
@@ -371,7 +382,8 @@ impl Run {
                 return Ok(reply);
             }
         };
-        let (name, all) = (format!("jobs{name}"), self.oracle.jobs().to_vec());
+        let name = format!("jobs{name}");
+        let all = self.oracle.jobs().to_vec();
         let is_child = |other: &Job| other.enqueued_by.as_ref() == Some(&job.id);
         let is_dependency = |other: &Job| self.oracle.is_dependency(&other.id, &job.id);
         let related = all.iter().rev().filter(|other| is_child(other) || is_dependency(other)).cloned();
@@ -406,7 +418,8 @@ impl Run {
             .iter()
             .filter(|it| matches!(job, Pick::Recent(5..)) || it.lease > 0 && !it.status.is_terminal());
         let Some(job) = job.of(&started.cloned().collect::<Vec<_>>()) else { return Ok(Fact::Nothing) };
-        let (signal, now) = (Signal::new(signal_name(name), self.payload().into_text()).unwrap(), self.clock.now());
+        let signal = Signal::new(signal_name(name), self.payload().into_text()).unwrap();
+        let now = self.clock.now();
         let sent = match (route, &job.key) {
             (Route::Sql, _) => {
                 Some((job.id.clone(), self.application.signal(&job.id, job.status, signal.clone(), now).await))
@@ -444,7 +457,9 @@ impl Run {
     }
 
     async fn bulk(&mut self, action: Bulk, status: Status, index: Option<usize>, limit: usize) -> Checked<Fact> {
-        let (store, from, job_type) = (self.store.clone(), vec![status], index.map(|index| TYPES[index].to_owned()));
+        let store = self.store.clone();
+        let from = vec![status];
+        let job_type = index.map(|index| TYPES[index].to_owned());
         let filter = Filter { states: from.clone(), job_type, limit, ..Filter::default() };
         let selected = self.noted(store.select(filter).await?);
         Ok(match action {
@@ -483,7 +498,8 @@ impl Run {
         let Some(schedule) = schedules.all.into_iter().find(|schedule| schedule.spec.name == name) else {
             return Ok(Fact::Nothing);
         };
-        let (next_at, last_at) = (Some(schedule.next_at.unwrap_or(schedules.now).after(MINUTE)), schedule.next_at);
+        let next_at = Some(schedule.next_at.unwrap_or(schedules.now).after(MINUTE));
+        let last_at = schedule.next_at;
         let mut enqueued = Vec::new();
         for _daemon in 0..2 {
             let job = NewJob { exclusive_schedule: is_exclusive.then(|| name.to_owned()), ..self.new_job(named(0)) };

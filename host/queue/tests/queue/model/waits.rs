@@ -84,7 +84,8 @@ impl Waits {
         reply: &WaitReply,
     ) -> Checked {
         let value = |job: &Job| {
-            let (id, status) = (job.id.as_str(), job.status.as_str());
+            let id = job.id.as_str();
+            let status = job.status.as_str();
             format!(
                 r#"{{"id":"{id}","status":"{status}","result":{},"error":{}}}"#,
                 json!(job.result),

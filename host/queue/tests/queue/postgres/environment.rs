@@ -12,7 +12,8 @@ use crate::store::{Queue, job};
 #[test]
 async fn writes_choose_their_own_isolation_level() {
     let options = options_at(&format!("{}?options=-c%20default_transaction_isolation%3Dserializable", url()));
-    let (admin, schema) = (connect(url(), "jobq").await, options.schema.clone());
+    let admin = connect(url(), "jobq").await;
+    let schema = options.schema.clone();
     let queue = Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap()));
     let check = "CHECK (current_setting('transaction_isolation') = 'read committed' \
                  AND current_setting('default_transaction_isolation') = 'serializable')";

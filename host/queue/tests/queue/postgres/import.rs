@@ -27,8 +27,10 @@ async fn everything(store: &dyn Store) -> Vec<String> {
     jobs.sort_by_key(|job| job.reference.seq());
     let mut all = Vec::new();
     for job in jobs {
-        let (attempts, logs) = (store.attempts(&job.id).await.unwrap(), store.logs(&job.id, 0).await.unwrap());
-        let (steps, changes) = (store.steps(&job.id).await.unwrap(), store.manual_changes(&job.id).await.unwrap());
+        let attempts = store.attempts(&job.id).await.unwrap();
+        let logs = store.logs(&job.id, 0).await.unwrap();
+        let steps = store.steps(&job.id).await.unwrap();
+        let changes = store.manual_changes(&job.id).await.unwrap();
         let waits = store.waits(&job.id).await.unwrap();
         all.push(format!("{job:#?} {attempts:#?} {logs:#?} {steps:#?} {changes:#?} {waits:#?}"));
     }
@@ -39,7 +41,8 @@ async fn everything(store: &dyn Store) -> Vec<String> {
 async fn every_job_arrives_with_all_that_belongs_to_it() {
     let (_directory, from, queue) = sqlite();
     queue.other_jobs().await;
-    let (waiter, finished) = (queue.running().await, queue.running().await);
+    let waiter = queue.running().await;
+    let finished = queue.running().await;
     suspend(&queue, &waiter, Some(HOUR)).await;
     send(&queue, &finished.id, "a\\b", r#""\\ \u0000""#).await;
     queue.store.cancel(&finished.id).await.unwrap();
@@ -55,7 +58,8 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
 
     let to = options();
     let moved = tokio::task::spawn_blocking({
-        let (from, to) = (from.clone(), to.clone());
+        let from = from.clone();
+        let to = to.clone();
         move || (import(&from, &to, |_, _| {}), import(&from, &to, |_, _| {}))
     });
     let (first, second) = moved.await.unwrap();
@@ -83,7 +87,8 @@ async fn an_interrupted_move_leaves_nothing_and_can_be_repeated() {
     let to = options();
     let options = to.clone();
     let run = move |is_killed: bool| {
-        let (from, to) = (from.clone(), options.clone());
+        let from = from.clone();
+        let to = options.clone();
         let import = move || import(&from, &to, |table, _| assert!(!is_killed, "killed while it sends {table}"));
         tokio::task::spawn_blocking(move || catch_unwind(AssertUnwindSafe(import)))
     };

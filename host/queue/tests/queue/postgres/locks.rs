@@ -136,7 +136,8 @@ async fn a_locked_child_delays_neither_claims_nor_its_siblings() {
     let (queue, application) = with_application().await;
     let parent = queue.running().await;
     let child = || child_of(&parent.id);
-    let (locked, free) = (queue.add(child()).await, queue.add(child()).await);
+    let locked = queue.add(child()).await;
+    let free = queue.add(child()).await;
     lock(&application, &locked).await;
     queue.store.complete(receipt(&parent), "1".into(), vec![]).await.unwrap();
     let claimed = async || queue.claim(9).await.into_iter().map(|job| job.id).collect::<Vec<_>>();
@@ -160,7 +161,8 @@ async fn an_uncommitted_child_does_not_delay_its_parent() {
 async fn a_large_call_with_keys_does_not_delay_the_writer() {
     let (queue, application) = with_application().await;
     close_gate(&application, "jobs", "new.unique_key = '0'").await;
-    let (store, jobs) = (queue.store.clone(), (0..600).map(|key| keyed(&key.to_string())).collect());
+    let store = queue.store.clone();
+    let jobs = (0..600).map(|key| keyed(&key.to_string())).collect();
     let large = tokio::spawn(async move { store.enqueue(jobs).await });
     until_at_gate(&application).await;
     run_another_job(&queue).await;
@@ -173,7 +175,8 @@ async fn a_large_call_with_keys_does_not_delay_the_writer() {
 async fn daemons_that_replace_the_same_keys_all_succeed() {
     let stores = sharing::open(&options(), 3);
     let replace = |call: usize| {
-        let (store, key) = (stores[call % 3].clone(), ["a", "b"][call % 2]);
+        let store = stores[call % 3].clone();
+        let key = ["a", "b"][call % 2];
         let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed(key) };
         tokio::spawn(async move { store.enqueue(vec![job]).await })
     };
@@ -203,7 +206,8 @@ async fn a_server_process_that_stops_answering_is_replaced() {
     // A stopped process could hold up the other tests on the shared server.
     let server = Server::start();
     let options = PostgresOptions { response_timeout: Duration::from_secs(5), ..options_at(server.url()) };
-    let (admin, name) = (connect(server.url(), "jobq").await, options.schema.to_string());
+    let admin = connect(server.url(), "jobq").await;
+    let name = options.schema.to_string();
     let queue = Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap()));
     run_another_job(&queue).await;
     let processes =
@@ -247,7 +251,8 @@ async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
 #[test]
 async fn a_child_whose_parent_ends_during_its_retry_is_not_left_blocked() {
     let options = options();
-    let ((queue, application), other) = (open(options.clone()).await, sharing::open(&options, 1).remove(0));
+    let (queue, application) = open(options.clone()).await;
+    let other = sharing::open(&options, 1).remove(0);
     let (parent, child) = retried_parent(&queue, job("work")).await;
     close_gate(&application, "jobs__changes", "new.action = 'retried'").await;
     let id = child.clone();
@@ -276,7 +281,8 @@ async fn a_child_that_waits_for_its_key_to_be_revived_delays_no_claim() {
 async fn a_locked_job_of_one_group_delays_no_other_group() {
     let (queue, application) = with_application().await;
     let of_group = |name| NewJob { group: Group::parse(name).ok(), ..job("work") };
-    let (locked, free) = (queue.add(of_group("a")).await, queue.add(of_group("b")).await);
+    let locked = queue.add(of_group("a")).await;
+    let free = queue.add(of_group("b")).await;
     lock(&application, &locked).await;
     assert_eq!(queue.claim(1).await[0].id, free);
     application.batch_execute("COMMIT").await.unwrap();

@@ -33,7 +33,9 @@ fn attach(function: &str) -> String {
 
 #[test]
 async fn another_role_cannot_attach_a_trigger_function_to_its_own_table() {
-    let (migrated, scripted, owner) = (options(), options(), connect(url(), "jobq").await);
+    let migrated = options();
+    let scripted = options();
+    let owner = connect(url(), "jobq").await;
     PostgresStore::open(migrated.clone(), OpenMode::Create).unwrap();
     owner.batch_execute(&schema(&scripted)).await.unwrap();
     for options in [migrated, scripted] {
@@ -48,7 +50,8 @@ async fn another_role_cannot_attach_a_trigger_function_to_its_own_table() {
 
 #[test]
 async fn a_trigger_function_refuses_other_tables_even_after_a_blanket_grant() {
-    let (options, owner) = (options(), connect(url(), "jobq").await);
+    let options = options();
+    let owner = connect(url(), "jobq").await;
     PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
     owner
         .batch_execute(&format!("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {} TO PUBLIC", options.schema))
@@ -64,7 +67,8 @@ async fn a_trigger_function_refuses_other_tables_even_after_a_blanket_grant() {
 
 #[test]
 async fn a_role_that_may_not_migrate_is_told_that_the_owner_must() {
-    let (options, owner) = (options(), connect(url(), "jobq").await);
+    let options = options();
+    let owner = connect(url(), "jobq").await;
     super::upgrade::create_version_3(&owner, &options).await;
     reader(&owner, &options).await;
     let name = &options.schema;

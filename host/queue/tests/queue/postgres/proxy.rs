@@ -60,8 +60,10 @@ impl Proxy {
 }
 
 fn serve(client: UnixStream, server: UnixStream, next: &Arc<Mutex<Option<Cut>>>) {
-    let (next, is_cut) = (next.clone(), Arc::<AtomicBool>::default());
-    let (requests, replies) = ((client.try_clone().unwrap(), server.try_clone().unwrap()), (server, client));
+    let next = next.clone();
+    let is_cut = Arc::<AtomicBool>::default();
+    let requests = (client.try_clone().unwrap(), server.try_clone().unwrap());
+    let replies = (server, client);
     let before_reply = is_cut.clone();
     thread::spawn(move || {
         forward(requests, |bytes| {

@@ -23,7 +23,8 @@ struct Role {
 impl Role {
     /// Runs the page's SQL block that contains `marker`, after creating the role and the queue unless the block is the owner's.
     async fn documented(marker: &str) -> Self {
-        let (options, admin) = (options(), connect(url(), "jobq").await);
+        let options = options();
+        let admin = connect(url(), "jobq").await;
         let name = options.schema.to_string();
         let page = std::fs::read_to_string(repository().join("docs/guides/postgres.md")).unwrap();
         let block =
@@ -163,7 +164,8 @@ async fn jobq_never_calls_a_function_that_was_planted_on_its_search_path() {
 #[test]
 async fn checking_a_lost_commit_through_a_pooler_calls_no_planted_function() {
     let daemon = Role::documented("ON SCHEMA jobq TO jobq").await;
-    let (name, proxy) = (&daemon.options.schema, Proxy::start(url()));
+    let name = &daemon.options.schema;
+    let proxy = Proxy::start(url());
     let plant = format!(
         "CREATE FUNCTION {name}.pg_xact_status(text) RETURNS text LANGUAGE plpgsql AS 'BEGIN RAISE insufficient_privilege; END'"
     );

@@ -158,7 +158,8 @@ async fn a_store_that_closes_sends_the_notification_that_it_has_held_back() {
 async fn changes_are_reported_until_an_application_has_committed_its_insert() {
     const POLL: Duration = Duration::from_millis(1);
     let options = options();
-    let (store, application) = (open(&options, 1).remove(0), connect(url(), "jobq").await);
+    let store = open(&options, 1).remove(0);
+    let application = connect(url(), "jobq").await;
     let change_after = async |seen| {
         let change = tokio::time::timeout(Duration::from_secs(60), store.wait_for_change(seen, POLL, POLL));
         change.await.expect("no change was reported").unwrap()

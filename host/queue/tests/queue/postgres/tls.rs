@@ -17,14 +17,16 @@ async fn the_certificate_of_the_server_is_checked_where_the_url_asks_for_it() {
         let CertifiedKey { cert, signing_key } = generate_simple_self_signed(vec![name.to_owned()]).unwrap();
         (cert.pem(), signing_key.serialize_pem())
     };
-    let ((own, key), (other, _)) = (certificate("localhost"), certificate("localhost"));
+    let (own, key) = certificate("localhost");
+    let (other, _) = certificate("localhost");
     let dir = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str| {
         let path = dir.path().join(name);
         fs::write(&path, text).unwrap();
         path.display().to_string()
     };
-    let (own_file, other_file) = (file("own.pem", &own), file("other.pem", &other));
+    let own_file = file("own.pem", &own);
+    let other_file = file("other.pem", &other);
 
     let server = Server::start();
     let port = server.listen_with(&own, &key);

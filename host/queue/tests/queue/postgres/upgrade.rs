@@ -25,13 +25,15 @@ async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
 }
 
 pub(super) async fn create_version_3(admin: &Client, options: &PostgresOptions) {
-    let (name, tables) = (&options.schema, jobq_harness::old_schema::postgres(options.schema.as_str(), 3));
+    let name = &options.schema;
+    let tables = jobq_harness::old_schema::postgres(options.schema.as_str(), 3);
     admin.batch_execute(&format!("CREATE SCHEMA {name}; {tables}")).await.unwrap();
 }
 
 #[test]
 async fn daemons_work_on_while_a_newer_one_migrates_the_tables() {
-    let (options, admin) = (options(), connect(url(), "jobq").await);
+    let options = options();
+    let admin = connect(url(), "jobq").await;
     let running = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
     run_every_operation(&running).await;
     migrate(&admin, &options, 0).await;
@@ -43,7 +45,8 @@ async fn daemons_work_on_while_a_newer_one_migrates_the_tables() {
 
 #[test]
 async fn tables_that_a_newer_version_has_changed_permanently_are_refused() {
-    let (options, admin) = (options(), connect(url(), "jobq").await);
+    let options = options();
+    let admin = connect(url(), "jobq").await;
     PostgresStore::open(options.clone(), OpenMode::Create).unwrap().close().await;
     migrate(&admin, &options, -1).await;
     let refused = PostgresStore::open(options, OpenMode::Create).map(drop).unwrap_err();
@@ -53,7 +56,8 @@ async fn tables_that_a_newer_version_has_changed_permanently_are_refused() {
 
 #[test]
 async fn the_printed_sql_brings_an_older_queue_up_to_date() {
-    let (options, admin) = (options(), connect(url(), "jobq").await);
+    let options = options();
+    let admin = connect(url(), "jobq").await;
     let sql = schema(&options);
     create_version_3(&admin, &options).await;
     let reads = || PostgresStore::open(options.clone(), OpenMode::ReadOnly).map(drop);

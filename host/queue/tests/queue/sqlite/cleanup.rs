@@ -83,7 +83,9 @@ async fn a_call_is_short_and_the_next_continues_after_jobs_that_are_kept() {
     file.external().execute_batch(&fill).unwrap();
     let first = store.prune(ALL, usize::MAX).await.unwrap();
     assert!(first.more && first.deleted < ROWS / 2, "{first:?}");
-    let (mut deleted, mut more, mut calls) = (first.deleted, true, 1);
+    let mut deleted = first.deleted;
+    let mut more = true;
+    let mut calls = 1;
     while more {
         let pruned = store.prune(ALL, usize::MAX).await.unwrap();
         (deleted, more, calls) = (deleted + pruned.deleted, pruned.more, calls + 1);

@@ -31,8 +31,10 @@ fn insert(external: &Connection, count: u32, after: i64) {
 
 #[test]
 async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
-    let (file, later) = (File::new(), 1_700_000_000_000);
-    let (store, external) = (file.store(), file.external());
+    let file = File::new();
+    let later = 1_700_000_000_000;
+    let store = file.store();
+    let external = file.external();
     insert(&external, 30_000, later);
     assert_eq!(completed(&store).await, 30_000);
     run_upkeep(&store).await;
@@ -57,7 +59,8 @@ async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
 #[test]
 async fn jobs_that_another_program_takes_out_of_completed_are_noticed_by_the_next_daemon() {
     let file = File::new();
-    let (store, external) = (file.store(), file.external());
+    let store = file.store();
+    let external = file.external();
     insert(&external, 300, 1_700_000_000_000);
     run_upkeep(&store).await;
     external.execute("UPDATE jobs SET status = 'pending', completed_at = NULL WHERE seq <= 100", []).unwrap();

@@ -34,7 +34,8 @@ async fn a_job_waits_for_the_parent_that_an_external_process_names() {
 async fn a_parent_that_completes_together_with_other_jobs_releases_its_child() {
     for parent in ["a", "b", "c"] {
         let file = File::new();
-        let (store, external) = (file.store(), file.external());
+        let store = file.store();
+        let external = file.external();
         add(&external, &["a", "b", "c", "child"]);
         external.execute(WAIT, [parent, "child"]).unwrap();
         let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;

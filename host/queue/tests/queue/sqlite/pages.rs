@@ -25,7 +25,8 @@ async fn the_first_attempt_does_not_write_the_payload_again() {
     // A string of more than 57 bytes needs a longer header. So does the padding, until it gets that short.
     for (worker, result) in [(20, 0), (20, 57), (20, 58), (20, 80), (57, 30), (58, 30)] {
         let file = File::new();
-        let (store, db) = (file.store(), file.external());
+        let store = file.store();
+        let db = file.external();
         store.enqueue(vec![job_of_pages(100)]).await.unwrap();
         let before = log_length(&db);
         let request = Claim { worker: WorkerName::new("w".repeat(worker)), ..claim("work", 1) };
@@ -39,7 +40,8 @@ async fn the_first_attempt_does_not_write_the_payload_again() {
 #[test]
 async fn the_log_is_reset_after_a_burst() {
     let file = File::new();
-    let (store, db) = (file.store(), file.external());
+    let store = file.store();
+    let db = file.external();
     store.enqueue(vec![job("work")]).await.unwrap();
     store.enqueue((0..45).map(|_| job_of_pages(100)).collect()).await.unwrap();
     store.enqueue(vec![job("work")]).await.unwrap();

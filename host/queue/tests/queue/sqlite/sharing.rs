@@ -15,7 +15,8 @@ use crate::store::{claim, job, receipt};
 #[test]
 async fn one_store_claims_what_another_wrote() {
     let file = File::new();
-    let (one, two) = (file.store(), file.store());
+    let one = file.store();
+    let two = file.store();
     one.enqueue(vec![job("work")]).await.unwrap();
     let claimed = two.claim(claim("work", 9)).await.unwrap().jobs.remove(0);
     assert!(one.claim(claim("work", 9)).await.unwrap().jobs.is_empty());
@@ -28,7 +29,8 @@ async fn an_external_write_is_noticed_once() {
     const PACE: Duration = Duration::from_millis(1);
     const NET: Duration = PACE;
     let file = File::new();
-    let (one, two) = (file.store(), file.store());
+    let one = file.store();
+    let two = file.store();
     let seen = one.wait_for_change(ChangeCursor::default(), PACE, NET).await.unwrap();
     two.enqueue(vec![job("work")]).await.unwrap();
     let seen = one.wait_for_change(seen, PACE, NET).await.unwrap();
@@ -75,7 +77,8 @@ async fn writes_wait_for_an_external_lock_but_reads_do_not() {
         })
         .collect();
     let completion = {
-        let (store, end) = (store.clone(), receipt(&claimed));
+        let store = store.clone();
+        let end = receipt(&claimed);
         tokio::spawn(async move { store.complete(end, "done".into(), vec![]).await })
     };
     assert_eq!(store.find(&claimed.id).await.unwrap().unwrap().result, None);
@@ -151,7 +154,8 @@ async fn external_commits_are_noticed_without_polling() {
 async fn the_log_is_checkpointed_after_a_long_read_transaction() {
     let file = File::new();
     let store = file.store();
-    let (reader, other) = (reader(&file), file.external());
+    let reader = reader(&file);
+    let other = file.external();
     enqueue_megabytes(&store, 25).await;
     assert!(pages_left(&other) > 6000, "{}", pages_left(&other));
     reader.execute_batch("COMMIT").unwrap();
@@ -168,7 +172,8 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     let store = file.store();
     store.enqueue(vec![job("work")]).await.unwrap();
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
-    let (reader, other) = (reader(&file), file.external());
+    let reader = reader(&file);
+    let other = file.external();
     enqueue_megabytes(&store, 100).await;
     // Other tests have writers too, but none that has written as much.
     let (writer, before) = writers().into_iter().max_by_key(|(_, written)| *written).unwrap();

@@ -62,7 +62,8 @@ fn report(worker: &str) -> Daemon {
 #[test]
 async fn the_jobs_of_a_dead_worker_are_rescued_before_their_lease_expires() {
     let file = File::new();
-    let (dying, living) = (file.store(), file.store());
+    let dying = file.store();
+    let living = file.store();
     let jobs = working(&dying, "dying", 3).await;
     let others = working(&living, "living", 1).await;
     dying.announce(report("dying")).await.unwrap();
@@ -89,7 +90,9 @@ async fn the_jobs_of_a_dead_worker_are_rescued_before_their_lease_expires() {
 #[test]
 async fn a_daemon_that_is_proved_dead_is_not_listed_even_while_its_row_is_there() {
     let file = File::new();
-    let (dying, living, reading) = (file.store(), file.store(), file.store());
+    let dying = file.store();
+    let living = file.store();
+    let reading = file.store();
     for (store, name) in [(&dying, "dying"), (&living, "living")] {
         working(store, name, 0).await;
         store.announce(report(name)).await.unwrap();
@@ -107,7 +110,8 @@ async fn a_daemon_that_is_proved_dead_is_not_listed_even_while_its_row_is_there(
 #[test]
 async fn a_dead_worker_with_many_jobs_is_rescued_in_batches() {
     let file = File::new();
-    let (dying, living) = (file.store(), file.store());
+    let dying = file.store();
+    let living = file.store();
     let jobs = working(&dying, "dying", 5).await;
     drop(dying);
     for (taken, left) in [(2, 1), (2, 1), (1, 0)] {
@@ -122,7 +126,9 @@ async fn a_dead_worker_with_many_jobs_is_rescued_in_batches() {
 #[test]
 async fn only_one_of_two_stores_rescues_a_dead_worker() {
     let file = File::new();
-    let (dying, one, two) = (file.store(), file.store(), file.store());
+    let dying = file.store();
+    let one = file.store();
+    let two = file.store();
     let jobs = working(&dying, "dying", 40).await;
     jobs.iter().for_each(|job| dying.started(&job.lease));
     drop(dying);
@@ -135,7 +141,8 @@ async fn only_one_of_two_stores_rescues_a_dead_worker() {
             taken
         })
     };
-    let (one_task, two_task) = (clear(one.clone()), clear(two));
+    let one_task = clear(one.clone());
+    let two_task = clear(two);
     assert_eq!(one_task.await.unwrap() + two_task.await.unwrap(), 40);
     for job in jobs {
         assert_eq!(one.attempts(&job.id).await.unwrap().len(), 1);
@@ -159,7 +166,8 @@ async fn a_rescue_without_work_takes_no_write_lock() {
 #[test]
 async fn retire_removes_the_worker_file_unless_a_job_is_running() {
     let file = File::new();
-    let (leaving, living) = (file.store(), file.store());
+    let leaving = file.store();
+    let living = file.store();
     let name = WorkerName::new("leaving");
     let jobs = working(&leaving, "leaving", 1).await;
     leaving.retire(&name).await.unwrap();
@@ -179,7 +187,8 @@ async fn retire_removes_the_worker_file_unless_a_job_is_running() {
 #[test]
 async fn close_keeps_the_files_of_workers_that_hold_jobs() {
     let file = File::new();
-    let (closing, living) = (file.store(), file.store());
+    let closing = file.store();
+    let living = file.store();
     working(&closing, "idle", 0).await;
     working(&closing, "busy", 1).await;
     closing.close().await;
@@ -191,7 +200,9 @@ async fn close_keeps_the_files_of_workers_that_hold_jobs() {
 #[test]
 async fn the_file_of_a_crashed_idle_worker_is_removed() {
     let file = File::new();
-    let (silent, reported, living) = (file.store(), file.store(), file.store());
+    let silent = file.store();
+    let reported = file.store();
+    let living = file.store();
     working(&silent, "silent", 0).await;
     working(&reported, "told", 0).await;
     reported.announce(report("told")).await.unwrap();
@@ -204,7 +215,8 @@ async fn the_file_of_a_crashed_idle_worker_is_removed() {
 #[test]
 async fn a_file_of_another_boot_proves_nothing_and_is_removed_once_its_worker_is_silent() {
     let file = File::new();
-    let (elsewhere, living) = (file.store(), file.store());
+    let elsewhere = file.store();
+    let living = file.store();
     let jobs = working(&elsewhere, "elsewhere", 1).await;
     elsewhere.announce(report("elsewhere")).await.unwrap();
     let path = file.path().with_file_name("queue.db-jobq-jobs-elsewhere");
@@ -232,7 +244,8 @@ async fn a_queue_ignores_the_workers_of_other_queues_in_the_file() {
     let file = File::new();
     let mails = QueueOptions { table: TableName::parse("mails").unwrap(), ..file.options() };
     let mails = || SqliteStore::open(mails.clone(), OpenMode::Create).unwrap();
-    let (dying, jobs) = (mails(), file.store());
+    let dying = mails();
+    let jobs = file.store();
     working(&dying, "dying", 1).await;
     drop(dying);
     assert_eq!(rescue(&jobs, 9).await, []);
@@ -243,7 +256,8 @@ async fn a_queue_ignores_the_workers_of_other_queues_in_the_file() {
 #[test]
 async fn without_a_worker_file_the_lease_expires() {
     let file = File::new();
-    let (dying, living) = (file.store(), file.store());
+    let dying = file.store();
+    let living = file.store();
     fs::create_dir(file.path().with_file_name("queue.db-jobq-jobs-dying")).unwrap();
     let jobs = working(&dying, "dying", 1).await;
     dying.started(&jobs[0].lease);

@@ -11,7 +11,8 @@ async fn a_waiting_job_is_cancelled() {
         let queue = Queue::fresh();
         let watch = queue.other_jobs().await;
         let id = queue.in_state(status).await.id;
-        let (before, outcomes) = (queue.job(&id).await, queue.outcomes(&id).await);
+        let before = queue.job(&id).await;
+        let outcomes = queue.outcomes(&id).await;
         let start = Timestamp::now();
         assert_eq!(queue.store.cancel(&id).await.unwrap(), Cancelled::From(status));
         let stored = queue.job(&id).await;

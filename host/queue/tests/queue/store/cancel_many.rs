@@ -8,7 +8,8 @@ use super::{Queue, is_since, job};
 async fn cancel_many_does_what_cancel_does() {
     let queue = Queue::fresh();
     let watch = queue.other_jobs().await;
-    let (running, failed) = (queue.in_state(Status::Running).await, queue.in_state(Status::Failed).await);
+    let running = queue.in_state(Status::Running).await;
+    let failed = queue.in_state(Status::Failed).await;
     let pending = queue.job(&queue.add(job("work")).await).await;
     let jobs = [(running.id, running.lease.job), (failed.id, failed.lease.job), (pending.id, pending.reference)];
     let start = Timestamp::now();

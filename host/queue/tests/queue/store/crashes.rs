@@ -35,7 +35,8 @@ async fn die_under(queue: &Queue, death: Death, policies: RetryPolicies) {
         record(Crash { signal: 6, alone: is_alone.then_some(first) });
     }
     // One job per call: the verdict must not depend on which jobs are still running.
-    let (policies, mut rescued) = (Arc::new(policies), 0);
+    let policies = Arc::new(policies);
+    let mut rescued = 0;
     while rescued < jobs.len() {
         rescued += queue.store.rescue(policies.clone(), Some(DAY), 1).await.unwrap().len();
     }
@@ -74,7 +75,8 @@ async fn jobs_that_crash_together_keep_their_attempts_and_positions() {
 #[test]
 async fn only_a_suspect_that_crashes_alone_is_dead() {
     let queue = Queue::fresh();
-    let (guilty, unstarted) = (queue.add(with_attempts(9)).await, queue.add(with_attempts(1)).await);
+    let guilty = queue.add(with_attempts(9)).await;
+    let unstarted = queue.add(with_attempts(1)).await;
     die(&queue, &[Death::CrashAlone; 3]).await;
     assert_eq!(queue.outcomes(&guilty).await, [Outcome::Requeued, Outcome::Requeued, Outcome::Trapped]);
     let job = queue.job(&guilty).await;

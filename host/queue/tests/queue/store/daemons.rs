@@ -55,7 +55,8 @@ async fn a_report_replaces_the_previous_one() {
 #[test]
 async fn a_daemon_stays_quiet_until_it_is_resumed() {
     let queue = Queue::fresh();
-    let (one, two) = (WorkerName::new("one"), WorkerName::new("two"));
+    let one = WorkerName::new("one");
+    let two = WorkerName::new("two");
     let quiet = async || {
         let daemons = queue.store.daemons().await.unwrap();
         let shown = daemons.iter().map(|daemon| daemon.quiet_since.is_some()).collect::<Vec<_>>();

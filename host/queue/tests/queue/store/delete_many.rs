@@ -8,7 +8,8 @@ use super::{Queue, job};
 async fn jobs_are_deleted_with_their_attempts_and_logs() {
     let queue = Queue::fresh();
     let watch = queue.other_jobs().await;
-    let (mut ids, mut references) = (Vec::<Id>::new(), Vec::new());
+    let mut ids = Vec::<Id>::new();
+    let mut references = Vec::new();
     for status in [Status::Completed, Status::Dead, Status::Cancelled, Status::Failed] {
         let claimed = queue.in_state(status).await;
         ids.push(claimed.id);

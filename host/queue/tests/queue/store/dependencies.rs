@@ -44,7 +44,8 @@ async fn retry(queue: &Queue, id: &Id) -> Retried {
 #[test]
 async fn a_job_starts_after_all_its_parents_have_completed() {
     let queue = Queue::fresh();
-    let (first, second) = (queue.add(job("work")).await, queue.add(job("work")).await);
+    let first = queue.add(job("work")).await;
+    let second = queue.add(job("work")).await;
     let child = queue.add(after(&[&first, &second])).await;
     assert!(due_children(&queue).await.is_empty());
     end_parent(&queue, None).await;
@@ -126,7 +127,8 @@ async fn a_job_that_was_cancelled_manually_stays_cancelled() {
 async fn a_retried_job_waits_only_for_parents_that_are_retried_too() {
     let queue = Queue::fresh();
     let parent = queue.add(job("work")).await;
-    let (with_parent, alone) = (queue.add(after(&[&parent])).await, queue.add(after(&[&parent])).await);
+    let with_parent = queue.add(after(&[&parent])).await;
+    let alone = queue.add(after(&[&parent])).await;
     end_parent(&queue, Some(Next::Dead)).await;
     due_children(&queue).await;
     retry(&queue, &alone).await;
@@ -151,7 +153,8 @@ async fn a_bulk_enqueue_may_refer_to_its_earlier_jobs() {
     let holder = queue.add(NewJob { key: key.clone(), ..job("work") }).await;
     // A diamond, whose top is not added because its key is held.
     let top = NewJob { key, ..job("work") };
-    let (left, right) = (after(&[&top.id]), after(&[&top.id]));
+    let left = after(&[&top.id]);
+    let right = after(&[&top.id]);
     let bottom = after(&[&left.id, &right.id]);
     let sides = [left.id.clone(), right.id.clone()];
     let bottom_id = bottom.id.clone();
@@ -173,7 +176,8 @@ async fn a_bulk_enqueue_may_refer_to_its_earlier_jobs() {
 #[test]
 async fn a_job_cannot_wait_for_one_that_does_not_exist() {
     let queue = Queue::fresh();
-    let (good, bad) = (job("work"), after(&[&Id::generate()]));
+    let good = job("work");
+    let bad = after(&[&Id::generate()]);
     let refused = queue.store.enqueue(vec![good, bad]).await;
     assert!(matches!(refused, Err(StoreError::Refused(_))), "{refused:?}");
     assert!(queue.all().await.is_empty());

@@ -48,7 +48,8 @@ async fn a_waiting_job_takes_the_new_values_and_keeps_the_others() {
 #[test]
 async fn a_new_time_decides_when_the_job_is_claimed() {
     let queue = Queue::fresh();
-    let (sooner, later) = (queue.add(due_in(DAY)).await, queue.add(job("work")).await);
+    let sooner = queue.add(due_in(DAY)).await;
+    let later = queue.add(job("work")).await;
     let due = |delay| Edit { due: Some(Due::In(delay)), ..Edit::default() };
     queue.store.edit(&sooner, due(Duration::ZERO)).await.unwrap();
     queue.store.edit(&later, due(HOUR)).await.unwrap();

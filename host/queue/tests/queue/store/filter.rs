@@ -22,7 +22,8 @@ fn tagged(pairs: &[(&str, &str)]) -> NewJob {
 
 /// What a list finds, page by page, after checking that a selection and the count agree.
 async fn found(queue: &Queue, filter: Filter) -> BTreeSet<Id> {
-    let (mut listed, mut page) = (Vec::new(), Filter { limit: 2, ..filter.clone() });
+    let mut listed = Vec::new();
+    let mut page = Filter { limit: 2, ..filter.clone() };
     loop {
         let next = queue.store.list(page.clone()).await.unwrap();
         listed.extend(next.jobs);
@@ -138,10 +139,12 @@ async fn jobs_are_found_by_the_version_of_any_of_their_attempts() {
 #[test]
 async fn jobs_are_found_by_each_of_their_times() {
     let queue = Queue::fresh();
-    let (ended, waiting) = (queue.in_state(Status::Dead).await.id, queue.in_state(Status::Pending).await.id);
+    let ended = queue.in_state(Status::Dead).await.id;
+    let waiting = queue.in_state(Status::Pending).await.id;
     let never_started = queue.add(job("mail")).await;
     let all = [&waiting, &ended, &never_started];
-    let (past, future) = (Some(Moment::Ago(HOUR)), Some(Moment::At(Timestamp::now().after(DAY))));
+    let past = Some(Moment::Ago(HOUR));
+    let future = Some(Moment::At(Timestamp::now().after(DAY)));
     for (by, having) in [
         (JobTime::Created, &all[..]),
         (JobTime::Latest, &all[..]),
@@ -230,7 +233,8 @@ async fn a_search_continues_across_chunks() {
 async fn due_scheduled_and_blocked_jobs_are_told_apart() {
     let (queue, clock) = Queue::with_clock();
     queue.other_jobs_in(&[Status::Running, Status::Completed, Status::Dead]).await;
-    let (due, scheduled) = (queue.add(job("work")).await, queue.add(due_in(HOUR)).await);
+    let due = queue.add(job("work")).await;
+    let scheduled = queue.add(due_in(HOUR)).await;
     let after = vec![Dependency { parent: due.clone(), any_end: false }];
     let blocked = queue.add(NewJob { after, ..due_in(HOUR) }).await;
     let by = |waiting| Filter { waiting: Some(waiting), ..Filter::default() };
@@ -245,7 +249,8 @@ async fn due_scheduled_and_blocked_jobs_are_told_apart() {
 #[test]
 async fn a_filter_can_be_limited_to_given_jobs() {
     let queue = Queue::fresh();
-    let (one, two) = (queue.add(keyed("one")).await, queue.add(keyed("two")).await);
+    let one = queue.add(keyed("one")).await;
+    let two = queue.add(keyed("two")).await;
     queue.add(keyed("three")).await;
     let among = vec![queue.job(&two).await.reference, queue.no_job().await, queue.job(&one).await.reference];
     let filter = Filter { among: Some(among), ..Filter::default() };

@@ -26,7 +26,8 @@ async fn a_job_neither_replaces_nor_blocks_one_of_another_type() {
     let before = queue.job(&pay).await;
     let replacing = || NewJob { on_held_key: REPLACE, ..of_type("work") };
     let jobs = vec![replacing(), of_type("mail"), replacing(), of_type("pay")];
-    let (work, mail) = (jobs[0].id.clone(), jobs[1].id.clone());
+    let work = jobs[0].id.clone();
+    let mail = jobs[1].id.clone();
     assert_eq!(
         queue.store.enqueue(jobs).await.unwrap(),
         [

@@ -194,7 +194,8 @@ impl Queue {
     async fn snapshot_of(&self, ids: Vec<Id>) -> Vec<Whole> {
         let mut whole = Vec::new();
         for id in ids {
-            let (attempts, logs) = (self.store.attempts(&id).await.unwrap(), self.store.logs(&id, 0).await.unwrap());
+            let attempts = self.store.attempts(&id).await.unwrap();
+            let logs = self.store.logs(&id, 0).await.unwrap();
             whole.push((self.job(&id).await, attempts, logs));
         }
         whole

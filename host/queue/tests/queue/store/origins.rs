@@ -15,10 +15,12 @@ async fn follow_ups_link_to_the_job_that_added_them() {
     let queue = Queue::fresh();
     let parent = queue.running().await;
     let holder = queue.add(keyed("taken")).await;
-    let (early, late) = (job("mail"), job("mail"));
+    let early = job("mail");
+    let late = job("mail");
     let expected = [early.id.clone(), late.id.clone()];
     begin(&queue, &parent, "a", 0).await;
-    let (lease, name) = (parent.lease.clone(), "a".to_owned());
+    let lease = parent.lease.clone();
+    let name = "a".to_owned();
     let step = StepFinish { lease, name, value: Vec::new(), hold: DAY, follow_ups: vec![early] };
     queue.store.finish_step(step).await.unwrap();
     let replacement = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("taken") };

@@ -140,7 +140,8 @@ async fn the_pages_of_a_list_make_up_the_list_in_every_order() {
                 expected.iter().filter(|job| states.is_empty() || states.contains(&job.status)).cloned().collect();
             for limit in [1, 2, 100] {
                 let mut filter = Filter { states: states.clone(), order, limit, previews: true, ..Filter::default() };
-                let (mut listed, mut summaries) = (Vec::new(), Vec::new());
+                let mut listed = Vec::new();
+                let mut summaries = Vec::new();
                 loop {
                     summaries.extend(queue.store.summaries(filter.clone()).await.unwrap().jobs);
                     let page = queue.store.list(filter.clone()).await.unwrap();

@@ -11,7 +11,8 @@ fn request(key: u8, body: u8) -> RequestKey {
 #[test]
 async fn a_repeated_request_gets_the_first_response_and_changes_nothing() {
     let queue = Queue::fresh();
-    let (held, replaced) = (queue.add(keyed("held")).await, queue.add(keyed("replaced")).await);
+    let held = queue.add(keyed("held")).await;
+    let replaced = queue.add(keyed("replaced")).await;
     let replace = || NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("replaced") };
     let (added, jobs) = (job("work"), |added| vec![added, keyed("held"), replace()]);
     let results = vec![Enqueued::Added(added.id.clone()), Enqueued::Held(held.clone()), Enqueued::Replaced(replaced)];
@@ -22,7 +23,8 @@ async fn a_repeated_request_gets_the_first_response_and_changes_nothing() {
     );
     queue.store.cancel(&held).await.unwrap();
     queue.store.enqueue(vec![NewJob { priority: 7, ..replace() }]).await.unwrap();
-    let (before, replayed) = (queue.all().await, KeyedResponse::Replayed(results));
+    let before = queue.all().await;
+    let replayed = KeyedResponse::Replayed(results);
     assert_eq!(queue.store.enqueue_once(request(1, 1), jobs(job("work"))).await.unwrap(), replayed);
     assert_eq!(queue.store.replay(request(1, 1)).await.unwrap(), Some(replayed));
     assert_eq!(queue.store.enqueue_once(request(1, 2), jobs(job("work"))).await.unwrap(), KeyedResponse::Conflict);

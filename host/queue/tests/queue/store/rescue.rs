@@ -152,7 +152,8 @@ async fn an_attempt_that_never_started_does_not_count_and_its_job_keeps_its_posi
     let queue = Queue::fresh();
     queue.store.register(&tester()).await.unwrap();
     let watch = queue.other_jobs().await;
-    let (ran, waited) = (queue.abandoned(last_attempt("work")).await, queue.abandoned(last_attempt("mail")).await);
+    let ran = queue.abandoned(last_attempt("work")).await;
+    let waited = queue.abandoned(last_attempt("mail")).await;
     let before = queue.job(&waited.id).await;
     queue.store.started(&ran.lease);
     let ends: BTreeMap<Id, Status> = queue.rescue(9).await.into_iter().map(|job| (job.id, job.status)).collect();

@@ -12,7 +12,8 @@ async fn failed_dead_and_cancelled_jobs_can_be_retried() {
         let queue = Queue::fresh();
         let watch = queue.other_jobs().await;
         let id = queue.in_state(status).await.id;
-        let (before, outcomes) = (queue.job(&id).await, queue.outcomes(&id).await);
+        let before = queue.job(&id).await;
+        let outcomes = queue.outcomes(&id).await;
         let start = Timestamp::now();
         assert_eq!(queue.store.retry(&id, policies(), DropSteps::None).await.unwrap(), Retried::From(status));
         let stored = queue.job(&id).await;

@@ -75,9 +75,11 @@ async fn only_a_change_of_the_times_computes_the_next_slot_anew() {
 #[test]
 async fn a_slot_is_enqueued_once_whoever_tries() {
     let queue = two().await;
-    let (seen, other) = (schedule(&queue, "a").await, schedule(&queue, "b").await);
+    let seen = schedule(&queue, "a").await;
+    let other = schedule(&queue, "b").await;
     let tries = (0..8).map(|_| {
-        let (store, tick) = (queue.store.clone(), tick(&seen, slot(2), vec![job("work")]));
+        let store = queue.store.clone();
+        let tick = tick(&seen, slot(2), vec![job("work")]);
         tokio::spawn(async move { store.tick(tick).await.unwrap() })
     });
     let mut done = 0;
@@ -93,7 +95,8 @@ async fn a_slot_is_enqueued_once_whoever_tries() {
 #[test]
 async fn nothing_is_enqueued_for_a_schedule_that_was_paused_changed_or_removed() {
     let queue = two().await;
-    let (a, b) = (schedule(&queue, "a").await, schedule(&queue, "b").await);
+    let a = schedule(&queue, "a").await;
+    let b = schedule(&queue, "b").await;
     queue.store.pause_schedule("a").await.unwrap();
     queue.store.set_schedules(vec![spec("a")], vec![]).await.unwrap();
     for seen in [&a, &b] {

@@ -36,7 +36,8 @@ fn done(value: &str) -> WaitReply {
 #[test]
 async fn a_signal_wakes_its_job_without_using_an_attempt() {
     let queue = Queue::fresh();
-    let (watch, first) = (queue.other_jobs().await, queue.running().await);
+    let watch = queue.other_jobs().await;
+    let first = queue.running().await;
     suspend(&queue, &first, None).await;
     let current = queue.store.waits(&first.id).await.unwrap().current.unwrap();
     assert_eq!((current.name.as_str(), current.target), ("go", WaitTarget::Signal { deadline: None }));
@@ -90,7 +91,8 @@ async fn concurrent_signals_and_snoozes_lose_no_wake_up() {
 #[test]
 async fn the_deadline_decides_between_a_signal_and_its_timeout() {
     let (queue, clock) = Queue::with_clock();
-    let (punctual, late) = (queue.running().await, queue.running().await);
+    let punctual = queue.running().await;
+    let late = queue.running().await;
     let deadline = clock.now().after(HOUR);
     suspend(&queue, &punctual, Some(HOUR)).await;
     suspend(&queue, &late, Some(HOUR)).await;
@@ -156,8 +158,8 @@ async fn a_key_addresses_its_holder_and_a_successor_inherits_the_signals() {
 async fn the_number_and_size_of_signals_are_limited() {
     let queue = Queue::fresh();
     let job = queue.running().await;
-    let (name, value) =
-        (format!("{}é", "\\".repeat(Signal::MAX_NAME - 2)), format!("\"{}\"", "é".repeat(Signal::MAX_VALUE / 2 - 1)));
+    let name = format!("{}é", "\\".repeat(Signal::MAX_NAME - 2));
+    let value = format!("\"{}\"", "é".repeat(Signal::MAX_VALUE / 2 - 1));
     assert!(
         Signal::new(format!("{name}x"), "1".into()).is_err() && Signal::new("x".into(), format!("{value} ")).is_err()
     );

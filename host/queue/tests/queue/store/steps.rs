@@ -10,7 +10,9 @@ use jobq_queue::{
 use super::{DAY, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
 
 pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
-    let (lease, attempt, digest) = (claimed.lease.clone(), claimed.attempt, receipt(claimed).digest);
+    let lease = claimed.lease.clone();
+    let attempt = claimed.attempt;
+    let digest = receipt(claimed).digest;
     StepBegin { lease, attempt, digest, name: name.to_owned(), position }
 }
 
@@ -179,7 +181,8 @@ async fn a_finished_step_extends_the_lease() {
 async fn a_completion_deletes_the_steps_if_the_receipt_says_so() {
     for drops_steps in [true, false] {
         let queue = Queue::fresh();
-        let (kept, ended) = (queue.running().await, queue.running().await);
+        let kept = queue.running().await;
+        let ended = queue.running().await;
         for claimed in [&kept, &ended] {
             begin(&queue, claimed, "s", 0).await;
         }
@@ -237,7 +240,8 @@ async fn a_manual_retry_keeps_the_steps_unless_it_says_so() {
     ] {
         for is_bulk in [false, true] {
             let queue = Queue::fresh();
-            let (claimed, other) = (dead_with_steps(&queue).await, dead_with_steps(&queue).await);
+            let claimed = dead_with_steps(&queue).await;
+            let other = dead_with_steps(&queue).await;
             if is_bulk {
                 let jobs = vec![claimed.lease.job];
                 queue.store.retry_many(jobs, vec![Status::Dead], policies(), steps.clone()).await.unwrap();
@@ -304,7 +308,8 @@ async fn the_jobs_of_a_step_are_committed_with_it_exactly_once() {
 async fn a_job_of_a_step_with_the_key_of_the_running_job_succeeds_it() {
     let queue = Queue::fresh();
     queue.add(keyed("k")).await;
-    let (running, next) = (queue.claim(1).await.remove(0), keyed("k"));
+    let running = queue.claim(1).await.remove(0);
+    let next = keyed("k");
     begin(&queue, &running, "mail", 0).await;
     finish_with(&queue, &running, next.clone()).await.unwrap();
     assert!(queue.claim(1).await.is_empty());

@@ -34,7 +34,9 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
             let queue = Queue::fresh();
             let claimed = queue.in_state(status).await;
             let before = queue.job(&claimed.id).await;
-            let (store, one, any) = (&queue.store, vec![claimed.lease.job], Status::ALL.to_vec());
+            let store = &queue.store;
+            let one = vec![claimed.lease.job];
+            let any = Status::ALL.to_vec();
             match event {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
                 Event::Cancel => drop(store.cancel_many(one, any).await.unwrap()),

@@ -129,7 +129,8 @@ impl Files<'_> {
             Some(offset) => self.inner.write_via_stream(fd, offset),
             None => self.inner.append_via_stream(fd),
         };
-        let (inner, meter) = (self.inner.table.delete(stream?)?, meter.ok_or(ErrorCode::NotPermitted)?);
+        let inner = self.inner.table.delete(stream?)?;
+        let meter = meter.ok_or(ErrorCode::NotPermitted)?;
         let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, offset, charge: None };
         Ok(self.inner.table.push::<DynOutputStream>(Box::new(writer))?)
     }
@@ -323,7 +324,8 @@ impl HostDescriptor for Files<'_> {
     async fn rename_at(&mut self, fd: Fd, old: String, new_fd: Fd, new: String) -> FsResult<()> {
         let fd = self.granted(fd, &old).await?;
         let new_fd = self.granted(new_fd, &new).await?;
-        let (rep, new_rep) = (fd.rep(), new_fd.rep());
+        let rep = fd.rep();
+        let new_rep = new_fd.rep();
         // Charge for a new entry: the destination directory may grow, and the source directory doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
         let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
@@ -366,7 +368,8 @@ impl HostDescriptor for Files<'_> {
         if is_root(&a) || is_root(&b) {
             return Ok(is_root(&a) && is_root(&b));
         }
-        let (a, b) = (self.real(a).await?, self.real(b).await?);
+        let a = self.real(a).await?;
+        let b = self.real(b).await?;
         self.gate.threads.scope(self.inner.is_same_object(a, b)).await
     }
 

@@ -89,7 +89,8 @@ impl TmpDir {
     /// Removes the tree without recursion and with few descriptors, because a guest can nest directories without limit.
     /// Subdirectories are moved to the top before they are emptied.
     fn remove(&self) -> io::Result<()> {
-        let (top, mut moved) = (&self.locked, 0_u64);
+        let top = &self.locked;
+        let mut moved = 0_u64;
         let mut pending = clear(top)?;
         while let Some(name) = pending.pop() {
             let dir = File::from(open_subdir(top, &name)?);
@@ -140,7 +141,8 @@ mod tests {
 
     #[test]
     fn a_deep_tree_is_removed_without_following_links() {
-        let (parent, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let parent = tempfile::tempdir().unwrap();
+        let outside = tempfile::tempdir().unwrap();
         fs::write(outside.path().join("kept"), "").unwrap();
         let tmp = TmpDir::create(parent.path()).unwrap();
         let mut dir = tmp.open().unwrap();

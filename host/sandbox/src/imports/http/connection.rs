@@ -71,7 +71,8 @@ pub(super) struct NoResponse {
 impl Connection {
     pub(super) async fn open(opened: Opened) -> Result<Self, hyper::Error> {
         let Opened { stream, address, http2, absolute } = opened;
-        let (gate, tasks) = (ReadGate::default(), Tasks(CancellationToken::new()));
+        let gate = ReadGate::default();
+        let tasks = Tasks(CancellationToken::new());
         let _tasks = tasks.0.clone().drop_guard();
         let io = TokioIo::new(GatedStream { stream, gate: gate.clone() });
         // A failure reaches the guest through the response or its body.

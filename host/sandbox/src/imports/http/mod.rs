@@ -105,7 +105,8 @@ impl HttpGate {
         output: Arc<Output>,
     ) -> Self {
         let policy = HttpPolicy::new(grants, limits.max_response, deadline, job_type, output);
-        let (secrets, max_request) = (grants.secrets.clone(), max_request(limits));
+        let secrets = grants.secrets.clone();
+        let max_request = max_request(limits);
         Self {
             policy: Arc::new(policy),
             network,
@@ -199,7 +200,8 @@ impl HttpGate {
             self.policy.log(&text);
             return Err(SendError::new(Failure::RequestFieldsTooLarge, text));
         }
-        let (origin, policy) = (Origin::of(request.uri()).ok(), Arc::clone(&self.policy));
+        let origin = Origin::of(request.uri()).ok();
+        let policy = Arc::clone(&self.policy);
         let sending = self.start(request.map(|body| RequestBody::streamed(body, &policy)), options)?;
         Ok(Box::pin(async move {
             let response = sending.await?;
@@ -220,7 +222,8 @@ impl HttpGate {
             );
             return Err(self.policy.deny(Failure::TooManyOpen, &origin, &reason));
         };
-        let (policy, network) = (Arc::clone(&self.policy), Arc::clone(&self.network));
+        let policy = Arc::clone(&self.policy);
+        let network = Arc::clone(&self.network);
         Ok(Box::pin(exchange(request, origin, options, policy, network, slot)))
     }
 

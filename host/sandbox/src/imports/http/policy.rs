@@ -45,7 +45,9 @@ impl HttpPolicy {
         job_type: &str,
         output: Arc<Output>,
     ) -> Self {
-        let (granted, headers, job_type) = (grants.http.clone(), grants.headers.clone(), job_type.into());
+        let granted = grants.http.clone();
+        let headers = grants.headers.clone();
+        let job_type = job_type.into();
         Self {
             granted,
             headers,
@@ -87,8 +89,10 @@ impl HttpPolicy {
 
     /// The same for an address that a granted name resolves to.
     pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
-        let (what, address) = (reserved(address).unwrap_or_default(), at(origin, address));
-        let (host, line) = (&address.host, self.setting_with(&address));
+        let what = reserved(address).unwrap_or_default();
+        let address = at(origin, address);
+        let host = &address.host;
+        let line = self.setting_with(&address);
         let reason = if self.names(origin) {
             format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
         } else {

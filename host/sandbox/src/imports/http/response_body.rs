@@ -48,7 +48,8 @@ impl ResponseBody {
         pause: Duration,
         used: (Lease, OpenConnection),
     ) -> Result<Self, SendError> {
-        let (gate, left) = (used.0.gate(), policy.max_response as u64);
+        let gate = used.0.gate();
+        let left = policy.max_response as u64;
         let mut body =
             Self { incoming, status, origin, policy, gate, left, pause, waiting: None, used: Some(used), upload: None };
         if body.incoming.size_hint().lower() > left {

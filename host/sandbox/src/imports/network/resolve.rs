@@ -99,7 +99,8 @@ mod tests {
 
     #[tokio::test]
     async fn abandoned_lookups_use_up_only_the_share_of_their_type() {
-        let (lookups, resolver) = (Lookups::default(), Arc::new(Stalling::default()));
+        let lookups = Lookups::default();
+        let resolver = Arc::new(Stalling::default());
         for _ in 0..100 {
             tokio::select! {
                 biased;

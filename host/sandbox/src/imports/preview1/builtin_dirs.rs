@@ -63,7 +63,8 @@ fn open(empty: &EmptyDir, wasi: &mut WasiCtxBuilder, builtin: Builtin) -> wasmti
 impl BuiltinDirs {
     /// Returns the descriptors that a program starts with, and tells `denials` those of `dirs`.
     pub(crate) fn assign(dirs: &[DirGrant], builtin: Option<Builtin>, denials: &mut Denials) -> Self {
-        let (mut assigned, mut descriptors) = (Self::default(), FIRST_DIR..);
+        let mut assigned = Self::default();
+        let mut descriptors = FIRST_DIR..;
         for (dir, descriptor) in dirs.iter().zip(&mut descriptors) {
             denials.add_dir(descriptor, &dir.guest, dirs);
         }

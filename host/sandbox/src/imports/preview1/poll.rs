@@ -20,7 +20,8 @@ pub(super) async fn poll_oneoff(
     if count > MAX_SUBSCRIPTIONS {
         return Err(Errno::Inval.into());
     }
-    let (subscriptions, events) = (GuestPtr::<Subscription>::new(subscriptions), GuestPtr::<Event>::new(events));
+    let subscriptions = GuestPtr::<Subscription>::new(subscriptions);
+    let events = GuestPtr::<Event>::new(events);
     let threads = host.files.threads.clone();
     let wasi = host.preview1();
     wasi.set_hostcall_fuel(usize::MAX);

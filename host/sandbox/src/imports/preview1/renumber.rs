@@ -13,7 +13,8 @@ use super::builtin_dirs::FIRST_DIR;
 /// If `to` is a closed standard stream and `from` is open, opens a directory as `to` for `fd_renumber` to replace.
 pub(super) async fn occupy_target(wasi: &mut WasiP1Ctx, from: u32, to: u32) -> Result<(), Error> {
     let mut path = *b".";
-    let (memory, path) = (&mut GuestMemory::Unshared(&mut path), GuestPtr::new((0, 1)));
+    let memory = &mut GuestMemory::Unshared(&mut path);
+    let path = GuestPtr::new((0, 1));
     if to >= FIRST_DIR || wasi.fd_fdstat_get(memory, to.into()).await.is_ok() {
         return Ok(());
     }
@@ -22,7 +23,8 @@ pub(super) async fn occupy_target(wasi: &mut WasiP1Ctx, from: u32, to: u32) -> R
     let mut others = Vec::new();
     loop {
         wasi.set_hostcall_fuel(usize::MAX);
-        let (follow, rights) = (Lookupflags::empty(), Rights::empty());
+        let follow = Lookupflags::empty();
+        let rights = Rights::empty();
         match wasi
             .path_open(memory, FIRST_DIR.into(), follow, path, Oflags::DIRECTORY, rights, rights, Fdflags::empty())
             .await?

@@ -83,7 +83,8 @@ impl Direction {
 
 impl Connection {
     pub(super) fn new(stream: Box<dyn Transport>, shared: Arc<Shared>, open: OpenConnection) -> Self {
-        let (receiving, sending) = (Direction::Open, Direction::Open);
+        let receiving = Direction::Open;
+        let sending = Direction::Open;
         Self { stream, received: Bytes::new(), unsent: Bytes::new(), receiving, sending, shared, _open: open }
     }
 

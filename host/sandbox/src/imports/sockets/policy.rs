@@ -52,7 +52,8 @@ impl TcpPolicy {
     /// The grant for a connection to `address`. If granted names share an address, the one that was looked up last
     /// counts.
     pub(super) fn peer(&self, address: SocketAddr) -> Result<TcpGrant, String> {
-        let (ip, port) = (address.ip(), address.port());
+        let ip = address.ip();
+        let port = address.port();
         let granted = |host: &Host| self.granted.iter().find(|grant| grant.host == *host && grant.port == port);
         let names = || self.found.iter().rev().filter(|(_, found)| *found == ip).map(|(name, _)| name);
         let of_name = names().filter_map(granted).find(|grant| self.permits(grant, ip));
@@ -74,7 +75,8 @@ impl TcpPolicy {
     }
 
     fn reserved(&self, grant: &TcpGrant, address: IpAddr) -> String {
-        let (what, wanted) = (reserved(address).unwrap_or_default(), grant.at(address));
+        let what = reserved(address).unwrap_or_default();
+        let wanted = grant.at(address);
         let needs = self.setting_with(&wanted);
         format!(
             "denied a connection to {grant}: its name resolves to {}, {what}, which needs a grant of its own: it needs {needs}",

@@ -19,7 +19,8 @@ const MAX_DEPTH: usize = 8;
 /// Rewrites `component`, which is nested in `depth` others, and the components in it.
 pub(super) fn rewrite(component: &[u8], depth: usize) -> Result<Vec<u8>> {
     let mut rewriter = Rewriter { output: Component::new().finish(), ..Rewriter::default() };
-    let (mut parser, mut rest) = (Parser::new(0), component);
+    let mut parser = Parser::new(0);
+    let mut rest = component;
     while let Chunk::Parsed { payload, consumed } = parser.parse(rest, true)? {
         rest = &rest[consumed..];
         match payload {
@@ -103,7 +104,8 @@ impl<'a> Rewriter<'a> {
         let module = self.modules.get_mut(module as usize).and_then(Option::take).ok_or(UNSUPPORTED)?;
         let arguments: HashMap<_, _> = arguments.iter().map(|argument| (argument.name, argument.index)).collect();
         let number = self.merged_into.len() + self.deferred.len();
-        let (mut imports, mut has_start) = (Vec::new(), false);
+        let mut imports = Vec::new();
+        let mut has_start = false;
         for payload in Parser::new(0).parse_all(module) {
             match payload? {
                 Payload::ImportSection(section) => {
@@ -169,7 +171,8 @@ impl<'a> Rewriter<'a> {
         }
         // Each module comes with two instances: its arguments, and its own.
         let module = next_index(&mut self.module_count);
-        let (arguments_index, instance_index) = (2 * module, 2 * module + 1);
+        let arguments_index = 2 * module;
+        let instance_index = 2 * module + 1;
         let mut instances = InstanceSection::new();
         instances.export_items(arguments).instantiate(module, [("", ModuleArg::Instance(arguments_index))]);
         self.write(&ModuleSection(&merged));
@@ -191,7 +194,8 @@ impl<'a> Rewriter<'a> {
             self.flush()?;
         }
         let index = next_index(&mut self.item_counts[kind]);
-        let (instance, kind) = (self.merged_into[instance], self.export_kind(kind)?);
+        let instance = self.merged_into[instance];
+        let kind = self.export_kind(kind)?;
         self.write(ComponentAliasSection::new().alias(Alias::CoreInstanceExport { instance, kind, name }));
         self.aliases.insert(item, index);
         Ok(index)

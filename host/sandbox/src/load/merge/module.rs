@@ -181,7 +181,9 @@ impl<'a> Merged<'a> {
     }
 
     fn finish(self) -> Module {
-        let (mut module, mut names, mut function_names) = (Module::new(), NameSection::new(), NameMap::new());
+        let mut module = Module::new();
+        let mut names = NameSection::new();
+        let mut function_names = NameMap::new();
         self.function_names.iter().for_each(|(&index, name)| function_names.append(index, name));
         names.functions(&function_names);
         module.section(&self.types).section(&self.imports).section(&self.functions);

@@ -85,7 +85,8 @@ fn modules(wasm: &[u8]) -> usize {
 /// Calls the export `run` of a fresh instance.
 fn run(wasm: &[u8], case: u32) -> wasmtime::Result<u32> {
     let engine = Engine::default();
-    let (mut linker, mut store) = (Linker::new(&engine), Store::new(&engine, ()));
+    let mut linker = Linker::new(&engine);
+    let mut store = Store::new(&engine, ());
     linker.root().func_wrap("length", |_, (text,): (String,)| Ok((text.len() as u32,)))?;
     linker.root().func_wrap("hundred", |_, (): ()| Ok((100_u32,)))?;
     let instance = linker.instantiate(&mut store, &Component::from_binary(&engine, wasm)?)?;

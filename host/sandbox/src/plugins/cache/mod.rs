@@ -123,7 +123,8 @@ impl Cache {
     /// The component for `key`, if its code is intact and fits `engine`.
     pub(super) fn get(&self, engine: &Engine, key: &str) -> Option<Component> {
         let dir = self.dir.as_ref()?;
-        let (code, sum) = (code(dir, key), sum(dir, key));
+        let code = code(dir, key);
+        let sum = sum(dir, key);
         let loaded = if self.is_noexec {
             Compiled::read_verified(&code, &sum).or_else(|| self.copy(key))?.load(engine)
         } else if is_intact(&code, &sum) {
@@ -199,7 +200,8 @@ impl Cache {
         let mut total: u64 = entries.iter().map(|(_, len, _)| len).sum();
         let names_used = |stem: &str| keys.contains(stem) || keys.iter().any(|key| digest_of(key) == stem);
         let is_in_use = |path: &Path| path.file_stem().and_then(|stem| stem.to_str()).is_some_and(names_used);
-        let (mut deleted, mut freed) = (0, 0);
+        let mut deleted = 0;
+        let mut freed = 0;
         for (_, len, path) in entries.into_iter().filter(|(.., path)| !is_in_use(path)) {
             if total <= max {
                 break;
@@ -272,7 +274,8 @@ impl Compiled {
 
     /// Reads stored code; `None` if it doesn't match its sum.
     fn read_verified(code: &Path, sum: &Path) -> Option<Self> {
-        let (code, sum) = (fs::read(code).ok()?, fs::read_to_string(sum).ok()?);
+        let code = fs::read(code).ok()?;
+        let sum = fs::read_to_string(sum).ok()?;
         (hex::encode(Sha256::digest(&code)) == sum).then_some(Self::InMemory(code))
     }
 
@@ -418,7 +421,8 @@ mod tests {
 
     #[test]
     fn an_entry_of_the_shared_cache_is_copied_if_it_is_intact() {
-        let ((other, shared), (dir, cache)) = (opened(), opened());
+        let (other, shared) = opened();
+        let (dir, cache) = opened();
         let engine = Engine::default();
         for key in ["intact", "damaged"] {
             let mut code = Compiled::new(&engine, b"\0asm\x0d\0\x01\0").unwrap();

@@ -220,7 +220,8 @@ mod tests {
 
     #[test]
     fn a_link_that_can_be_replaced_is_not_trusted_and_the_real_path_is_returned() {
-        let (open, closed) = (with_mode(0o777), with_mode(0o755));
+        let open = with_mode(0o777);
+        let closed = with_mode(0o755);
         let target = closed.path().join("cache");
         private_dir(&target).unwrap();
         for parent in [&open, &closed] {

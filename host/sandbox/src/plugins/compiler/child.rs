@@ -63,7 +63,8 @@ fn refuse(output: File, refusal: &Refusal) -> io::Result<ExitCode> {
 fn apply_limits(request: &CompileRequest) -> io::Result<()> {
     let limit =
         |resource, soft: u64, hard: u64| setrlimit(resource, Rlimit { current: Some(soft), maximum: Some(hard) });
-    let (memory, cpu_time) = (request.limits.memory, request.limits.cpu_time.as_secs());
+    let memory = request.limits.memory;
+    let cpu_time = request.limits.cpu_time.as_secs();
     limit(Resource::Data, memory, memory)?;
     limit(Resource::Cpu, cpu_time, cpu_time.saturating_add(BEFORE_KILL))?;
     limit(Resource::Core, 0, 0)?;

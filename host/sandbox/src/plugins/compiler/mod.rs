@@ -156,7 +156,8 @@ impl Compiler {
             }
             Some(program) => {
                 let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
-                let (limits, len) = (program.limits.clone(), component.len() as u64);
+                let limits = program.limits.clone();
+                let len = component.len() as u64;
                 let dir = cache.dir().filter(|_| len >= MIN_COMPONENT_BYTES);
                 let functions = dir.map(|dir| {
                     let settings = sandbox.settings_hash(metering).map_err(LoadError::from)?;
@@ -177,7 +178,8 @@ impl Compiler {
         let mut output = File::from(memfd_create("jobq-code", MemfdFlags::CLOEXEC).map_err(io::Error::from)?);
         let (mut child, mut stdin) = program.start(output.try_clone()?)?;
         let stderr = child.stderr.take();
-        let (id, child) = (child.id(), Arc::new(Mutex::new(child)));
+        let id = child.id();
+        let child = Arc::new(Mutex::new(child));
         self.children.lock().add(id, &child);
         // If this fails, the process has ended, and its status says why.
         _ = send(request, component, &mut stdin);

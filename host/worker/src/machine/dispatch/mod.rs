@@ -519,7 +519,8 @@ impl Dispatch {
     ///
     /// To save claims, a type claims ahead only when at most half of its jobs claimed ahead are left.
     fn wanted(&self, is_asked: impl Fn(&TypeState) -> bool) -> Option<Claim> {
-        let (free, load) = (self.free(), self.load());
+        let free = self.free();
+        let load = self.load();
         let asked = || self.types.iter().filter(|(_, state)| state.limit > 0 && is_asked(state));
         let sharers = asked().count();
         let wants: Vec<Want> = asked()
@@ -532,7 +533,8 @@ impl Dispatch {
                 (slots + ahead > 0).then(|| Want { job_type: job_type.clone(), slots, ahead })
             })
             .collect();
-        let (lease, worker) = (self.capacity.lease, self.worker.clone());
+        let lease = self.capacity.lease;
+        let worker = self.worker.clone();
         (!wants.is_empty()).then_some(Claim { wants, slots: free, lease, worker })
     }
 

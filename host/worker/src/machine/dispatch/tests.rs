@@ -89,7 +89,8 @@ impl Pool {
     fn reply_crashed(&mut self, number: u64, crashes: &[u32]) -> (Vec<u32>, Option<u64>) {
         let jobs = crashes.iter().map(|count| Claimed { crashes: Crashes(*count), ..self.job("a") }).collect();
         self.take(Event::Claimed(number, Some(Claims { jobs, exhausted: vec![], limited: vec![], refusal: None })));
-        let (mut started, mut claim) = (Vec::new(), None);
+        let mut started = Vec::new();
+        let mut claim = None;
         for action in self.act() {
             match action {
                 Action::Start(job) => started.push(job.crashes.0),
@@ -272,7 +273,8 @@ fn a_parked_claim_is_withdrawn_when_its_type_is_not_served_any_more() {
         types: types.iter().map(|name| (job_type(name), 2)).collect(),
         ..pool.machine.capacity.clone()
     };
-    let (one, none) = (served(&["short"]), served(&[]));
+    let one = served(&["short"]);
+    let none = served(&[]);
     pool.take(Event::Capacity(one));
     assert!(matches!(pool.act()[..], [Action::Withdraw(_)]));
     pool.take(Event::Withdrawn(pool.machine.claims));

@@ -91,7 +91,8 @@ impl World<'_> {
             self.reset_busy_since();
             return Ok(());
         }
-        let (now, timestamp) = (self.now, self.timestamp());
+        let now = self.now;
+        let timestamp = self.timestamp();
         let due = self.kinds.each_ref().map(|job_type| self.table.has_claimable(job_type, timestamp));
         for process in self.daemons.iter_mut().flatten() {
             let can_start = |kind: usize| {

@@ -25,7 +25,8 @@ impl World<'_> {
 
     /// Schedules the next wake-up of the dispatcher.
     fn arm(&mut self, daemon: usize) {
-        let (now, base) = (self.instant(), self.base);
+        let now = self.instant();
+        let base = self.base;
         let Some(process) = &mut self.daemons[daemon] else { return };
         let Some(wake_at) = process.dispatch.wake_at(now) else { return };
         let wake_at = (wake_at.max(now) - base) + Duration::from_micros(1);

@@ -78,11 +78,13 @@ impl World<'_> {
     fn check_slots(&self, daemon: usize, kind: usize) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
         // After a resize, guests of the earlier size may still run.
-        let (running, slots) = (process.guests.len(), process.capacity.slots.max(self.script.slots[daemon]).max(6));
+        let running = process.guests.len();
+        let slots = process.capacity.slots.max(self.script.slots[daemon]).max(6);
         if running > slots {
             return Err(format!("slots: {running} guests run in {slots} slots"));
         }
-        let (running, limit) = (process.running_of(kind), TYPES[kind].limit.unwrap_or(usize::MAX));
+        let running = process.running_of(kind);
+        let limit = TYPES[kind].limit.unwrap_or(usize::MAX);
         if running > limit {
             return Err(format!("slots: {running} guests of `{}` run, {limit} may", TYPES[kind].name));
         }
@@ -102,7 +104,8 @@ impl World<'_> {
     }
 
     pub(super) fn guest_ends(&mut self, daemon: usize, key: Key, end: Option<End>) -> Check {
-        let (now, chance) = (self.instant(), self.chance(key));
+        let now = self.instant();
+        let chance = self.chance(key);
         let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
         let Some(Guest { job, started, end_by, .. }) = process.guests.remove(&key) else { return Ok(()) };
         let blocked_until = self.stalled_until.max(process.frozen_until.unwrap_or_default()) + MAX_OVERLAP_ELSEWHERE;

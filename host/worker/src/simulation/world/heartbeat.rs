@@ -9,7 +9,8 @@ const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 
 impl World<'_> {
     pub(super) fn beat(&mut self, daemon: usize) {
-        let (wall, now) = (self.system_time(), self.instant());
+        let wall = self.system_time();
+        let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return };
         process.next_beat = None;
         let beat = process.heartbeat.beat(wall, now);
@@ -76,7 +77,8 @@ impl World<'_> {
     }
 
     fn after_check(&mut self, daemon: usize) {
-        let (wall, now) = (self.system_time(), self.instant());
+        let wall = self.system_time();
+        let now = self.instant();
         let Some(process) = &self.daemons[daemon] else { return };
         if process.heartbeat.should_search(now) {
             self.call(daemon, Call::Rescue(process.heartbeat.may_rescue_expired(wall, now)));

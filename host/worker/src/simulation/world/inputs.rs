@@ -141,7 +141,9 @@ impl World<'_> {
     pub(super) fn start(&mut self, daemon: usize) {
         self.lives[daemon] += 1;
         let name = format!("daemon-{daemon}-{}", self.lives[daemon]);
-        let (slots, wall, now) = (self.script.slots[daemon], self.system_time(), self.instant());
+        let slots = self.script.slots[daemon];
+        let wall = self.system_time();
+        let now = self.instant();
         self.trace(|| format!("{name} starts"));
         let mut process = Daemon::new(name, self.script, slots, wall, now);
         (process.started_at, process.busy_since) = (self.now, self.now);

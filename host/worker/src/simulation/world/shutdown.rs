@@ -4,7 +4,8 @@ use super::*;
 
 impl World<'_> {
     pub(super) fn stop(&mut self, daemon: usize, grace: Duration, down: Duration) {
-        let (now, since) = (self.instant(), self.now);
+        let now = self.instant();
+        let since = self.now;
         let Some(process) = &mut self.daemons[daemon] else { return };
         if process.stopping.is_some() || process.frozen_until.is_some_and(|until| until > since) {
             return;

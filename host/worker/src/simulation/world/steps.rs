@@ -47,7 +47,8 @@ impl World<'_> {
             if guest.steps.are_done(guest.kind) {
                 return Ok(());
             }
-            let (step, has_steps) = (guest.steps.at, guest.job.has_steps);
+            let step = guest.steps.at;
+            let has_steps = guest.job.has_steps;
             if guest.steps.cache.is_none() && has_steps {
                 self.call_step(daemon, key, StepOperation::Load);
                 return Ok(());
@@ -73,7 +74,9 @@ impl World<'_> {
     fn call_step(&mut self, daemon: usize, key: Key, what: StepOperation) {
         let Some(process) = &self.daemons[daemon] else { return };
         let Some(guest) = process.guests.get(&key) else { return };
-        let (lease, attempt, step) = (guest.job.lease.clone(), guest.job.attempt, guest.steps.at);
+        let lease = guest.job.lease.clone();
+        let attempt = guest.job.attempt;
+        let step = guest.steps.at;
         self.call(daemon, Call::Step(Box::new(StepCall { lease, attempt, step, what })));
     }
 
@@ -84,7 +87,9 @@ impl World<'_> {
         Ok(match what {
             StepOperation::Load => StepReply::Loaded(self.table.load_steps(lease)),
             StepOperation::Begin { position } => {
-                let (lease, attempt, position) = (lease.clone(), *attempt, *position);
+                let lease = lease.clone();
+                let attempt = *attempt;
+                let position = *position;
                 let begin = StepBegin { lease, attempt, digest: None, name, position };
                 StepReply::Written(self.table.begin_step(begin, now))
             }
@@ -161,7 +166,9 @@ impl World<'_> {
     pub(super) fn effect(&mut self, daemon: usize, key: Key) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
         let Some(guest) = process.guests.get(&key) else { return Ok(()) };
-        let (step, interrupted, token) = (guest.steps.at, guest.steps.interrupted, key.1);
+        let step = guest.steps.at;
+        let interrupted = guest.steps.interrupted;
+        let token = key.1;
         let truth = self.truth(key, step);
         if let Some(by) = truth.recorded.filter(|by| *by <= token) {
             return Err(format!("steps: step {step} of {key:?} was finished by {by}, and its effect happens again"));

@@ -29,7 +29,8 @@ pub(super) enum Reply {
 
 impl World<'_> {
     pub(super) fn call(&mut self, daemon: usize, call: Call) {
-        let (asked, delay) = (self.instant(), self.micros(10..4_000));
+        let asked = self.instant();
+        let delay = self.micros(10..4_000);
         self.schedule_in(daemon, delay, ProcessEvent::Call(asked, Box::new(call)));
     }
 

@@ -20,7 +20,8 @@ struct Payload {
 
 fn handle(job: Payload, ctx: &Context) -> Result<Value> {
     let Payload { check, servers, dir, run } = job;
-    let (probe, httpbin) = (&servers["probe"], &servers["httpbin"]);
+    let probe = &servers["probe"];
+    let httpbin = &servers["httpbin"];
     match check.as_str() {
         "download_then_upload" => download_then_upload(probe, ctx),
         "pipe_chunked" => {

@@ -25,7 +25,8 @@ impl Outputs {
     /// Returns the file that was written since this snapshot. An incremental build may write none, so then every file
     /// is a candidate. Among several, the one with the project's name wins.
     pub(crate) fn find_plugin(&self, project: &Project) -> Result<String, Failure> {
-        let (now, expected) = (Self::scan(project).0, format!("{}.wasm", project.name));
+        let now = Self::scan(project).0;
+        let expected = format!("{}.wasm", project.name);
         let (written, untouched): (Vec<_>, Vec<_>) = now.keys().partition(|name| now.get(*name) != self.0.get(*name));
         match &if written.is_empty() { untouched } else { written }[..] {
             [only] => Ok((*only).clone()),

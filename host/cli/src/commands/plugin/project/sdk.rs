@@ -144,7 +144,8 @@ mod tests {
 
     #[test]
     fn a_linked_sdk_is_not_modified() {
-        let (dir, shared) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let shared = tempfile::tempdir().unwrap();
         let project = project(dir.path(), Language::Python);
         fs::remove_dir_all(dir.path().join("jobq")).unwrap();
         std::os::unix::fs::symlink(shared.path(), dir.path().join("jobq")).unwrap();

@@ -71,7 +71,8 @@ mod tests {
         let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
         let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "jobq.db-wal", "outbox/1.eml"];
         for name in sources.iter().chain(&others) {
-            let (before, path) = (scan(), dir.path().join(name));
+            let before = scan();
+            let path = dir.path().join(name);
             let expected = sources.contains(name).then_some(path.as_path());
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(&path, "").unwrap();

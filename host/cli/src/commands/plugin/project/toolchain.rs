@@ -137,7 +137,8 @@ fn install_from_pypi(requirements: &[&str], pip_options: &[&str]) -> anyhow::Res
         Failure::usage(format!("there is no directory to install {what} in")).hint("set HOME or XDG_CACHE_HOME")
     })?;
     let venv = cache.join(hex::encode(&Sha256::digest(&what)[..8]));
-    let (python, marker) = (venv.join("bin/python3"), venv.join("installed"));
+    let python = venv.join("bin/python3");
+    let marker = venv.join("installed");
     let lock = || {
         fs::create_dir_all(&cache)?;
         let file = File::create(venv.with_extension("lock"))?;

@@ -78,7 +78,8 @@ async fn whole(
     request: &Prepared,
 ) -> Result<Response, HttpError> {
     let (head, body) = response.into_parts();
-    let (status, mut headers) = (head.status, head.headers);
+    let status = head.status;
+    let mut headers = head.headers;
     let body = body.read_to_end().await?;
     let body = if request.decodes { decoded(gate, &mut headers, body, request).await? } else { body.into() };
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
@@ -92,7 +93,8 @@ async fn decoded(
     body: Bytes,
     request: &Prepared,
 ) -> Result<Vec<u8>, HttpError> {
-    let (from, max) = (origin(&request.url), gate.max_response());
+    let from = origin(&request.url);
+    let max = gate.max_response();
     decode::decode(headers, body, max).await.map_err(|error| match error {
         DecodeError::TooLarge => {
             let limit = bytesize::ByteSize::b(max as u64);

@@ -44,7 +44,8 @@ pub(super) fn parse(text: &str) -> Result<Uri, String> {
 /// Where `location`, which may be relative, leads from `base`.
 pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     let location = location.trim_matches([' ', '\t']);
-    let (scheme, authority) = (base.scheme_str().unwrap_or_default(), base.authority().map_or("", |a| a.as_str()));
+    let scheme = base.scheme_str().unwrap_or_default();
+    let authority = base.authority().map_or("", |a| a.as_str());
     if Url::parse(location) != Err(ParseError::RelativeUrlWithoutBase) {
         return parse(location);
     }
