@@ -82,11 +82,11 @@ function ofQueue({ status, error, now }: Observed): Symptom[] {
   return [...(status.daemons.length === 0 ? [stopped] : []), ...paused(null, status, status, now), ...(error ? [unknown] : [])];
 }
 
-function ofDaemon({ seen_at, drained_at }: Status['daemons'][number], now: number): Symptom[] {
+function ofDaemon({ seen_at, paused_at }: Status['daemons'][number], now: number): Symptom[] {
   const href = '#/daemons';
   const silent = now - Date.parse(seen_at);
   if (silent >= SILENT_MS) return [{ severity: 'bad', text: `Last seen ${age(silent)} ago`, href }];
-  return drained_at ? [{ severity: 'warn', text: `Quiet for ${age(now - Date.parse(drained_at))}, not claiming jobs`, href }] : [];
+  return paused_at ? [{ severity: 'warn', text: `Paused for ${age(now - Date.parse(paused_at))}, not claiming jobs`, href }] : [];
 }
 
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */

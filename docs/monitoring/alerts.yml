@@ -41,7 +41,7 @@ groups:
           sum by (job, type) (max by (job, type, outcome) (
             rate(jobq_attempts_total{outcome=~"failed|trapped|timed_out|out_of_fuel|out_of_memory|lost"}[15m])))
           / sum by (job, type) (max by (job, type, outcome) (
-            rate(jobq_attempts_total{outcome!~"snoozed|given_back|cancelled"}[15m]))) > 0.2
+            rate(jobq_attempts_total{outcome!~"snoozed|requeued|cancelled"}[15m]))) > 0.2
           and sum by (job, type) (max by (job, type, outcome) (
             increase(jobq_attempts_total{outcome=~"failed|trapped|timed_out|out_of_fuel|out_of_memory|lost"}[15m]))) >= 5
         for: 10m

@@ -9,7 +9,7 @@ use crate::project::TestProject;
 fn assert_requeued(project: &TestProject, spinning: i64) {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running'"), 0);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending' AND attempts = 0"), spinning);
-    assert_eq!(project.count("SELECT count(*) FROM jobs__attempts WHERE outcome = 'given_back'"), spinning);
+    assert_eq!(project.count("SELECT count(*) FROM jobs__attempts WHERE outcome = 'requeued'"), spinning);
     assert_eq!(project.count("SELECT count(*) FROM jobs__daemons"), 0, "it has signed off");
 }
 

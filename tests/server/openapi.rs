@@ -10,7 +10,7 @@ const OPERATIONS: &[&str] = &[
     "get /metrics",
     "get /readyz",
     "get /v1/daemons",
-    "post /v1/daemons/{worker}/quiet",
+    "post /v1/daemons/{worker}/pause",
     "post /v1/daemons/{worker}/resume",
     "get /v1/dead",
     "post /v1/dead/{fingerprint}/retry",
@@ -111,7 +111,7 @@ fn every_route_is_described_and_responds_as_described() {
         check("get", path, path, "");
     }
     let worker = served.get("/v1/daemons")["daemons"][0]["worker"].as_str().unwrap().to_owned();
-    for operation in ["quiet", "resume"] {
+    for operation in ["pause", "resume"] {
         check("post", &format!("/v1/daemons/{{worker}}/{operation}"), &format!("/v1/daemons/{worker}/{operation}"), "");
     }
     check("post", "/v1/signals", "/v1/signals", &json!({ "id": waiting, "name": "go" }).to_string());

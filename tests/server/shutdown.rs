@@ -45,7 +45,7 @@ fn a_daemon_that_stops_takes_no_new_jobs_but_responds() {
 }
 
 #[test]
-fn a_quiet_daemon_claims_nothing_whichever_daemon_is_asked() {
+fn a_paused_daemon_claims_nothing_whichever_daemon_is_asked() {
     let served = Served::with("", &["echo"]);
     let mut other = served.project.daemon();
     let daemons = || served.get("/v1/daemons")["daemons"].as_array().unwrap().clone();
@@ -59,25 +59,23 @@ fn a_quiet_daemon_claims_nothing_whichever_daemon_is_asked() {
     let others = name(other.pid());
     let ask = |worker: &str, operation: &str| served.post(&format!("/v1/daemons/{worker}/{operation}"), "");
 
-    assert!(ask(&others, "quiet").json()["drained_at"].is_string());
-    other.await_line("quieted by an operator");
+    assert!(ask(&others, "pause").json()["paused_at"].is_string());
+    other.await_line("paused by an operator");
     for _ in 0..20 {
         let job = served.project.enqueue("echo", "1", &[]);
         assert_eq!(served.project.await_status(&job, "completed")["worker"], Value::from(own.as_str()));
     }
-    ask(&own, "quiet");
+    ask(&own, "pause");
     eventually("the daemon to be not ready", || {
         Some(()).filter(|()| served.send("GET", "/readyz", &[], "").status == 503)
     });
-    eventually("the daemon to notice", || Some(()).filter(|()| served.daemon.log().contains("quieted by an operator")));
+    eventually("the daemon to notice", || Some(()).filter(|()| served.daemon.log().contains("paused by an operator")));
     let waiting = served.project.enqueue("echo", "1", &[]);
     let why = served.get(&format!("/v1/jobs/{waiting}/why"));
-    assert!(why.to_string().contains("is quiet and claims no jobs"), "{why}");
+    assert!(why.to_string().contains("is paused and claims no jobs"), "{why}");
     ask(&others, "resume");
     assert_eq!(served.project.await_status(&waiting, "completed")["worker"], Value::from(others.as_str()));
-    ask("nobody", "quiet").problem(404, "not_found");
-    let renamed = ask(&own, "drain").problem(404, "not_found");
-    assert_eq!(renamed["hint"], "use `POST /v1/daemons/{worker}/quiet`");
+    ask("nobody", "pause").problem(404, "not_found");
     other.stop();
 }
 

@@ -41,7 +41,7 @@ export interface components {
             worker: string | null;
         };
         /** @enum {string} */
-        AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "given_back";
+        AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "requeued";
         /** @description What earlier attempts recorded for a step. */
         BegunWorkStep: {
             /**
@@ -192,7 +192,7 @@ export interface components {
              */
             busy: number;
             /** @description When it became quiet and stopped claiming jobs; `null` if it isn't quiet. */
-            drained_at: components["schemas"]["Instant"] | null;
+            paused_at: components["schemas"]["Instant"] | null;
             /**
              * Format: uint32
              * @description Its process id.

@@ -63,11 +63,11 @@ function Daemons({ daemons }: { daemons: Daemon[] }) {
 }
 
 function DaemonRow({ daemon, plugins }: { daemon: Daemon; plugins: Plugin[] }) {
-  const { worker, drained_at, busy, slots } = daemon;
+  const { worker, paused_at, busy, slots } = daemon;
   return (
     <tr data-row>
       <th scope="row">
-        {worker} {drained_at && <State icon="paused" tone="warn" text="quiet" />}
+        {worker} {paused_at && <State icon="paused" tone="warn" text="paused" />}
       </th>
       <td class="number">
         {count(busy)}
@@ -91,8 +91,8 @@ function DaemonRow({ daemon, plugins }: { daemon: Daemon; plugins: Plugin[] }) {
         ))}
       </td>
       <td class="buttons">
-        <Action needs="operate" run={() => (drained_at ? resume(worker) : askQuiet(worker))}>
-          {drained_at ? 'Resume' : 'Quiet…'}
+        <Action needs="operate" run={() => (paused_at ? resume(worker) : askPause(worker))}>
+          {paused_at ? 'Resume' : 'Pause…'}
         </Action>
       </td>
     </tr>
@@ -106,13 +106,13 @@ async function resume(name: string): Promise<string> {
   return `Resumed ${name}`;
 }
 
-function askQuiet(name: string): void {
+function askPause(name: string): void {
   ask({
-    title: `Quiet ${name}?`,
+    title: `Pause ${name}?`,
     body: <p>The daemon will finish its running jobs, but won't claim new ones until you resume or restart it.</p>,
-    action: 'Quiet',
+    action: 'Pause',
     run: async () => {
-      await post(`${daemonPath(name)}/quiet`);
+      await post(`${daemonPath(name)}/pause`);
       return `${name} has stopped claiming jobs`;
     },
   });

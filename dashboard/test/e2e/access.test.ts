@@ -45,7 +45,7 @@ test('a revoked token leads back to the sign-in form', async ({ page, start }) =
 
 const ENQUEUE = ['Enqueue…', 'Run again…'];
 const OPERATE = [
-  'Cancel all…', 'Cancel…', 'Delete all…', 'Delete…', 'Edit payload…', 'Pause', 'Pause all types…', 'Pause…', 'Quiet…',
+  'Cancel all…', 'Cancel…', 'Delete all…', 'Delete…', 'Edit payload…', 'Pause', 'Pause all types…', 'Pause…',
   'Reschedule…', 'Resume', 'Retry', 'Retry 1…', 'Retry all…', 'Retry with edits…', 'Run now',
 ];
 

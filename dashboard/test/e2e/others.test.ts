@@ -35,11 +35,11 @@ test('daemons show their slots', async ({ page }) => {
   await expect(page.getByRole('cell', { name: /\/ 5$/ })).toBeVisible();
 });
 
-test('a daemon is quieted and resumed', async ({ page, daemon }) => {
+test('a daemon is paused and resumed', async ({ page, daemon }) => {
   await page.goto('/#/daemons');
-  await page.getByRole('button', { name: 'Quiet…' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Quiet' }).click();
-  await expect(page.getByText('quiet', { exact: true })).toBeVisible();
+  await page.getByRole('button', { name: 'Pause…' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Pause' }).click();
+  await expect(page.getByText('paused', { exact: true })).toBeVisible();
   const id = await daemon.enqueue({});
   expect(await daemon.get(`/v1/jobs/${id}?wait=2s`)).toMatchObject({ status: 'pending' });
   await page.getByRole('button', { name: 'Resume' }).click();

@@ -7,7 +7,7 @@ const now = Date.parse('2026-12-01T03:00:00.000Z');
 const ago = (ms: number) => new Date(now - ms).toISOString();
 const MINUTE = 60_000;
 
-const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, drained_at: null };
+const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, paused_at: null };
 const status = { pending: 0, failed: 0, paused: [], daemons: [daemon] } as unknown as Status;
 const type = (rest: Partial<TypeRow> = {}) =>
   ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, version: 'good', digest: 'aa', ...rest }) as TypeRow;

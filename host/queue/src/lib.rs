@@ -31,7 +31,7 @@ pub use self::model::lease::{Lease, StaleLease, WorkerName};
 pub use self::model::lease_state::{HeldJob, LeaseState};
 pub use self::model::log_line::{LogLine, LogSource};
 pub use self::model::manual_change::{Edit, Edited, ManualChange};
-pub use self::model::new_job::{Dependency, Due, NewJob, OnHeldKey, Priority};
+pub use self::model::new_job::{Dependency, Due, NewJob, OnDuplicate, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
 pub use self::model::pushed_plugin::PushedPlugin;
 pub use self::model::request::{KeyedResponse, RequestKey};
@@ -76,11 +76,11 @@ pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;
 pub use self::store::inspector::Inspector;
 pub use self::store::lock_timeout::with_lock_timeout;
+pub use self::store::long_poll::{LongPoll, LongPollReply};
 pub use self::store::maintenance::Maintenance;
 pub use self::store::manual_clock::ManualClock;
 pub use self::store::monitor::Monitor;
 pub use self::store::options::{Durability, OpenMode};
-pub use self::store::parked_claim::{ParkedClaim, ParkedReply};
 pub use self::store::producer::Producer;
 pub use self::store::results::{
     BulkResult, Cancelled, ChangeCursor, Deleted, Enqueued, Expired, Rescued, Resolved, Retried, Selected,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_duration::ParseDurationError;
 use jobq_queue::{
-    Dependency, Due, Group, GroupError, HookState, Id, JobType, Key, KeyError, NewJob, OnHeldKey, ParseIdError,
+    Dependency, Due, Group, GroupError, HookState, Id, JobType, Key, KeyError, NewJob, OnDuplicate, ParseIdError,
     Payload, PayloadError, Priority, Status, TagError, Tags, TraceParent, TraceParentError, TypeError,
 };
 use serde::Deserialize;
@@ -192,7 +192,7 @@ impl JobOptions {
             group: self.group.as_deref().map(Group::parse).transpose()?,
             tags,
             start_within: self.start_within.as_deref().map(start_within).transpose()?,
-            on_held_key: self.on_held_key(job.key.is_some())?,
+            on_duplicate: self.on_duplicate(job.key.is_some())?,
             unique_for: self.unique_for(job.key.is_some(), job_types.completed_kept)?,
             after: self.parents()?,
             trace_parent: self.traceparent.as_deref().map(TraceParent::parse).transpose()?,
@@ -200,14 +200,14 @@ impl JobOptions {
         })
     }
 
-    fn on_held_key(&self, has_key: bool) -> Result<OnHeldKey, JobOptionError> {
+    fn on_duplicate(&self, has_key: bool) -> Result<OnDuplicate, JobOptionError> {
         let max_wait = self.max_wait.as_deref().map(parse_duration).transpose()?;
         match self.replace {
             false if max_wait.is_some() => Err(JobOptionError::MaxWaitWithoutReplace),
-            false => Ok(OnHeldKey::Keep),
+            false => Ok(OnDuplicate::Keep),
             true if !has_key => Err(JobOptionError::ReplaceWithoutKey),
             true if !self.after.is_empty() || !self.after_settled.is_empty() => Err(JobOptionError::ReplaceWithParents),
-            true => Ok(OnHeldKey::Replace { max_wait }),
+            true => Ok(OnDuplicate::Replace { max_wait }),
         }
     }
 
@@ -272,7 +272,7 @@ mod tests {
         assert_eq!((job.timeout, job.group, job.start_within), (minutes(10), Group::parse("g").ok(), minutes(2)));
         assert_eq!(job.tags.get("a"), Some("1"));
         let job = with(Some("k"), r#"{"replace": true, "max_wait": "5m", "unique_for": "1h"}"#).unwrap();
-        assert_eq!((job.on_held_key, job.unique_for), (OnHeldKey::Replace { max_wait: minutes(5) }, minutes(60)));
+        assert_eq!((job.on_duplicate, job.unique_for), (OnDuplicate::Replace { max_wait: minutes(5) }, minutes(60)));
         let after = with(None, r#"{"after": ["a"], "after_settled": ["b"]}"#).unwrap().after;
         let parent = |id: &str, any_end| Dependency { parent: Id::parse(id).unwrap(), any_end };
         assert_eq!(after, [parent("a", false), parent("b", true)]);

@@ -88,12 +88,12 @@ impl App {
     }
 }
 
-/// A parked claim must not outlive its pool: the jobs it takes would never run.
+/// A long poll must not outlive its pool: the jobs it takes would never run.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_pool_claims_no_job_that_is_enqueued_later() {
     for round in 0..20 {
         let App { _dir, store, pool } = App::new();
-        // Immediately, or after the pool has parked its claim.
+        // Immediately, or after the pool has started its long poll.
         tokio::time::sleep(Duration::from_millis(round % 4)).await;
         pool.stop(CancellationToken::new()).await;
         let job = NewJob::new(JobType::parse("echo").unwrap(), Payload::parse("1".into(), 10).unwrap());

@@ -67,8 +67,8 @@ impl Table {
             return Some(TypeClaim::open(self, want, now));
         }
         if let Gate::Closed(until) = limits.total.gate(usage, now) {
-            let is_held = until.is_some() && self.has_due(&want.job_type, now);
-            reply.exhausted.push(closed_until(&want.job_type, until, now, is_held));
+            let is_throttled = until.is_some() && self.has_due(&want.job_type, now);
+            reply.exhausted.push(closed_until(&want.job_type, until, now, is_throttled));
         }
         None
     }
@@ -79,12 +79,12 @@ impl Table {
         if let Some(limits) = self.limits.get(job_type.as_str())
             && let Gate::Closed(until) = limits.total.gate(self.usage(job_type.as_str(), None), now)
         {
-            let is_held = until.is_some() && self.has_due(job_type, now);
-            return Some(closed_until(job_type, until, now, is_held));
+            let is_throttled = until.is_some() && self.has_due(job_type, now);
+            return Some(closed_until(job_type, until, now, is_throttled));
         }
         let Gate::Closed(next_of_groups) = found.round_robin.gate() else { return None };
         let next = found.next_due.into_iter().chain(next_of_groups).min();
-        found.is_exhausted.then(|| closed_until(job_type, next, now, found.round_robin.is_held()))
+        found.is_exhausted.then(|| closed_until(job_type, next, now, found.round_robin.is_throttled()))
     }
 
     fn has_due(&self, job_type: &JobType, now: Timestamp) -> bool {
@@ -123,8 +123,8 @@ impl Table {
     }
 }
 
-fn closed_until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_held: bool) -> Exhausted {
-    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_held }
+fn closed_until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_throttled: bool) -> Exhausted {
+    Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_throttled }
 }
 
 /// Reads the waiting jobs of one wanted type in order.

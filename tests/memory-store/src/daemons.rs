@@ -17,7 +17,7 @@ pub(crate) struct Daemons {
 impl Daemons {
     pub(crate) fn announce(&mut self, mut daemon: Daemon, now: Timestamp) {
         daemon.seen_at = now;
-        daemon.quiet_since = self.announced.get(&daemon.worker).and_then(|known| known.quiet_since);
+        daemon.paused_at = self.announced.get(&daemon.worker).and_then(|known| known.paused_at);
         daemon.plugins.sort_by(|one, other| one.job_type.cmp(&other.job_type));
         let silent_since = now.before(Daemon::FORGOTTEN);
         self.announced.retain(|_, known| known.seen_at >= silent_since);
@@ -29,14 +29,14 @@ impl Daemons {
     }
 
     /// Returns whether the daemon has announced itself.
-    pub(crate) fn set_quiet(&mut self, worker: &WorkerName, quiet: bool, now: Timestamp) -> bool {
+    pub(crate) fn set_daemon_paused(&mut self, worker: &WorkerName, paused: bool, now: Timestamp) -> bool {
         let Some(daemon) = self.announced.get_mut(worker.as_str()) else { return false };
-        daemon.quiet_since = quiet.then(|| daemon.quiet_since.unwrap_or(now));
+        daemon.paused_at = paused.then(|| daemon.paused_at.unwrap_or(now));
         true
     }
 
-    pub(crate) fn is_quiet(&self, worker: &WorkerName) -> bool {
-        self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.quiet_since.is_some())
+    pub(crate) fn is_daemon_paused(&self, worker: &WorkerName) -> bool {
+        self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.paused_at.is_some())
     }
 
     pub(crate) fn register(&mut self, worker: &WorkerName) {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
-    CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnHeldKey, Status,
+    CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate, Status,
     StoreError, Timestamp,
 };
 
@@ -19,7 +19,7 @@ impl Table {
     /// [`StoreError::Refused`] if an id is taken or a job has a limit of zero attempts.
     pub fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
         let before = self.inserted;
-        let may_replace = jobs.iter().any(|job| job.on_held_key != OnHeldKey::Keep);
+        let may_replace = jobs.iter().any(|job| job.on_duplicate != OnDuplicate::Keep);
         let whole = may_replace.then(|| self.clone());
         // Jobs that were not added, with the holder of their key.
         let mut held = HashMap::new();
@@ -115,14 +115,14 @@ impl Table {
         let after = std::mem::take(&mut job.after);
         let (result, replaced) = self.add(job, now)?;
         match (&result, &replaced) {
-            (Enqueued::Held(holder) | Enqueued::Replaced(holder), _) => _ = held.insert(id, holder.clone()),
+            (Enqueued::Duplicate(holder) | Enqueued::Replaced(holder), _) => _ = held.insert(id, holder.clone()),
             (_, Some((Replacement::Supersede, holder))) => {
                 held.values_mut().filter(|alias| *alias == holder).for_each(|alias| *alias = id.clone());
                 held.insert(holder.clone(), id);
             }
             _ => {}
         }
-        let Some(job) = self.indexes.of_id(result.id()).filter(|_| !matches!(result, Enqueued::Held(_))) else {
+        let Some(job) = self.indexes.of_id(result.id()).filter(|_| !matches!(result, Enqueued::Duplicate(_))) else {
             return Ok(result);
         };
         for dependency in &after {
@@ -143,17 +143,19 @@ impl Table {
     /// Also returns how the job replaced the holder of its key, if it did.
     fn add(&mut self, new: NewJob, now: Timestamp) -> Result<(Enqueued, Option<(Replacement, Id)>), StoreError> {
         if let Some(holder) = new.exclusive_schedule.as_deref().and_then(|name| self.unfinished_of_schedule(name)) {
-            return Ok((Enqueued::Held(holder.id.clone()), None));
+            return Ok((Enqueued::Duplicate(holder.id.clone()), None));
         }
         let job_type = new.job_type.as_str();
         let key = new.key.as_ref().map(Key::as_str);
         if let Some(completed) = key.and_then(|key| self.completed_holder(job_type, key, now)) {
-            return Ok((Enqueued::Held(completed.clone()), None));
+            return Ok((Enqueued::Duplicate(completed.clone()), None));
         }
         let Some(holder) = key.and_then(|key| self.unfinished_holder(job_type, key)).cloned() else {
             return Ok((self.add_row(new, now)?, None));
         };
-        let OnHeldKey::Replace { max_wait } = new.on_held_key else { return Ok((Enqueued::Held(holder.id), None)) };
+        let OnDuplicate::Replace { max_wait } = new.on_duplicate else {
+            return Ok((Enqueued::Duplicate(holder.id), None));
+        };
         let old = holder.reference;
         let successor = JobRef::from_seq(self.inserted + 1);
         let how = Replacement::of(holder.status, holder.started_at.is_some(), self.rows[&old].has_steps);

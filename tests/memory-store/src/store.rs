@@ -10,12 +10,12 @@ use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptRecord, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
     Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse,
-    Lease, LeaseState, LogLine, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page,
-    ParkedClaim, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt,
-    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
-    ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish, StepRecord,
-    StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates,
-    VersionRecord, WaitReply, Waits, WorkerName,
+    Lease, LeaseState, LogLine, LongPoll, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview,
+    Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt, Recipient,
+    Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges, ScheduleSpec,
+    Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWait, StepWrite,
+    Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord,
+    WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -38,7 +38,7 @@ struct State {
     daemons: Daemons,
     requests: Requests,
     plugins: BTreeMap<JobType, (PushedPlugin, Vec<u8>)>,
-    parked: Option<ParkedClaim>,
+    long_poll: Option<LongPoll>,
     is_closed: bool,
 }
 
@@ -111,18 +111,18 @@ impl State {
 
     fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
         let added = self.table.enqueue(jobs, now)?;
-        self.run_parked_claim(now);
+        self.run_long_poll(now);
         Ok(added)
     }
 
     fn tick(&mut self, tick: Tick, now: Timestamp) -> Result<Ticked, StoreError> {
         let ticked = self.table.tick(tick, now)?;
-        self.run_parked_claim(now);
+        self.run_long_poll(now);
         Ok(ticked)
     }
 
-    fn run_parked_claim(&mut self, now: Timestamp) {
-        if let Some((claim, result)) = self.parked.take().and_then(|parked| parked.take()) {
+    fn run_long_poll(&mut self, now: Timestamp) {
+        if let Some((claim, result)) = self.long_poll.take().and_then(|long_poll| long_poll.take()) {
             // Receiver dropped.
             _ = result.send(Ok(self.table.claim(&claim, now)));
         }
@@ -165,8 +165,8 @@ impl Executor for MemoryStore {
         self.write_if(|claims: &Claims| !claims.jobs.is_empty(), |state, now| state.table.claim(&claim, now))
     }
 
-    fn park_claim(&self, claim: ParkedClaim) {
-        self.lock().parked = Some(claim);
+    fn start_long_poll(&self, claim: LongPoll) {
+        self.lock().long_poll = Some(claim);
     }
 
     fn started(&self, lease: &Lease) {
@@ -536,12 +536,12 @@ impl Fleet for MemoryStore {
         self.with_state(|state, _| state.daemons.announced())
     }
 
-    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
-        self.write(|state, now| state.daemons.set_quiet(worker, quiet, now))
+    async fn set_daemon_paused(&self, worker: &WorkerName, paused: bool) -> Result<bool, StoreError> {
+        self.write(|state, now| state.daemons.set_daemon_paused(worker, paused, now))
     }
 
-    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
-        self.with_state(|state, _| state.daemons.is_quiet(worker))
+    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+        self.with_state(|state, _| state.daemons.is_daemon_paused(worker))
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {

@@ -33,7 +33,7 @@ const OUTCOMES: Record<AttemptOutcome, Look> = {
   lost: INTERRUPTED,
   cancelled: { icon: 'cancelled', tone: 'quiet' },
   snoozed: WAITING,
-  given_back: { icon: 'failed', tone: 'quiet' },
+  requeued: { icon: 'failed', tone: 'quiet' },
 };
 
 const STEP_STATES: Record<string, Look> = { finished: DONE, running: RUNNING, waiting: { icon: 'paused', tone: 'quiet' }, interrupted: INTERRUPTED };

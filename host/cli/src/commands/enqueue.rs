@@ -150,7 +150,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         let results = store.enqueue(vec![job]).await?;
         let result = results.into_iter().next().context("the store returned no result")?;
         match (&result, &key) {
-            (Enqueued::Held(id), Some(key)) => {
+            (Enqueued::Duplicate(id), Some(key)) => {
                 print_stderr(format!("key `{key}` is held by job {id}; nothing was added"))
             }
             (Enqueued::Replaced(id), _) => {
@@ -232,7 +232,7 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
         new_job::check_parents(&jobs, &*store).await?;
         Ok(store.enqueue(jobs).await?)
     })?;
-    let held = results.iter().filter(|result| matches!(result, Enqueued::Held(_))).count();
+    let held = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();
     let objects: Vec<_> = results.iter().map(EnqueuedObject::from).collect();
     let ids = || results.iter().map(|result| result.id().as_str()).collect::<Vec<_>>().join("\n");
     if !results.is_empty() {

@@ -142,7 +142,7 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     let store = context.open(settings, OpenMode::Existing)?;
     let result = context.block_on(async { Ok(run_now(&*store, name, settings).await?) })?;
-    if let Enqueued::Held(id) = &result {
+    if let Enqueued::Duplicate(id) = &result {
         print_stderr(format!("`{name}` must not overlap, and job {id} is unfinished; nothing was added"));
     }
     output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;

@@ -124,7 +124,7 @@ pub(crate) fn daemon_table(running: &[Daemon]) -> String {
             cell(&daemon.worker, 200),
             when::relative(daemon.started_at, now),
             when::relative(daemon.seen_at, now),
-            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.quiet_since.map_or("", |_| ", quiet")),
+            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.paused_at.map_or("", |_| ", paused")),
         ]
     };
     output::table(columns, running.iter().map(row))

@@ -87,7 +87,6 @@ pub(super) fn router(app: Arc<App>) -> Router {
     let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
     router
         .route("/openapi.json", get(move || std::future::ready(document.clone())))
-        .route("/v1/daemons/{worker}/drain", post(daemons::renamed_to_quiet))
         .fallback(elsewhere)
         .method_not_allowed_fallback(wrong_method)
         .layer(from_fn_with_state(app.clone(), guard))
@@ -262,12 +261,12 @@ fn changing(routes: Routes) -> Routes {
             types::resume,
         )
         .post(
-            "/v1/daemons/{worker}/quiet",
+            "/v1/daemons/{worker}/pause",
             "Stop a daemon from claiming jobs until it is resumed or restarted",
             |it| it,
-            daemons::quiet,
+            daemons::pause,
         )
-        .post("/v1/daemons/{worker}/resume", "Resume a quiet daemon", |it| it, daemons::resume)
+        .post("/v1/daemons/{worker}/resume", "Resume a paused daemon", |it| it, daemons::resume)
         .post("/v1/schedules/{name}/run", "Enqueue a schedule's job now", |it| it.scoped(), schedules::run)
         .post("/v1/schedules/{name}/pause", "Pause a schedule", |it| it.scoped(), schedules::pause)
         .post("/v1/schedules/{name}/resume", "Resume a paused schedule", |it| it.scoped(), schedules::resume)

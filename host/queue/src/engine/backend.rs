@@ -9,14 +9,14 @@ use crate::liveness::workers::Workers;
 use crate::ops::lifecycle::enqueue;
 use crate::sql::{self, Tx};
 use crate::{
-    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, Overview, ParkedClaim,
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
     Pruned, Receipt, Retention, Status, Storage, StoreError,
 };
 
 /// The position of a write within a batch of writes that share a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum BatchOrder {
-    /// Inserts jobs. A parked claim runs in the same transaction.
+    /// Inserts jobs. A long poll runs in the same transaction.
     Enqueue,
     /// May touch any row.
     First,
@@ -92,7 +92,7 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError>;
 
-    fn lease_on_insert(&self, claim: ParkedClaim);
+    fn start_long_poll(&self, claim: LongPoll);
 
     /// Completes a job that has no follow-ups and doesn't count towards a trial.
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError>;

@@ -9,7 +9,7 @@ use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps, 
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, NewJob, ParkedClaim,
+    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, LongPoll, NewJob,
     Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
     WorkerName,
 };
@@ -20,8 +20,8 @@ impl<E: Engine> Executor for E {
         self.lease_jobs(claim).await
     }
 
-    fn park_claim(&self, claim: ParkedClaim) {
-        self.lease_on_insert(claim);
+    fn start_long_poll(&self, claim: LongPoll) {
+        self.start_long_poll(claim);
     }
 
     fn started(&self, lease: &Lease) {

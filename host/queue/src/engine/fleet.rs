@@ -52,14 +52,14 @@ impl<E: Engine> Fleet for E {
         self.read(async move |tx| Ok(daemons::all(tx).await?.into_iter().filter(&is_alive).collect())).await
     }
 
-    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError> {
+    async fn set_daemon_paused(&self, worker: &WorkerName, paused: bool) -> Result<bool, StoreError> {
         let worker = worker.clone();
-        self.write(BatchOrder::First, async move |tx| daemons::set_quiet(tx, &worker, quiet).await).await
+        self.write(BatchOrder::First, async move |tx| daemons::set_daemon_paused(tx, &worker, paused).await).await
     }
 
-    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError> {
         let worker = worker.clone();
-        self.read(async move |tx| daemons::is_quiet(tx, &worker).await).await
+        self.read(async move |tx| daemons::is_daemon_paused(tx, &worker).await).await
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {

@@ -75,13 +75,13 @@ pub struct Exhausted {
     /// The delay until the type's next job is due, or `None` if only a write to the queue can make one available.
     pub next_in: Option<Duration>,
     /// Whether jobs are already due, and the delay is caused only by a rate limit.
-    pub is_held: bool,
+    pub is_throttled: bool,
 }
 
 impl Exhausted {
     /// Creates the entry for a type whose next job is available at `until`, or only after a write if that is `None`.
-    pub fn until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_held: bool) -> Self {
-        Self { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_held }
+    pub fn until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is_throttled: bool) -> Self {
+        Self { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_throttled }
     }
 }
 

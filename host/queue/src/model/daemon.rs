@@ -19,8 +19,8 @@ pub struct Daemon {
     pub slots: u32,
     /// The number of attempts that it was running.
     pub busy: u32,
-    /// When an operator quieted it, which stops it from claiming jobs. Set by the store.
-    pub quiet_since: Option<Timestamp>,
+    /// When an operator paused it, which stops it from claiming jobs. Set by the store.
+    pub paused_at: Option<Timestamp>,
     /// Why its claims or writes are failing, if they are.
     pub failure: Option<String>,
     /// The names of the schedules in its settings.

@@ -40,7 +40,7 @@ pub struct Dependency {
 
 /// What a new job does if another job holds its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OnHeldKey {
+pub enum OnDuplicate {
     /// It is not added.
     Keep,
     /// If the holder has never started, the new job overwrites it and keeps its id. Otherwise the new job takes over the key
@@ -80,7 +80,7 @@ pub struct NewJob {
     /// The group whose limits it shares. Groups are served round-robin. Default: none.
     pub group: Option<Group>,
     /// What happens if another job holds the key. Default: nothing is added.
-    pub on_held_key: OnHeldKey,
+    pub on_duplicate: OnDuplicate,
     /// How long it holds its unique key, even if it completes sooner. If `None`, it holds the key until it finishes.
     pub unique_for: Option<Duration>,
     /// Name-value pairs that you can filter jobs by.
@@ -110,7 +110,7 @@ impl NewJob {
             key: None,
             exclusive_schedule: None,
             group: None,
-            on_held_key: OnHeldKey::Keep,
+            on_duplicate: OnDuplicate::Keep,
             unique_for: None,
             tags: Tags::default(),
             start_within: None,

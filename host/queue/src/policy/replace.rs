@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Id, NewJob, OnHeldKey, Status, Timestamp};
+use crate::{Id, NewJob, OnDuplicate, Status, Timestamp};
 
 /// How a new job replaces the job that holds its key (the holder).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,8 +39,8 @@ pub fn succeed_running(follow_ups: &mut [NewJob], job_type: &str, key: &str) {
     let has_key = |job: &&mut NewJob| {
         job.job_type.as_str() == job_type && job.key.as_ref().is_some_and(|own| own.as_str() == key)
     };
-    if let Some(job) = follow_ups.iter_mut().find(has_key).filter(|job| job.on_held_key == OnHeldKey::Keep) {
-        job.on_held_key = OnHeldKey::Replace { max_wait: None };
+    if let Some(job) = follow_ups.iter_mut().find(has_key).filter(|job| job.on_duplicate == OnDuplicate::Keep) {
+        job.on_duplicate = OnDuplicate::Replace { max_wait: None };
     }
 }
 

@@ -181,7 +181,7 @@ impl RoundRobin {
 
     /// Returns whether due jobs are only waiting for time to pass, because of a rate limit or because the claim visited
     /// too many groups.
-    pub const fn is_held(&self) -> bool {
+    pub const fn is_throttled(&self) -> bool {
         self.is_paced || self.has_given_up() || self.is_resumed
     }
 

@@ -196,7 +196,7 @@ impl Outcome {
             Self::Cancelled => "cancelled",
             Self::Lost => "lost",
             Self::Snoozed => "snoozed",
-            Self::Requeued => "given_back",
+            Self::Requeued => "requeued",
         }
     }
 

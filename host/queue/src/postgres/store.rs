@@ -25,8 +25,8 @@ use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::sql::{Tx, column};
 use crate::{
-    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, OpenMode, Overview,
-    ParkedClaim, Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, OpenMode,
+    Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
 };
 
 /// A queue in PostgreSQL. It can be shared between tasks.
@@ -111,8 +111,8 @@ impl Engine for PostgresStore {
         self.writer.write(BatchOrder::Last, claim, claim::claim).await
     }
 
-    fn lease_on_insert(&self, claim: ParkedClaim) {
-        self.writer.park_claim(claim);
+    fn start_long_poll(&self, claim: LongPoll) {
+        self.writer.start_long_poll(claim);
     }
 
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {

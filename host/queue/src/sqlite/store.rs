@@ -27,7 +27,7 @@ use crate::ops::lifecycle::{end_attempt, enqueue, rescue};
 use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::{
-    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, NewJob, Overview, ParkedClaim,
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
     Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
 };
 
@@ -164,8 +164,8 @@ impl Engine for SqliteStore {
         self.writer.precheck_then_write(BatchOrder::Last, claim, claim::precheck, claim::claim).await
     }
 
-    fn lease_on_insert(&self, claim: ParkedClaim) {
-        self.writer.park_claim(claim);
+    fn start_long_poll(&self, claim: LongPoll) {
+        self.writer.start_long_poll(claim);
     }
 
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {

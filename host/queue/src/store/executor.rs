@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, Crash, Lease, LeaseState, NewJob, ParkedClaim, Progress, Receipt,
+    AttemptFailure, AttemptWrite, Claim, Claims, Crash, Lease, LeaseState, LongPoll, NewJob, Progress, Receipt,
     StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply, WorkerName,
 };
 
@@ -25,9 +25,9 @@ pub trait Executor: Send + Sync + 'static {
     /// The cost depends on the jobs claimed, not on those that are finished, due later or of other types.
     async fn claim(&self, claim: Claim) -> Result<Claims, StoreError>;
 
-    /// Parks a claim until jobs are added through this store. Replaces the previous one. A backend may ignore it, so callers
+    /// Starts a long poll, which runs when jobs are added through this store. Replaces the previous one. A backend may ignore it, so callers
     /// must not rely on a reply.
-    fn park_claim(&self, claim: ParkedClaim) {
+    fn start_long_poll(&self, claim: LongPoll) {
         _ = claim;
     }
 
@@ -104,7 +104,7 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.
     ///
-    /// The attempt is recorded with the outcome `given_back`.
+    /// The attempt is recorded with the outcome `requeued`.
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError>;
 
     /// Returns jobs that never started to their original positions in the queue, without recording an attempt.

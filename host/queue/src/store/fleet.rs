@@ -29,10 +29,10 @@ pub trait Fleet: Send + Sync + 'static {
     async fn daemons(&self) -> Result<Vec<Daemon>, StoreError>;
 
     /// Asks a daemon to stop or resume claiming jobs. Returns whether the daemon has announced itself.
-    async fn set_quiet(&self, worker: &WorkerName, quiet: bool) -> Result<bool, StoreError>;
+    async fn set_daemon_paused(&self, worker: &WorkerName, paused: bool) -> Result<bool, StoreError>;
 
     /// Returns whether a daemon was asked to stop claiming jobs. Cheap to call.
-    async fn is_quiet(&self, worker: &WorkerName) -> Result<bool, StoreError>;
+    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError>;
 
     /// Returns the latest 20 plugin versions of each type. Cheap to call.
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError>;

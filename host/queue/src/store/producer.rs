@@ -9,7 +9,7 @@ use crate::{Delivery, Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Recip
 pub trait Producer: Send + Sync + 'static {
     /// Enqueues jobs atomically and returns one result per job, in input order.
     ///
-    /// If a job's unique key is held within its type, the job is skipped unless it [replaces](NewJob::on_held_key) the holder.
+    /// If a job's unique key is held within its type, the job is skipped unless it [replaces](NewJob::on_duplicate) the holder.
     /// Its result contains the holder's id.
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 

@@ -10,7 +10,7 @@ pub enum Enqueued {
     /// It was added under this id.
     Added(Id),
     /// The job with this id holds its key. Nothing was added.
-    Held(Id),
+    Duplicate(Id),
     /// It replaced the job with this id, which held its key.
     Replaced(Id),
 }
@@ -19,7 +19,7 @@ impl Enqueued {
     /// Returns the id of the job in the queue.
     pub const fn id(&self) -> &Id {
         match self {
-            Self::Added(id) | Self::Held(id) | Self::Replaced(id) => id,
+            Self::Added(id) | Self::Duplicate(id) | Self::Replaced(id) => id,
         }
     }
 }

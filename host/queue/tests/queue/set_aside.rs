@@ -6,7 +6,7 @@ use std::time::Duration;
 use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob,
-    Next, Obstacle, OnHeldKey, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
+    Next, Obstacle, OnDuplicate, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
     TrialAttempt, TrialRules,
 };
 
@@ -231,7 +231,7 @@ async fn a_change_that_was_not_made_is_not_reported_as_made() {
         store.enqueue(vec![NewJob { id: id.clone(), ..keyed("key") }]).await.unwrap();
         it.poison(fault).await;
         let replace =
-            || vec![NewJob { priority: 2, on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("key") }];
+            || vec![NewJob { priority: 2, on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("key") }];
         let mut results = vec![
             store.cancel(&id).await.map(drop),
             store.edit(&id, Edit { priority: Some(1), ..Edit::default() }).await.map(drop),
@@ -299,7 +299,7 @@ async fn a_trigger_may_skip_an_update_that_changes_nothing() {
     for _ in 0..3 {
         let tags = Tags::stored(r#"{"a":"b"}"#);
         let start_within = Some(HOUR);
-        let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
+        let job = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
         let id = store.enqueue(vec![job]).await.unwrap()[0].id().clone();
         store.edit(&id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
         assert!(store.renew(vec![running.lease.clone(); 2], DAY).await.unwrap().is_empty());

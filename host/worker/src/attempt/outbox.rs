@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnHeldKey, Status, TraceParent};
+use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnDuplicate, Status, TraceParent};
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner};
 use parking_lot::{Mutex, MutexGuard};
 
@@ -166,9 +166,9 @@ impl FollowUps for Outbox {
         self.check_parents(&job).await?;
         self.totals.lock().dependencies += job.after.len();
         let holder = self.holder(&job, &commits).await;
-        let outcome = match (holder, job.on_held_key) {
-            (Some(holder), OnHeldKey::Keep) => return Ok(holder.to_string()),
-            (Some(holder), OnHeldKey::Replace { .. }) if self.is_overwritten(&holder).await => holder,
+        let outcome = match (holder, job.on_duplicate) {
+            (Some(holder), OnDuplicate::Keep) => return Ok(holder.to_string()),
+            (Some(holder), OnDuplicate::Replace { .. }) if self.is_overwritten(&holder).await => holder,
             _ => job.id.clone(),
         };
         let id = outcome.to_string();
@@ -205,7 +205,7 @@ mod tests {
             let Err(FollowUpError::Invalid(error)) = follow_up("k", options) else { panic!("{options}") };
             assert!(error.contains(expected), "{options}: {error}");
         }
-        assert!(matches!(follow_up("k", r#" {"replace": true}"#).unwrap().on_held_key, OnHeldKey::Replace { .. }));
+        assert!(matches!(follow_up("k", r#" {"replace": true}"#).unwrap().on_duplicate, OnDuplicate::Replace { .. }));
     }
 
     #[test]

@@ -85,14 +85,14 @@ impl ExternalWorkers {
         self.options.borrow().lease
     }
 
-    /// Returns whether an operator has quieted this daemon, in which case it hands out no jobs.
-    pub fn is_quiet(&self) -> bool {
-        *self.pool.is_quiet.borrow()
+    /// Returns whether an operator has paused this daemon, in which case it hands out no jobs.
+    pub fn is_paused(&self) -> bool {
+        *self.pool.is_paused.borrow()
     }
 
-    /// Waits until an operator quiets this daemon.
-    pub async fn wait_until_quiet(&self) {
-        _ = self.pool.is_quiet.subscribe().wait_for(|is_quiet| *is_quiet).await;
+    /// Waits until an operator pauses this daemon.
+    pub async fn wait_until_paused(&self) {
+        _ = self.pool.is_paused.subscribe().wait_for(|is_paused| *is_paused).await;
     }
 
     /// Claims jobs as soon as at least one may run, or returns none when the wait times out. `changes` signals changes

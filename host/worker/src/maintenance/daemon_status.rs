@@ -108,7 +108,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
         slots: options.concurrency.get(),
         // An attempt whose end is being written still holds its lease, but no longer a slot.
         busy: running.min(options.concurrency.get()),
-        quiet_since: None,
+        paused_at: None,
         failure: pool.health.failure(),
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
@@ -145,7 +145,7 @@ mod tests {
             seen_at,
             slots: 8,
             busy,
-            quiet_since: None,
+            paused_at: None,
             failure: None,
             external_workers: Vec::new(),
             schedules: Vec::new(),

@@ -5,7 +5,7 @@ pub(crate) mod daemon_status;
 pub(crate) mod heartbeat;
 pub(crate) mod hooks;
 pub(crate) mod oldest_due;
-pub(crate) mod quiet;
+pub(crate) mod pause;
 pub(crate) mod reaper;
 pub(crate) mod repeated_error;
 pub(crate) mod scheduler;

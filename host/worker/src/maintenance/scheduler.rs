@@ -141,7 +141,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result
     for job in jobs {
         match job {
             Enqueued::Added(id) => tracing::debug!(schedule = %name, job = %id, "scheduled job enqueued"),
-            Enqueued::Held(id) | Enqueued::Replaced(id) => {
+            Enqueued::Duplicate(id) | Enqueued::Replaced(id) => {
                 tracing::debug!(schedule = %name, job = %id, "occurrence skipped: the previous job is unfinished");
             }
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use jobq_queue::{Claim, Claimed, Claims, JobType, ParkedClaim, StoreError};
+use jobq_queue::{Claim, Claimed, Claims, JobType, LongPoll, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -26,9 +26,9 @@ pub(crate) struct Dispatcher {
     /// Changes when other types can be served. Subscribed before the types are first read, so that no change is missed.
     handlers: watch::Receiver<u64>,
     /// Whether an operator wants nothing more to be claimed.
-    is_quiet: watch::Receiver<bool>,
+    is_paused: watch::Receiver<bool>,
     machine: Dispatch,
-    parked: Option<ParkedClaim>,
+    long_poll: Option<LongPoll>,
     /// Set once a drain was requested.
     drain: Option<Drain>,
     actions: Vec<Action>,
@@ -38,10 +38,10 @@ impl Dispatcher {
     pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let handlers = pool.handlers.changes();
-        let is_quiet = pool.is_quiet.subscribe();
+        let is_paused = pool.is_paused.subscribe();
         let capacity = capacity(&pool, &options.borrow_and_update());
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
-        Self { pool, options, handlers, is_quiet, machine, parked: None, drain: None, actions: Vec::new() }
+        Self { pool, options, handlers, is_paused, machine, long_poll: None, drain: None, actions: Vec::new() }
     }
 
     /// Runs until `stopping` is cancelled, then unclaims jobs that have not started.
@@ -73,7 +73,7 @@ impl Dispatcher {
                 () = pool.wake.notified() => self.machine.take(Event::Changed, Instant::now()),
                 Ok(()) = self.handlers.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
-                Ok(()) = self.is_quiet.changed() => self.take_capacity(),
+                Ok(()) = self.is_paused.changed() => self.take_capacity(),
                 () = pool.drain_requested.cancelled(), if self.drain.is_none() => {
                     self.drain = Some(Drain::default());
                     self.take_capacity();
@@ -148,7 +148,7 @@ impl Dispatcher {
     fn perform(&mut self, action: Action) {
         match action {
             Action::Claim(number, claim) => self.claim(number, claim),
-            Action::Park(number, claim) => self.park_claim(number, claim),
+            Action::StartLongPoll(number, claim) => self.start_long_poll(number, claim),
             Action::Withdraw(number) => self.withdraw(number),
             Action::Start(job) => self.start(job),
             Action::Unclaim(leases) => {
@@ -167,14 +167,14 @@ impl Dispatcher {
         });
     }
 
-    fn park_claim(&mut self, number: u64, claim: Claim) {
-        let (parked, reply) = ParkedClaim::new(claim);
-        self.pool.store.park_claim(parked.clone());
-        self.parked = Some(parked.clone());
+    fn start_long_poll(&mut self, number: u64, claim: Claim) {
+        let (long_poll, reply) = LongPoll::new(claim);
+        self.pool.store.start_long_poll(long_poll.clone());
+        self.long_poll = Some(long_poll.clone());
         let pool = self.pool.clone();
         tokio::spawn(async move {
             let reply = reply.await.unwrap_or(Err(StoreError::Closed));
-            let message = match parked.taken_at() {
+            let message = match long_poll.taken_at() {
                 Some(asked) => DispatcherMessage::Claimed { number, asked, reply },
                 None => DispatcherMessage::Event(Event::Withdrawn(number)),
             };
@@ -184,7 +184,7 @@ impl Dispatcher {
 
     /// If the claim was already taken, its response is on the way.
     fn withdraw(&mut self, number: u64) {
-        if self.parked.take().is_some_and(|parked| parked.withdraw()) {
+        if self.long_poll.take().is_some_and(|long_poll| long_poll.withdraw()) {
             self.machine.take(Event::Withdrawn(number), Instant::now());
             self.act();
         }
@@ -219,8 +219,8 @@ async fn sleep_until(instant: Option<Instant>) {
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
-    let is_quiet = *pool.is_quiet.borrow();
-    let served = pool.handlers.serving().into_iter().filter(|name| !is_quiet && options.runs(name));
+    let is_paused = *pool.is_paused.borrow();
+    let served = pool.handlers.serving().into_iter().filter(|name| !is_paused && options.runs(name));
     let served: Vec<JobType> = served.filter_map(|name| JobType::parse(&name).ok()).collect();
     let share = default_share(slots, served.len());
     let limit =

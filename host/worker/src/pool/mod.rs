@@ -21,7 +21,7 @@ use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::maintenance::{
-    cleaner, daemon_status, heartbeat, hooks, oldest_due, quiet, reaper, scheduler, trials, type_limits,
+    cleaner, daemon_status, heartbeat, hooks, oldest_due, pause, reaper, scheduler, trials, type_limits,
 };
 use crate::state::PoolState;
 use crate::telemetry::events;
@@ -85,7 +85,7 @@ impl Pool {
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone())));
         spawn(Box::pin(trials::run(state.clone(), current.clone())));
-        spawn(Box::pin(quiet::watch(state.clone())));
+        spawn(Box::pin(pause::watch(state.clone())));
         spawn(Box::pin(oldest_due::sample(state.clone())));
         spawn(Box::pin(hooks::run(state.clone(), current.clone())));
         spawn(Box::pin(events::report_suppressed(state.events.clone())));

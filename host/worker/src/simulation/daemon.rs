@@ -55,8 +55,8 @@ pub(super) struct Daemon {
     pub(super) guests: BTreeMap<Key, Guest>,
     /// The types of attempts that were spawned but have not run yet.
     pub(super) unpolled: BTreeMap<Key, usize>,
-    /// The parked claim.
-    pub(super) parked: Option<(u64, Claim)>,
+    /// The long poll.
+    pub(super) long_poll: Option<(u64, Claim)>,
     /// The number of spawned attempts that have not ended.
     pub(super) open: usize,
     /// Until when each lease is valid at least.
@@ -101,7 +101,7 @@ impl Daemon {
             heartbeat: Heartbeat::new(LEASE, wall, now),
             guests: BTreeMap::new(),
             unpolled: BTreeMap::new(),
-            parked: None,
+            long_poll: None,
             open: 0,
             promises: BTreeMap::new(),
             notes: BTreeSet::new(),

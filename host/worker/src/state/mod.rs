@@ -63,7 +63,7 @@ pub(crate) struct PoolState {
     /// Cancelled when no work is left.
     pub(crate) drained: CancellationToken,
     /// Whether an operator wants this daemon to claim no more jobs.
-    pub(crate) is_quiet: watch::Sender<bool>,
+    pub(crate) is_paused: watch::Sender<bool>,
     /// The name in the `worker` column. Each start has a new one: a restarted daemon doesn't own its predecessor's jobs.
     pub(crate) worker: WorkerName,
     pub(crate) started_at: Timestamp,
@@ -122,7 +122,7 @@ impl PoolState {
             failed: CancellationToken::new(),
             drain_requested: CancellationToken::new(),
             drained: CancellationToken::new(),
-            is_quiet: watch::Sender::default(),
+            is_paused: watch::Sender::default(),
             worker: WorkerName::new(worker_name()),
             started_at: Timestamp::now(),
             wake: Notify::new(),

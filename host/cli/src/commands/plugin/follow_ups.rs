@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Id, JobType, NewJob, OnHeldKey, WaitOutcome, snooze_delay};
+use jobq_queue::{Id, JobType, NewJob, OnDuplicate, WaitOutcome, snooze_delay};
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, Steps, WaitFor, Waited};
 use jobq_worker::{JobTypes, Uncommitted};
 use parking_lot::Mutex;
@@ -110,7 +110,7 @@ impl FollowUps for Collector {
         let committed =
             || self.committed.lock().iter().find(|other| other.shares_key_with(&job)).map(|other| other.id.clone());
         let id = jobs.share_holder(&job, &commits).or_else(committed).unwrap_or_else(|| job.id.clone());
-        if id == job.id || job.on_held_key != OnHeldKey::Keep {
+        if id == job.id || job.on_duplicate != OnDuplicate::Keep {
             jobs.add(id.clone(), job, commits);
         }
         Ok(id.to_string())

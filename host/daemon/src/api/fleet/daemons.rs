@@ -32,8 +32,8 @@ pub struct DaemonObject {
     slots: u32,
     /// The number of attempts that it was running at `seen_at`.
     busy: u32,
-    /// When it became quiet and stopped claiming jobs; `null` if it isn't quiet.
-    drained_at: Option<Instant>,
+    /// When it was paused and stopped claiming jobs; `null` if it isn't paused.
+    paused_at: Option<Instant>,
 }
 
 impl From<&Daemon> for DaemonObject {
@@ -45,7 +45,7 @@ impl From<&Daemon> for DaemonObject {
             seen_at: Instant(daemon.seen_at),
             slots: daemon.slots,
             busy: daemon.busy,
-            drained_at: daemon.quiet_since.map(Instant),
+            paused_at: daemon.paused_at.map(Instant),
         }
     }
 }
@@ -74,8 +74,8 @@ pub fn describe(daemons: &[Daemon]) -> String {
 
 fn describe_one(daemon: &Daemon) -> String {
     let worker = cell(&daemon.worker, 80);
-    if daemon.quiet_since.is_some() {
-        return format!("{worker} is quiet and claims no jobs");
+    if daemon.paused_at.is_some() {
+        return format!("{worker} is paused and claims no jobs");
     }
     let types: Vec<String> = served(daemon).map(|plugin| format!("`{}`", cell(&plugin.job_type, 64))).collect();
     if types.is_empty() {
@@ -88,7 +88,7 @@ fn describe_one(daemon: &Daemon) -> String {
 
 /// The plugins that serve their type, or will once they are compiled.
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
-    daemon.plugins.iter().filter(|_| daemon.quiet_since.is_none()).filter(|plugin| {
+    daemon.plugins.iter().filter(|_| daemon.paused_at.is_none()).filter(|plugin| {
         // A missing, broken or refused file with a digest has an older version that still serves.
         plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "refused")
     })
@@ -201,7 +201,7 @@ mod tests {
             seen_at: Timestamp::now(),
             slots: 1,
             busy: 0,
-            quiet_since: None,
+            paused_at: None,
             failure: None,
             external_workers: Vec::new(),
             schedules: Vec::new(),
@@ -248,10 +248,10 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_daemon_serves_nothing() {
-        let quiet = Daemon { quiet_since: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
-        let advice = Service::of("a", &[quiet]).advice("a").unwrap();
-        assert!(advice.ends_with("1 daemon is running: one is quiet and claims no jobs"), "{advice}");
+    fn a_paused_daemon_serves_nothing() {
+        let paused = Daemon { paused_at: Some(Timestamp::now()), ..daemon("one", &[("a", "serving", Some("1"))]) };
+        let advice = Service::of("a", &[paused]).advice("a").unwrap();
+        assert!(advice.ends_with("1 daemon is running: one is paused and claims no jobs"), "{advice}");
     }
 
     #[test]

@@ -441,7 +441,7 @@ mod tests {
             seen_at: now,
             slots: 2,
             busy: 1,
-            quiet_since: None,
+            paused_at: None,
             failure: None,
             external_workers: Vec::new(),
             schedules: Vec::new(),

@@ -1,4 +1,4 @@
-//! `/v1/daemons`: the daemons of the queue, and which of them are quiet.
+//! `/v1/daemons`: the daemons of the queue, and which of them are paused.
 
 use std::sync::Arc;
 
@@ -29,30 +29,25 @@ pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>
 /// Stops a daemon from claiming jobs until it is resumed or restarted.
 ///
 /// Its running attempts finish as usual. Any daemon on the queue can handle this request.
-pub(crate) async fn quiet(
+pub(crate) async fn pause(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
     author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_quiet(&app, &worker, true, author).await
+    set_paused(&app, &worker, true, author).await
 }
 
-/// Resumes a quiet daemon.
+/// Resumes a paused daemon.
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,
     author: Author,
 ) -> Result<Json<DaemonObject>, Problem> {
-    set_quiet(&app, &worker, false, author).await
+    set_paused(&app, &worker, false, author).await
 }
 
-/// Points clients of the former `/drain` route to its new name.
-pub(crate) async fn renamed_to_quiet() -> Problem {
-    Problem::not_found("`drain` has been renamed to `quiet`").hint("use `POST /v1/daemons/{worker}/quiet`")
-}
-
-async fn set_quiet(app: &App, worker: &str, is_quiet: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
-    author.scope(app.store.set_quiet(&WorkerName::new(worker), is_quiet)).await?;
+async fn set_paused(app: &App, worker: &str, is_paused: bool, author: Author) -> Result<Json<DaemonObject>, Problem> {
+    author.scope(app.store.set_daemon_paused(&WorkerName::new(worker), is_paused)).await?;
     let daemons = app.store.daemons().await?;
     match daemons.iter().find(|daemon| daemon.worker == worker) {
         Some(daemon) => Ok(Json(DaemonObject::from(daemon))),

@@ -16,7 +16,7 @@ pub(crate) async fn livez() -> String {
 }
 
 /// Reports whether the daemon is ready: its claims and writes succeed, the plugins are loaded, and it is neither
-/// stopping nor quiet.
+/// stopping nor paused.
 pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (StatusCode, String)> {
     match obstacle(&app).await {
         None => Ok("ok\n".to_owned()),
@@ -43,8 +43,8 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     let Some(own) = reports.into_iter().find(|daemon| daemon.worker == app.worker) else {
         return Some("the daemon is starting");
     };
-    if own.quiet_since.is_some() {
-        return Some("the daemon is quiet and claims no jobs until it is resumed or restarted");
+    if own.paused_at.is_some() {
+        return Some("the daemon is paused and claims no jobs until it is resumed or restarted");
     }
     if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the daemon has not written to the database recently");

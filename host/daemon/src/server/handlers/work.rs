@@ -143,13 +143,13 @@ pub(crate) async fn claim(
     if app.stopping.is_cancelled() {
         return Err(Problem::unavailable("this daemon is stopping and accepts no claims", 1));
     }
-    if app.external.is_quiet() {
-        return Err(Problem::unavailable("this daemon is quiet and accepts no claims", 5));
+    if app.external.is_paused() {
+        return Err(Problem::unavailable("this daemon is paused and accepts no claims", 5));
     }
     let jobs = tokio::select! {
         claimed = app.external.claim(&wanted, app.notifier.listen()) => claimed?,
         () = app.stopping.cancelled() => Vec::new(),
-        () = app.external.wait_until_quiet() => Vec::new(),
+        () = app.external.wait_until_paused() => Vec::new(),
     };
     let lease = app.external.lease();
     Ok(Json(WorkJobs { jobs: jobs.into_iter().map(|job| WorkJob::new(job, lease)).collect() }))

@@ -31,12 +31,12 @@ const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__daemons" WHERE worker = $1"#);
 
 const REMOVE_PLUGINS: Sql = sql!(r#"DELETE FROM "jobs__plugins" WHERE worker = $1"#);
 
-const SET_QUIET: Sql = sql!(
+const SET_PAUSED: Sql = sql!(
     r#"
     UPDATE "jobs__daemons" SET drained_at = CASE WHEN $2 THEN coalesce(drained_at, $now) END WHERE worker = $1"#
 );
 
-const IS_QUIET: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND drained_at IS NOT NULL"#);
+const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND drained_at IS NOT NULL"#);
 
 /// Omits daemons that have lost their session: they have either died, or their status is unknown until they reconnect.
 const DAEMONS: Sql = sql!(
@@ -83,12 +83,12 @@ pub(crate) async fn retire(tx: &dyn Tx, worker: &str) -> Result<()> {
 }
 
 /// Returns whether the daemon has announced itself.
-pub(crate) async fn set_quiet(tx: &dyn Tx, worker: &WorkerName, quiet: bool) -> Result<bool> {
-    Ok(tx.execute(SET_QUIET, &[worker, &quiet]).await? > 0)
+pub(crate) async fn set_daemon_paused(tx: &dyn Tx, worker: &WorkerName, paused: bool) -> Result<bool> {
+    Ok(tx.execute(SET_PAUSED, &[worker, &paused]).await? > 0)
 }
 
-pub(crate) async fn is_quiet(tx: &dyn Tx, worker: &WorkerName) -> Result<bool> {
-    tx.exists(IS_QUIET, &[worker]).await
+pub(crate) async fn is_daemon_paused(tx: &dyn Tx, worker: &WorkerName) -> Result<bool> {
+    tx.exists(IS_PAUSED, &[worker]).await
 }
 
 /// Returns when a daemon last announced itself, unless it has retired.
@@ -111,7 +111,7 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
             seen_at: row.get("seen_at")?,
             slots: row.get("slots")?,
             busy: row.get("busy")?,
-            quiet_since: row.get("drained_at")?,
+            paused_at: row.get("drained_at")?,
             failure: row.any_text("failure")?,
             schedules: row.get::<String>("schedules")?.split_whitespace().map(str::to_owned).collect(),
             external_workers: decode_workers(&row.get::<String>("external_workers")?),

@@ -6,7 +6,7 @@ use super::replace::{self, Replaced};
 use super::{dependencies, holders, insert};
 use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, Result, Sql, Tx, sql};
-use crate::{Enqueued, Id, JobRef, Key, NewJob, OnHeldKey};
+use crate::{Enqueued, Id, JobRef, Key, NewJob, OnDuplicate};
 
 const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
 
@@ -65,7 +65,7 @@ async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob
         insert::all(tx, &std::mem::take(plain)).await?;
         let outcome = add(tx, job).await?;
         let result = aliases.record(job, &outcome);
-        if !matches!(outcome, Outcome::Held(_)) {
+        if !matches!(outcome, Outcome::Duplicate(_)) {
             add_parents(tx, job, result.id(), &aliases).await?;
         }
         // Only a job that replaces another can already have children, and so form a cycle.
@@ -92,7 +92,7 @@ async fn add_parents(tx: &dyn Tx, job: &NewJob, id: &Id, aliases: &Aliases) -> R
 
 enum Outcome {
     Added,
-    Held(Id),
+    Duplicate(Id),
     Replaced(Replaced),
 }
 
@@ -104,7 +104,7 @@ impl Aliases {
     /// Records any aliases that `outcome` creates, and returns the result to report for `job`.
     fn record(&mut self, job: &NewJob, outcome: &Outcome) -> Enqueued {
         let result = match outcome {
-            Outcome::Held(holder) => Enqueued::Held(holder.clone()),
+            Outcome::Duplicate(holder) => Enqueued::Duplicate(holder.clone()),
             Outcome::Replaced(Replaced { how: Replacement::Overwrite, holder, .. }) => {
                 Enqueued::Replaced(holder.clone())
             }
@@ -130,7 +130,7 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
     if let Some(schedule) = &job.exclusive_schedule
         && let Some(holder) = holders::of_schedule(tx, schedule).await?
     {
-        return Ok(Outcome::Held(holder));
+        return Ok(Outcome::Duplicate(holder));
     }
     let Some(key) = &job.key else { return insert::all(tx, &[job]).await.map(|()| Outcome::Added) };
     for _ in 0..MAX_ROUNDS {
@@ -144,7 +144,7 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
 /// Returns `None` if a concurrent transaction has finished the key's holder.
 async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Outcome>> {
     if let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? {
-        return Ok(Some(Outcome::Held(completed)));
+        return Ok(Some(Outcome::Duplicate(completed)));
     }
     if insert::unless_held(tx, job).await? {
         // The holder may have completed since the first lookup, and still hold the key.
@@ -152,10 +152,10 @@ async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Out
             return Ok(Some(Outcome::Added));
         };
         tx.execute(UNDO_INSERT, &[&job.id]).await?;
-        return Ok(Some(Outcome::Held(completed)));
+        return Ok(Some(Outcome::Duplicate(completed)));
     }
-    Ok(match job.on_held_key {
-        OnHeldKey::Keep => holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Outcome::Held),
-        OnHeldKey::Replace { max_wait } => replace::replace(tx, job, key, max_wait).await?.map(Outcome::Replaced),
+    Ok(match job.on_duplicate {
+        OnDuplicate::Keep => holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Outcome::Held),
+        OnDuplicate::Replace { max_wait } => replace::replace(tx, job, key, max_wait).await?.map(Outcome::Replaced),
     })
 }

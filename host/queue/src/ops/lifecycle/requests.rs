@@ -62,7 +62,7 @@ fn encode(results: &[Enqueued]) -> String {
     let pair = |result: &Enqueued| {
         let word = match result {
             Enqueued::Added(_) => "added",
-            Enqueued::Held(_) => "held",
+            Enqueued::Duplicate(_) => "held",
             Enqueued::Replaced(_) => "replaced",
         };
         serde_json::json!([word, result.id().as_str()])
@@ -73,7 +73,7 @@ fn encode(results: &[Enqueued]) -> String {
 fn decode(json: &str) -> Option<Vec<Enqueued>> {
     let result = |(word, id): (&str, String)| match word {
         "added" => Some(Enqueued::Added(Id::stored(&id))),
-        "held" => Some(Enqueued::Held(Id::stored(&id))),
+        "held" => Some(Enqueued::Duplicate(Id::stored(&id))),
         "replaced" => Some(Enqueued::Replaced(Id::stored(&id))),
         _ => None,
     };

@@ -217,11 +217,11 @@ impl Wanted {
 
 /// For a type at its limits. If it waits for its rate, checks whether a job is due.
 async fn limited_until(db: &Session, name: &JobType, until: Option<Timestamp>, present: &Present) -> Result<Exhausted> {
-    let is_held = until.is_some() && {
+    let is_throttled = until.is_some() && {
         let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
         TypeClaim::open(db, vec![(want, None)], 1, present).await?.iter().any(|found| found.first().is_some())
     };
-    Ok(Exhausted::until(name, until, db.now(), is_held))
+    Ok(Exhausted::until(name, until, db.now(), is_throttled))
 }
 
 /// The type whose first job comes next, among those that may take one with this many free slots.
@@ -308,8 +308,8 @@ impl TypeClaim {
         let next = next.into_iter().flatten().min();
         let has_none_now =
             self.scan.is_exhausted && self.scan.ready.is_empty() && next.is_none_or(|next| next > db.now());
-        let is_held = self.round_robin.as_ref().is_some_and(GroupRoundRobin::is_held);
-        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_held)))
+        let is_throttled = self.round_robin.as_ref().is_some_and(GroupRoundRobin::is_throttled);
+        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_throttled)))
     }
 }
 

@@ -73,8 +73,8 @@ impl GroupRoundRobin {
     }
 
     /// Whether jobs are due that only have to wait for some time.
-    pub(crate) fn is_held(&self) -> bool {
-        self.round_robin.is_held()
+    pub(crate) fn is_throttled(&self) -> bool {
+        self.round_robin.is_throttled()
     }
 
     /// Where the next claim begins.

@@ -23,7 +23,7 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::link::Link;
 use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::dispatch::claim;
-use crate::{Claim, ParkedClaim, StoreError, WriteTimes};
+use crate::{Claim, LongPoll, StoreError, WriteTimes};
 
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -44,7 +44,7 @@ pub(crate) struct Writer {
 /// What the handle and the task share.
 #[derive(Default)]
 pub(crate) struct Handle {
-    parked: Mutex<Option<ParkedClaim>>,
+    long_poll: Mutex<Option<LongPoll>>,
     times: Mutex<WriteTimes>,
     failed_writes: AtomicU64,
 }
@@ -67,8 +67,8 @@ impl Writer {
     }
 
     /// Runs `claim` in the next transaction that adds jobs.
-    pub(crate) fn park_claim(&self, claim: ParkedClaim) {
-        *self.shared.parked.lock() = Some(claim);
+    pub(crate) fn start_long_poll(&self, claim: LongPoll) {
+        *self.shared.long_poll.lock() = Some(claim);
     }
 
     /// Runs `write` in the next transaction. It may run again, after that transaction was rolled back.
@@ -176,7 +176,7 @@ impl WriterTask {
             next = if batch.len() < MAX_BATCH { self.inbox.waiting.try_recv().ok() } else { None };
         }
         if batch.iter().any(|step| step.order() == BatchOrder::Enqueue) {
-            batch.extend(self.parked_claim());
+            batch.extend(self.long_poll());
         }
         batch.sort_by_key(|step| step.order());
         batch.into_iter().fold(Batch::new(), |mut joined, step| {
@@ -189,9 +189,9 @@ impl WriterTask {
         })
     }
 
-    /// The parked claim, as a command.
-    fn parked_claim(&self) -> Option<Box<dyn Step>> {
-        let (request, reply) = self.inbox.shared.parked.lock().take()?.take()?;
+    /// The long poll, as a command.
+    fn long_poll(&self) -> Option<Box<dyn Step>> {
+        let (request, reply) = self.inbox.shared.long_poll.lock().take()?.take()?;
         let write = async |db: &Session, request: &Claim| claim::claim(db, request).await;
         Some(Box::new(Command::new(BatchOrder::Last, request, write, reply)))
     }

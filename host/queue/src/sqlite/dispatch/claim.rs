@@ -186,12 +186,12 @@ impl Wanted<TypeClaim> {
 /// For a type at its limits. If it waits for its rate, checks whether a job is due.
 fn limited_until(db: &Session<'_>, name: &JobType, until: Option<Timestamp>, present: Present) -> Result<Exhausted> {
     let want = Want { job_type: name.clone(), slots: 1, ahead: 0 };
-    let is_held = until.is_some() && {
+    let is_throttled = until.is_some() && {
         let opening = Opening::new(db, want, None)?;
         let is_deferred_due = opening.next_deferred.is_some_and(|instant| instant <= db.now());
         is_deferred_due || TypeClaim::open(db, &opening, 1, present)?.first().is_some()
     };
-    Ok(Exhausted::until(name, until, db.now(), is_held))
+    Ok(Exhausted::until(name, until, db.now(), is_throttled))
 }
 
 fn next_deferred(db: &Session<'_>, job_type: &JobType) -> Result<Option<Timestamp>> {
@@ -311,8 +311,8 @@ impl TypeClaim {
         let Gate::Closed(next_of_groups) = groups else { return Ok(None) };
         let next = self.scan.next_due.into_iter().chain(next_of_groups).min();
         let has_none_now = self.scan.is_exhausted && next.is_none_or(|instant| instant > db.now());
-        let is_held = self.round_robin.as_ref().is_some_and(RoundRobin::is_held);
-        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_held)))
+        let is_throttled = self.round_robin.as_ref().is_some_and(RoundRobin::is_throttled);
+        Ok(has_none_now.then(|| Exhausted::until(job_type, next, db.now(), is_throttled)))
     }
 }
 

@@ -36,7 +36,7 @@ use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
-use crate::{ParkedClaim, StoreError, WriteTimes};
+use crate::{LongPoll, StoreError, WriteTimes};
 
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
@@ -57,14 +57,14 @@ pub(super) struct WriterThread {
 struct Shared {
     /// The runtime of the first command.
     runtime: OnceLock<Handle>,
-    parked: Mutex<Option<ParkedClaim>>,
+    long_poll: Mutex<Option<LongPoll>>,
     times: Mutex<WriteTimes>,
     failures: Mutex<WriteFailures>,
 }
 
 impl Shared {
-    fn parked(&self) -> MutexGuard<'_, Option<ParkedClaim>> {
-        self.parked.lock()
+    fn long_poll(&self) -> MutexGuard<'_, Option<LongPoll>> {
+        self.long_poll.lock()
     }
 }
 
@@ -118,8 +118,8 @@ impl WriterThread {
     }
 
     /// Runs `claim` in the next transaction that adds jobs.
-    pub(super) fn park_claim(&self, claim: ParkedClaim) {
-        *self.shared.parked() = Some(claim);
+    pub(super) fn start_long_poll(&self, claim: LongPoll) {
+        *self.shared.long_poll() = Some(claim);
     }
 
     /// Runs `write` in the next transaction.
@@ -270,7 +270,7 @@ impl<'c> WriterLoop<'c> {
             next = self.inbox.try_recv().ok();
         }
         if batch.iter().any(|step| step.order() == BatchOrder::Enqueue) {
-            batch.extend(self.parked_claim());
+            batch.extend(self.long_poll());
         }
         batch.sort_by_key(|step| step.order());
         if matches!(next, Some(Message::Close)) {
@@ -278,9 +278,9 @@ impl<'c> WriterLoop<'c> {
         }
     }
 
-    /// The parked claim, as a command.
-    fn parked_claim(&self) -> Option<Box<dyn Step>> {
-        let (request, reply) = self.shared.parked().take()?.take()?;
+    /// The long poll, as a command.
+    fn long_poll(&self) -> Option<Box<dyn Step>> {
+        let (request, reply) = self.shared.long_poll().take()?.take()?;
         Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_queue::{
-    AttemptRecord, Claimed, Claims, Enqueued, Id, Job, JobType, NewJob, OnHeldKey, Pause, PauseScope, Quota, Retention,
-    Status, StepRecord, Timestamp, TypeLimits,
+    AttemptRecord, Claimed, Claims, Enqueued, Id, Job, JobType, NewJob, OnDuplicate, Pause, PauseScope, Quota,
+    Retention, Status, StepRecord, Timestamp, TypeLimits,
 };
 
 use super::operation::{LEASE, START_WITHIN, Work};
@@ -236,7 +236,7 @@ impl Oracle {
                 job.id.clone()
             } else if let Some(id) = completed.map(|job| job.id.clone()).or(holder) {
                 became.insert(&job.id, id.clone());
-                if completed.is_some() || job.on_held_key == OnHeldKey::Keep {
+                if completed.is_some() || job.on_duplicate == OnDuplicate::Keep {
                     continue;
                 }
                 self.known.get_mut(&id).unwrap().ready_at = None;

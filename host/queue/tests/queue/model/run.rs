@@ -9,9 +9,9 @@ use jobq_harness::Backend;
 use jobq_queue::{
     AttemptFailure, AttemptWrite, Cancelled, Claim, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob,
-    OnHeldKey, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec, Signal,
-    Status, StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt,
-    TrialRules, TypeLimits, WaitCondition, WaitReply, Want, WorkerName,
+    OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec,
+    Signal, Status, StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp,
+    TrialAttempt, TrialRules, TypeLimits, WaitCondition, WaitReply, Want, WorkerName,
 };
 
 use super::backend::{self, Application};
@@ -242,13 +242,13 @@ impl Run {
             let parents: Vec<Id> = self.oracle.jobs().iter().map(|job| job.id.clone()).chain(new).collect();
             let after: BTreeMap<Id, bool> =
                 spec.after.iter().filter_map(|(pick, any_end)| Some((pick.of(&parents)?, *any_end))).collect();
-            let replace = |max_wait: Option<u32>| OnHeldKey::Replace { max_wait: max_wait.map(|wait| wait * MINUTE) };
+            let replace = |max_wait: Option<u32>| OnDuplicate::Replace { max_wait: max_wait.map(|wait| wait * MINUTE) };
             NewJob {
                 priority: spec.priority,
                 due: spec.due.due(self.clock.now()),
                 max_attempts: spec.max_attempts,
                 key: spec.key.map(|key| Key::parse(&format!("key{key}")).unwrap()),
-                on_held_key: spec.replace.map_or(OnHeldKey::Keep, replace),
+                on_duplicate: spec.replace.map_or(OnDuplicate::Keep, replace),
                 unique_for: spec.unique_for.then_some(5 * MINUTE),
                 group: spec.group.map(group_of),
                 tags: Tags::stored(if spec.priority == 0 { "{}" } else { r#"{"urgent":"yes"}"# }),

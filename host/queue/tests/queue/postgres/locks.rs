@@ -7,7 +7,7 @@ use jobq_harness::TIMEOUT;
 use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
-    AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, NewJob, OnHeldKey, OpenMode, Progress, Status, Store,
+    AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, NewJob, OnDuplicate, OpenMode, Progress, Status, Store,
     StoreError, Timestamp, WaitReply,
 };
 use rustix::process::{Pid, Signal, kill_process};
@@ -107,7 +107,7 @@ async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
     assert!(waiting.iter().all(|call| !call.is_finished()));
     application.batch_execute("COMMIT").await.unwrap();
     for call in waiting {
-        assert_eq!(call.await.unwrap().unwrap(), [Enqueued::Held(Id::stored("theirs"))]);
+        assert_eq!(call.await.unwrap().unwrap(), [Enqueued::Duplicate(Id::stored("theirs"))]);
     }
 }
 
@@ -177,7 +177,7 @@ async fn daemons_that_replace_the_same_keys_all_succeed() {
     let replace = |call: usize| {
         let store = stores[call % 3].clone();
         let key = ["a", "b"][call % 2];
-        let job = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed(key) };
+        let job = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed(key) };
         tokio::spawn(async move { store.enqueue(vec![job]).await })
     };
     for call in (0..150).map(replace).collect::<Vec<_>>() {
@@ -244,7 +244,7 @@ async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
             AS $$ BEGIN UPDATE jobs SET status = 'completed', completed_at = now(); RETURN new; END $$;
         CREATE TRIGGER complete BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION complete()";
     application.batch_execute(complete).await.unwrap();
-    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Held(holder)]);
+    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Duplicate(holder)]);
     assert_eq!(queue.all().await.len(), 1);
 }
 

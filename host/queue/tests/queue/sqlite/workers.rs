@@ -51,7 +51,7 @@ fn report(worker: &str) -> Daemon {
         seen_at: now,
         slots: 1,
         busy: 0,
-        quiet_since: None,
+        paused_at: None,
         failure: None,
         external_workers: Vec::new(),
         schedules: Vec::new(),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Dependency, DropSteps, Id, NewJob, Next, OnHeldKey, Retention, Status, StepFinish, StepWait,
+    Claimed, Dependency, DropSteps, Id, NewJob, Next, OnDuplicate, Retention, Status, StepFinish, StepWait,
     WaitCondition, WaitReply, WaitTarget,
 };
 use serde_json::{Value, json};
@@ -219,7 +219,7 @@ async fn a_superseded_child_is_reported_as_cancelled() {
     let (queue, _clock) = Queue::with_clock();
     let parent = queue.running().await;
     let child =
-        || NewJob { job_type: job_type("child"), on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("k") };
+        || NewJob { job_type: job_type("child"), on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("k") };
     let ids = spawn(&queue, &parent, vec![child()]).await;
     suspend(&queue, &parent, &ids).await;
     queue.store.fail(receipt(&claim_children(&queue).await[0]), failure(Next::Retry(HOUR))).await.unwrap();

@@ -12,7 +12,7 @@ fn daemon(worker: &str) -> Daemon {
         seen_at: Timestamp::from_millis(0),
         slots: 8,
         busy: 3,
-        quiet_since: None,
+        paused_at: None,
         external_workers: vec![ExternalWorker {
             name: "web 1".to_owned(),
             types: vec!["invoice".to_owned()],
@@ -53,26 +53,26 @@ async fn a_report_replaces_the_previous_one() {
 }
 
 #[test]
-async fn a_daemon_stays_quiet_until_it_is_resumed() {
+async fn a_daemon_stays_paused_until_it_is_resumed() {
     let queue = Queue::fresh();
     let one = WorkerName::new("one");
     let two = WorkerName::new("two");
-    let quiet = async || {
+    let paused = async || {
         let daemons = queue.store.daemons().await.unwrap();
-        let shown = daemons.iter().map(|daemon| daemon.quiet_since.is_some()).collect::<Vec<_>>();
-        assert_eq!(queue.store.is_quiet(&one).await.unwrap(), shown[0]);
+        let shown = daemons.iter().map(|daemon| daemon.paused_at.is_some()).collect::<Vec<_>>();
+        assert_eq!(queue.store.is_daemon_paused(&one).await.unwrap(), shown[0]);
         shown
     };
-    assert!(!queue.store.set_quiet(&one, true).await.unwrap(), "it has not announced itself");
+    assert!(!queue.store.set_daemon_paused(&one, true).await.unwrap(), "it has not announced itself");
     for worker in ["one", "two"] {
         queue.store.announce(daemon(worker)).await.unwrap();
     }
-    assert!(queue.store.set_quiet(&one, true).await.unwrap());
+    assert!(queue.store.set_daemon_paused(&one, true).await.unwrap());
     queue.store.announce(daemon("one")).await.unwrap();
-    assert_eq!(quiet().await, [true, false]);
-    assert!(queue.store.set_quiet(&one, false).await.unwrap());
-    assert_eq!(quiet().await, [false, false]);
-    assert!(!queue.store.is_quiet(&two).await.unwrap());
+    assert_eq!(paused().await, [true, false]);
+    assert!(queue.store.set_daemon_paused(&one, false).await.unwrap());
+    assert_eq!(paused().await, [false, false]);
+    assert!(!queue.store.is_daemon_paused(&two).await.unwrap());
 }
 
 #[test]

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    CancelledBy, Dependency, DropSteps, Due, Enqueued, Id, NewJob, Next, OnHeldKey, Payload, Status, Timestamp,
+    CancelledBy, Dependency, DropSteps, Due, Enqueued, Id, NewJob, Next, OnDuplicate, Payload, Status, Timestamp,
 };
 
 use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, steps};
 
-const REPLACE: OnHeldKey = OnHeldKey::Replace { max_wait: None };
+const REPLACE: OnDuplicate = OnDuplicate::Replace { max_wait: None };
 
 fn replacing(payload: &str, delay: Duration) -> NewJob {
     let payload = Payload::parse(payload.into(), 99).unwrap();
-    NewJob { payload, due: Due::In(delay), on_held_key: REPLACE, ..keyed("k") }
+    NewJob { payload, due: Due::In(delay), on_duplicate: REPLACE, ..keyed("k") }
 }
 
 async fn enqueue(queue: &Queue, job: NewJob) -> Enqueued {
@@ -42,8 +42,8 @@ async fn a_job_that_is_replaced_again_and_again_starts_after_its_max_wait() {
     let id = queue.add(replacing("0", HOUR)).await;
     let latest = queue.job(&id).await.created_at.after(2 * HOUR);
     for (delay, is_latest) in [(HOUR, false), (DAY, true), (30 * DAY, true)] {
-        let on_held_key = OnHeldKey::Replace { max_wait: Some(2 * HOUR) };
-        enqueue(&queue, NewJob { on_held_key, ..replacing("1", delay) }).await;
+        let on_duplicate = OnDuplicate::Replace { max_wait: Some(2 * HOUR) };
+        enqueue(&queue, NewJob { on_duplicate, ..replacing("1", delay) }).await;
         assert_eq!(queue.job(&id).await.scheduled_at == latest, is_latest, "{delay:?}");
     }
 }
@@ -124,7 +124,7 @@ async fn a_running_holder_is_left_alone_and_one_job_waits_behind_it() {
     let running = queue.claim(1).await.remove(0);
     let Enqueued::Added(behind) = enqueue(&queue, replacing("2", Duration::ZERO)).await else { panic!("not added") };
     assert_eq!(enqueue(&queue, replacing("3", Duration::ZERO)).await, Enqueued::Replaced(behind.clone()));
-    assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Held(behind.clone()));
+    assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(behind.clone()));
     assert!(queue.claim(9).await.is_empty(), "it waits");
     assert_eq!(queue.job(&running.id).await.payload, r#"{"to":"ada"}"#);
     queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();
@@ -160,9 +160,9 @@ async fn a_key_can_be_held_after_its_job_has_completed() {
     queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     assert_eq!(
         (enqueue(&queue, keyed("k")).await, holder(None).await),
-        (Enqueued::Held(first.clone()), Some(first.clone()))
+        (Enqueued::Duplicate(first.clone()), Some(first.clone()))
     );
-    assert_eq!(enqueue(&queue, replacing("2", HOUR)).await, Enqueued::Held(first));
+    assert_eq!(enqueue(&queue, replacing("2", HOUR)).await, Enqueued::Duplicate(first));
     queue.add(NewJob { key: jobq_queue::Key::parse("other").ok(), ..held(HOUR) }).await;
 }
 
@@ -185,5 +185,5 @@ async fn a_key_is_free_once_its_time_is_over_or_its_job_is_dead() {
         last = Some(id);
     }
     queue.store.retry(&last.unwrap(), policies(), DropSteps::None).await.unwrap();
-    assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Held(_)));
+    assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(_)));
 }

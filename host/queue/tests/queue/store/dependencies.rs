@@ -159,7 +159,7 @@ async fn a_bulk_enqueue_may_refer_to_its_earlier_jobs() {
     let sides = [left.id.clone(), right.id.clone()];
     let bottom_id = bottom.id.clone();
     let results = queue.store.enqueue(vec![top, left, right, bottom]).await.unwrap();
-    assert_eq!(results[0], Enqueued::Held(holder.clone()));
+    assert_eq!(results[0], Enqueued::Duplicate(holder.clone()));
     end_parent(&queue, None).await;
     assert_eq!(due_children(&queue).await, sides);
     let relatives = queue.store.relatives(&bottom_id).await.unwrap();

@@ -116,8 +116,8 @@ async fn a_key_is_held_by_one_unfinished_job() {
     let queue = Queue::fresh();
     let first = queue.add(keyed("k")).await;
     let again = queue.store.enqueue(vec![keyed("k"), keyed("other"), keyed("other")]).await.unwrap();
-    assert_eq!(again[0], Enqueued::Held(first));
-    assert_eq!(again[2], Enqueued::Held(again[1].id().clone()));
+    assert_eq!(again[0], Enqueued::Duplicate(first));
+    assert_eq!(again[2], Enqueued::Duplicate(again[1].id().clone()));
     assert!(matches!(again[1], Enqueued::Added(_)));
     assert_eq!(queue.all().await.len(), 2);
 }

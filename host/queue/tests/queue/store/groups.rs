@@ -136,7 +136,7 @@ async fn a_group_that_is_held_delays_nobody_else() {
     assert_eq!(groups(&queue, &claims.jobs).await, "b-");
     let next = next_in(&claims, "work").unwrap().unwrap();
     assert!(next > HOUR / 2 && next <= HOUR, "the longer hold counts: {next:?}");
-    assert!(!claims.exhausted[0].is_held, "a drain doesn't wait for it");
+    assert!(!claims.exhausted[0].is_throttled, "a drain doesn't wait for it");
     let obstacle = queue.store.obstacle(&jobs[0].id).await.unwrap();
     assert!(matches!(obstacle, Some(Obstacle::GroupHeld(_))), "{obstacle:?}");
     add(&queue, &[("c", 1)]).await;

@@ -1,11 +1,11 @@
 //! Unique keys belong to their job type, and schedules don't use them.
 
-use jobq_queue::{Dependency, DropSteps, Enqueued, Filter, Id, NewJob, OnHeldKey, Retried, Status};
+use jobq_queue::{Dependency, DropSteps, Enqueued, Filter, Id, NewJob, OnDuplicate, Retried, Status};
 
 use super::schedules::spec;
 use super::{HOUR, Queue, enqueue_concurrently, job, job_type, keyed, policies, receipt};
 
-const REPLACE: OnHeldKey = OnHeldKey::Replace { max_wait: None };
+const REPLACE: OnDuplicate = OnDuplicate::Replace { max_wait: None };
 
 fn of_type(name: &str) -> NewJob {
     NewJob { job_type: job_type(name), ..keyed("k") }
@@ -24,7 +24,7 @@ async fn a_job_neither_replaces_nor_blocks_one_of_another_type() {
     let queue = Queue::fresh();
     let pay = queue.add(of_type("pay")).await;
     let before = queue.job(&pay).await;
-    let replacing = || NewJob { on_held_key: REPLACE, ..of_type("work") };
+    let replacing = || NewJob { on_duplicate: REPLACE, ..of_type("work") };
     let jobs = vec![replacing(), of_type("mail"), replacing(), of_type("pay")];
     let work = jobs[0].id.clone();
     let mail = jobs[1].id.clone();
@@ -34,7 +34,7 @@ async fn a_job_neither_replaces_nor_blocks_one_of_another_type() {
             Enqueued::Added(work.clone()),
             Enqueued::Added(mail),
             Enqueued::Replaced(work.clone()),
-            Enqueued::Held(pay.clone())
+            Enqueued::Duplicate(pay.clone())
         ]
     );
     assert_eq!(queue.job(&pay).await, before);
@@ -77,7 +77,7 @@ async fn an_exclusive_schedule_has_one_unfinished_job() {
     queue.store.set_schedules(vec![spec("nightly")], vec![]).await.unwrap();
     let first = queue.add(nightly()).await;
     for result in enqueue_concurrently(&queue, (0..5).map(|_| nightly())).await {
-        assert_eq!(result.unwrap(), [Enqueued::Held(first.clone())]);
+        assert_eq!(result.unwrap(), [Enqueued::Duplicate(first.clone())]);
     }
     queue.store.cancel(&first).await.unwrap();
     let second = queue.add(nightly()).await;

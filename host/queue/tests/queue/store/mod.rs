@@ -25,8 +25,8 @@ mod hooks;
 mod key_scope;
 mod lease_states;
 pub(crate) mod limits;
+mod long_poll;
 mod origins;
-mod parked_claim;
 mod pause;
 mod plugin_files;
 mod progress;
@@ -117,7 +117,7 @@ impl Queue {
     pub(crate) async fn add(&self, job: NewJob) -> Id {
         match self.store.enqueue(vec![job]).await.unwrap().remove(0) {
             Enqueued::Added(id) => id,
-            Enqueued::Held(id) | Enqueued::Replaced(id) => panic!("its key is held by {id}"),
+            Enqueued::Duplicate(id) | Enqueued::Replaced(id) => panic!("its key is held by {id}"),
         }
     }
 

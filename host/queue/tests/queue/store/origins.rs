@@ -1,6 +1,6 @@
 //! Where jobs come from, and who ran their attempts.
 
-use jobq_queue::{Filter, Id, JobLink, NewJob, OnHeldKey, ScheduleSpec, Status, StepFinish};
+use jobq_queue::{Filter, Id, JobLink, NewJob, OnDuplicate, ScheduleSpec, Status, StepFinish};
 
 use super::schedules::spec;
 use super::steps::begin;
@@ -23,7 +23,7 @@ async fn follow_ups_link_to_the_job_that_added_them() {
     let name = "a".to_owned();
     let step = StepFinish { lease, name, value: Vec::new(), hold: DAY, follow_ups: vec![early] };
     queue.store.finish_step(step).await.unwrap();
-    let replacement = NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("taken") };
+    let replacement = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("taken") };
     queue.store.complete(receipt(&parent), "1".into(), vec![late, replacement]).await.unwrap();
 
     assert_eq!(ids(queue.store.relatives(&parent.id).await.unwrap().follow_ups), expected);

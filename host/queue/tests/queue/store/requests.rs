@@ -1,6 +1,6 @@
 //! Enqueue with an idempotency key.
 
-use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, OnHeldKey, RequestKey, Retention};
+use jobq_queue::{Digest, Enqueued, KeyedResponse, NewJob, OnDuplicate, RequestKey, Retention};
 
 use super::{HOUR, Queue, job, keyed};
 
@@ -13,9 +13,10 @@ async fn a_repeated_request_gets_the_first_response_and_changes_nothing() {
     let queue = Queue::fresh();
     let held = queue.add(keyed("held")).await;
     let replaced = queue.add(keyed("replaced")).await;
-    let replace = || NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("replaced") };
+    let replace = || NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("replaced") };
     let (added, jobs) = (job("work"), |added| vec![added, keyed("held"), replace()]);
-    let results = vec![Enqueued::Added(added.id.clone()), Enqueued::Held(held.clone()), Enqueued::Replaced(replaced)];
+    let results =
+        vec![Enqueued::Added(added.id.clone()), Enqueued::Duplicate(held.clone()), Enqueued::Replaced(replaced)];
     assert_eq!(queue.store.replay(request(1, 1)).await.unwrap(), None);
     assert_eq!(
         queue.store.enqueue_once(request(1, 1), jobs(added)).await.unwrap(),

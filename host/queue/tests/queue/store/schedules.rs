@@ -1,7 +1,7 @@
 //! Schedules: written by the settings, moved on by daemons.
 
 use jobq_queue::{
-    Enqueued, NewJob, ParkedClaim, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked, Timestamp,
+    Enqueued, LongPoll, NewJob, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked, Timestamp,
 };
 
 use super::{HOUR, Queue, claim, job};
@@ -162,15 +162,15 @@ async fn a_slot_that_would_overlap_passes_without_a_job() {
     let exclusive = || NewJob { exclusive_schedule: Some("a".into()), ..job("work") };
     let holder = queue.add(exclusive()).await;
     let ticked = queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![exclusive()])).await.unwrap();
-    assert_eq!(ticked, Ticked::Done(vec![Enqueued::Held(holder)]));
+    assert_eq!(ticked, Ticked::Done(vec![Enqueued::Duplicate(holder)]));
     assert_eq!(schedule(&queue, "a").await.next_at, Some(slot(2)));
 }
 
 #[test]
-async fn the_parked_claim_takes_the_job_of_a_slot() {
+async fn the_long_poll_takes_the_job_of_a_slot() {
     let queue = two().await;
-    let (parked, reply_rx) = ParkedClaim::new(claim("work", 9));
-    queue.store.park_claim(parked);
+    let (long_poll, reply_rx) = LongPoll::new(claim("work", 9));
+    queue.store.start_long_poll(long_poll);
     let later = NewJob { due: jobq_queue::Due::In(HOUR), ..job("work") };
     queue.store.tick(tick(&schedule(&queue, "a").await, slot(2), vec![job("work"), later])).await.unwrap();
     assert_eq!(reply_rx.await.unwrap().unwrap().jobs.len(), 1);

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Delivery, DropSteps, Id, Key, NewJob, Next, OnHeldKey, Recipient, Signal, Status, StepWait, WaitCondition,
-    WaitReply, WaitTarget,
+    Claimed, Delivery, DropSteps, Id, Key, NewJob, Next, OnDuplicate, Recipient, Signal, Status, StepWait,
+    WaitCondition, WaitReply, WaitTarget,
 };
 
 use super::steps::begun;
@@ -150,7 +150,7 @@ async fn a_key_addresses_its_holder_and_a_successor_inherits_the_signals() {
 
     let failing = queue.claim(1).await.remove(0);
     queue.store.fail(receipt(&failing), failure(Next::Retry(HOUR))).await.unwrap();
-    let successor = queue.add(NewJob { on_held_key: OnHeldKey::Replace { max_wait: None }, ..keyed("order") }).await;
+    let successor = queue.add(NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("order") }).await;
     assert_eq!(by_key("work").await, Some((successor, Delivery::Duplicate)));
 }
 

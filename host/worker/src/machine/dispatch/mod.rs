@@ -45,7 +45,7 @@ pub(crate) struct Capacity {
 pub(crate) enum Event {
     /// The response to the claim with this number. `None`: it failed.
     Claimed(u64, Option<Claims>),
-    /// The parked claim with this number was withdrawn before it took any job.
+    /// The long poll with this number was withdrawn before it took any job.
     Withdrawn(u64),
     /// A guest has ended. Its slot is free.
     Ended { job_type: JobType, took: Duration },
@@ -66,9 +66,9 @@ pub(crate) enum Event {
 pub(crate) enum Action {
     /// Send the claim to the store, and report [`Event::Claimed`].
     Claim(u64, Claim),
-    /// Park the claim with the store, for jobs that this process enqueues. Report [`Event::Claimed`] if it takes any.
-    Park(u64, Claim),
-    /// Withdraw the parked claim, and report [`Event::Withdrawn`] unless it has taken jobs already.
+    /// Start a long poll in the store, for jobs that this process enqueues. Report [`Event::Claimed`] if it takes any.
+    StartLongPoll(u64, Claim),
+    /// Withdraw the long poll, and report [`Event::Withdrawn`] unless it has taken jobs already.
     Withdraw(u64),
     /// Start a claimed job, and report [`Event::Ended`] or [`Event::NotStarted`].
     Start(Claimed),
@@ -81,7 +81,7 @@ pub(crate) enum Action {
 enum Pending {
     None,
     Asked { number: u64, claim: Claim, changes: u64 },
-    Parked { number: u64, claim: Claim, changes: u64 },
+    LongPolling { number: u64, claim: Claim, changes: u64 },
     Withdrawing { number: u64, claim: Claim, changes: u64 },
 }
 
@@ -93,7 +93,7 @@ enum Backlog {
     /// All were claimed. Unless the queue changes, the next job is not due before this instant.
     NoneDueBefore(Instant),
     /// Jobs are due, but a rate lets none start before this instant.
-    HeldUntil(Instant),
+    ThrottledUntil(Instant),
 }
 
 impl Backlog {
@@ -101,7 +101,7 @@ impl Backlog {
     fn may_find_job(self, now: Instant) -> bool {
         match self {
             Self::MayHaveDue => true,
-            Self::NoneDueBefore(instant) | Self::HeldUntil(instant) => now >= instant,
+            Self::NoneDueBefore(instant) | Self::ThrottledUntil(instant) => now >= instant,
         }
     }
 }
@@ -252,7 +252,9 @@ impl Dispatch {
                 wake_at = wake_at.min(ready.since + MAX_WAIT);
             }
             match state.backlog {
-                Backlog::NoneDueBefore(instant) | Backlog::HeldUntil(instant) if state.limit > 0 && instant > now => {
+                Backlog::NoneDueBefore(instant) | Backlog::ThrottledUntil(instant)
+                    if state.limit > 0 && instant > now =>
+                {
                     wake_at = wake_at.min(instant);
                 }
                 _ => {}
@@ -266,7 +268,7 @@ impl Dispatch {
         let is_asking = matches!(self.pending, Pending::Asked { .. } | Pending::Withdrawing { .. });
         let has_none_due = |state: &TypeState| match state.backlog {
             _ if state.limit == 0 => true,
-            Backlog::MayHaveDue | Backlog::HeldUntil(_) => false,
+            Backlog::MayHaveDue | Backlog::ThrottledUntil(_) => false,
             Backlog::NoneDueBefore(instant) => now < instant,
         };
         let holds_none = self.running == 0 && self.ready == 0 && self.suspects.is_empty();
@@ -281,7 +283,7 @@ impl Dispatch {
     fn claimed(&mut self, number: u64, reply: Option<Claims>, now: Instant) {
         let (claim, changes) = match std::mem::replace(&mut self.pending, Pending::None) {
             Pending::Asked { number: asked, claim, changes }
-            | Pending::Parked { number: asked, claim, changes }
+            | Pending::LongPolling { number: asked, claim, changes }
             | Pending::Withdrawing { number: asked, claim, changes }
                 if asked == number =>
             {
@@ -330,10 +332,10 @@ impl Dispatch {
         }
         // Without a next job, late enough that the regular poll comes first.
         let never = max_poll * IDLE_POLL_FACTOR * 2;
-        for Exhausted { job_type, next_in, is_held } in &claims.exhausted {
+        for Exhausted { job_type, next_in, is_throttled } in &claims.exhausted {
             let next = now + next_in.unwrap_or(never);
             self.state(job_type).backlog =
-                if *is_held { Backlog::HeldUntil(next) } else { Backlog::NoneDueBefore(next) };
+                if *is_throttled { Backlog::ThrottledUntil(next) } else { Backlog::NoneDueBefore(next) };
         }
     }
 
@@ -447,7 +449,7 @@ impl Dispatch {
         }
     }
 
-    /// Claims jobs of types that may have due jobs. If there are none, parks a claim for jobs that will be enqueued.
+    /// Claims jobs of types that may have due jobs. If there are none, starts a long poll for jobs that will be enqueued.
     fn claim(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if matches!(self.pending, Pending::Asked { .. } | Pending::Withdrawing { .. }) {
             return;
@@ -462,7 +464,7 @@ impl Dispatch {
         let promising = |state: &TypeState| state.backlog.may_find_job(now);
         let may_find_job = self.types.values().any(|state| state.limit > 0 && promising(state));
         if may_find_job && let Some(claim) = self.wanted(promising) {
-            if matches!(self.pending, Pending::Parked { .. }) {
+            if matches!(self.pending, Pending::LongPolling { .. }) {
                 self.withdraw(actions);
                 return;
             }
@@ -476,21 +478,21 @@ impl Dispatch {
             && let Some(claim) = self.wanted(|_| true)
         {
             let number = self.number();
-            self.pending = Pending::Parked { number, claim: claim.clone(), changes: self.changes };
-            actions.push(Action::Park(number, claim));
+            self.pending = Pending::LongPolling { number, claim: claim.clone(), changes: self.changes };
+            actions.push(Action::StartLongPoll(number, claim));
         }
     }
 
-    /// Whether the parked claim could take jobs of a type that isn't served any more.
+    /// Whether the long poll could take jobs of a type that isn't served any more.
     fn has_outdated_claim(&self) -> bool {
         let is_served = |want: &Want| self.types.get(&want.job_type).is_some_and(|state| state.limit > 0);
-        matches!(&self.pending, Pending::Parked { claim, .. } if !claim.wants.iter().all(is_served))
+        matches!(&self.pending, Pending::LongPolling { claim, .. } if !claim.wants.iter().all(is_served))
     }
 
-    /// Withdraws the parked claim, if there is one.
+    /// Withdraws the long poll, if there is one.
     fn withdraw(&mut self, actions: &mut Vec<Action>) {
         match std::mem::replace(&mut self.pending, Pending::None) {
-            Pending::Parked { number, claim, changes } => {
+            Pending::LongPolling { number, claim, changes } => {
                 self.pending = Pending::Withdrawing { number, claim, changes };
                 actions.push(Action::Withdraw(number));
             }
@@ -538,7 +540,7 @@ impl Dispatch {
         (!wants.is_empty()).then_some(Claim { wants, slots: free, lease, worker })
     }
 
-    /// Unclaims waiting jobs and withdraws the parked claim.
+    /// Unclaims waiting jobs and withdraws the long poll.
     fn shut_down(&mut self, actions: &mut Vec<Action>) {
         let ready = self.types.values_mut().flat_map(|state| state.ready.drain(..));
         let leases: Vec<Lease> =

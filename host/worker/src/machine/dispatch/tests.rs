@@ -59,7 +59,9 @@ impl Pool {
         let Pending::Asked { claim, .. } = &self.machine.pending else { panic!("{:?}", self.machine.pending) };
         let has_more = |want: &Want| want.job_type.as_str() == name && count >= want.slots + want.ahead;
         let exhausted = claim.wants.iter().filter(|want| !has_more(want));
-        exhausted.map(|want| Exhausted { job_type: want.job_type.clone(), next_in: None, is_held: false }).collect()
+        exhausted
+            .map(|want| Exhausted { job_type: want.job_type.clone(), next_in: None, is_throttled: false })
+            .collect()
     }
 
     fn job(&mut self, name: &str) -> Claimed {
@@ -124,7 +126,7 @@ impl Pool {
         let (number, _) = pool.claims();
         assert_eq!(started(&pool.reply(number, "short", 1)), 1);
         pool.end("short", Duration::from_micros(50));
-        while !matches!(pool.machine.pending, Pending::Parked { .. }) {
+        while !matches!(pool.machine.pending, Pending::LongPolling { .. }) {
             for action in pool.act() {
                 match action {
                     Action::Withdraw(number) => pool.take(Event::Withdrawn(number)),
@@ -135,7 +137,7 @@ impl Pool {
                             Some(Claims { jobs: vec![], exhausted, limited: vec![], refusal: None }),
                         ));
                     }
-                    Action::Park(..) => {}
+                    Action::StartLongPoll(..) => {}
                     other => panic!("{other:?}"),
                 }
             }
@@ -241,7 +243,7 @@ fn a_pool_that_claimed_all_due_jobs_claims_again_only_after_a_change() {
     let (number, claim) = pool.changed();
     assert_eq!(claim.slots, 2);
     let actions = pool.reply(number, "short", 0);
-    assert!(matches!(actions[..], [Action::Park(..)]), "{actions:?}");
+    assert!(matches!(actions[..], [Action::StartLongPoll(..)]), "{actions:?}");
 }
 
 #[test]
@@ -257,7 +259,7 @@ fn a_change_during_a_claim_causes_another_claim() {
 fn the_next_job_is_claimed_when_it_is_due() {
     let mut pool = Pool::idle(&[("short", 2)]);
     let (number, _) = pool.changed();
-    let exhausted = vec![Exhausted { job_type: job_type("short"), next_in: Some(300 * MS), is_held: false }];
+    let exhausted = vec![Exhausted { job_type: job_type("short"), next_in: Some(300 * MS), is_throttled: false }];
     pool.take(Event::Claimed(number, Some(Claims { jobs: vec![], exhausted, limited: vec![], refusal: None })));
     pool.act();
     assert_eq!(pool.machine.wake_at(pool.now), Some(pool.now + 300 * MS));
@@ -267,7 +269,7 @@ fn the_next_job_is_claimed_when_it_is_due() {
 }
 
 #[test]
-fn a_parked_claim_is_withdrawn_when_its_type_is_not_served_any_more() {
+fn a_long_poll_is_withdrawn_when_its_type_is_not_served_any_more() {
     let mut pool = Pool::idle(&[("short", 2), ("slow", 2)]);
     let served = |types: &[&str]| Capacity {
         types: types.iter().map(|name| (job_type(name), 2)).collect(),
@@ -279,7 +281,7 @@ fn a_parked_claim_is_withdrawn_when_its_type_is_not_served_any_more() {
     assert!(matches!(pool.act()[..], [Action::Withdraw(_)]));
     pool.take(Event::Withdrawn(pool.machine.claims));
     let (number, _) = pool.claims();
-    assert!(matches!(pool.reply(number, "short", 0)[..], [Action::Park(..)]));
+    assert!(matches!(pool.reply(number, "short", 0)[..], [Action::StartLongPoll(..)]));
     pool.take(Event::Capacity(none));
     assert!(matches!(pool.act()[..], [Action::Withdraw(_)]));
     pool.take(Event::Withdrawn(pool.machine.claims));
@@ -400,12 +402,12 @@ fn a_stop_waits_for_the_pending_claim_and_requeues_its_jobs() {
 
 #[test]
 fn a_pool_is_not_idle_while_a_rate_holds_due_jobs_back() {
-    for is_held in [true, false] {
+    for is_throttled in [true, false] {
         let mut pool = Pool::new(&[("short", 2)]);
         let (number, _) = pool.claims();
-        let exhausted = vec![Exhausted { job_type: job_type("short"), next_in: Some(300 * MS), is_held }];
+        let exhausted = vec![Exhausted { job_type: job_type("short"), next_in: Some(300 * MS), is_throttled }];
         pool.take(Event::Claimed(number, Some(Claims { jobs: vec![], exhausted, limited: vec![], refusal: None })));
-        assert_eq!(pool.is_idle(), !is_held);
+        assert_eq!(pool.is_idle(), !is_throttled);
         pool.act();
         assert_eq!(pool.machine.wake_at(pool.now), Some(pool.now + 300 * MS));
     }

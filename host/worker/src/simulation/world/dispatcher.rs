@@ -41,9 +41,9 @@ impl World<'_> {
         let Some(process) = &mut self.daemons[daemon] else { return };
         match action {
             Action::Claim(number, claim) => self.call(daemon, Call::Claim(number, claim)),
-            Action::Park(number, claim) => process.parked = Some((number, claim)),
+            Action::StartLongPoll(number, claim) => process.long_poll = Some((number, claim)),
             Action::Withdraw(number) => {
-                if process.parked.take().is_some() {
+                if process.long_poll.take().is_some() {
                     process.take(Event::Withdrawn(number), now);
                 }
             }

@@ -72,7 +72,7 @@ impl World<'_> {
         let new: Vec<NewJob> = jobs.iter().map(|job| self.new_job(job)).collect();
         self.table.enqueue(new, now).expect("new ids");
         if let Some(daemon) = via {
-            self.take_parked_claim(daemon);
+            self.take_long_poll(daemon);
         }
         self.notify_all();
     }
@@ -91,14 +91,14 @@ impl World<'_> {
         }
     }
 
-    /// Jobs enqueued in the process of a daemon are claimed by its parked claim in the same transaction.
-    fn take_parked_claim(&mut self, daemon: usize) {
+    /// Jobs enqueued in the process of a daemon are claimed by its long poll in the same transaction.
+    fn take_long_poll(&mut self, daemon: usize) {
         let now = self.now;
         let Some(process) = &mut self.daemons[daemon] else { return };
         if process.frozen_until.is_some_and(|until| until > now) {
             return;
         }
-        let Some((number, claim)) = process.parked.take() else { return };
+        let Some((number, claim)) = process.long_poll.take() else { return };
         let claims = self.table.claim(&claim, self.timestamp());
         let delay = self.micros(20..5_000);
         let reply = Reply::Claim(number, self.instant(), Some(claims));

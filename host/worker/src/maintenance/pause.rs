@@ -1,4 +1,4 @@
-//! A quiet daemon claims no jobs until it is resumed or restarted. The request is stored in the queue, so any daemon
+//! A paused daemon claims no jobs until it is resumed or restarted. The request is stored in the queue, so any daemon
 //! can accept it.
 
 use std::sync::Arc;
@@ -16,8 +16,8 @@ const COOLDOWN: Duration = Duration::from_millis(500);
 pub(crate) async fn watch(pool: Arc<PoolState>) {
     let mut writes = Writes::of(&pool);
     loop {
-        match pool.store.is_quiet(&pool.worker).await {
-            Ok(is_quiet) => set(&pool, is_quiet),
+        match pool.store.is_daemon_paused(&pool.worker).await {
+            Ok(is_paused) => set(&pool, is_paused),
             // The next poll may succeed.
             Err(error) => pool.stop_if_fatal(&error),
         }
@@ -25,19 +25,19 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
     }
 }
 
-fn set(pool: &PoolState, is_quiet: bool) {
-    if pool.is_quiet.send_replace(is_quiet) == is_quiet {
+fn set(pool: &PoolState, is_paused: bool) {
+    if pool.is_paused.send_replace(is_paused) == is_paused {
         return;
     }
-    match (is_quiet, pool.leases().all().len()) {
+    match (is_paused, pool.leases().all().len()) {
         (true, 0) => {
             tracing::info!(
-                "quieted by an operator: no jobs are running, and none will be claimed until this daemon is resumed"
+                "paused by an operator: no jobs are running, and none will be claimed until this daemon is resumed"
             )
         }
         (true, running) => {
             tracing::info!(
-                "quieted by an operator: jobs that are already claimed ({running}) continue, and no more will be \
+                "paused by an operator: jobs that are already claimed ({running}) continue, and no more will be \
                  claimed"
             );
         }

@@ -1,7 +1,7 @@
-//! A parked claim waits in the store until jobs are added.
+//! A long poll waits in the store until jobs are added.
 //!
 //! Without it, a worker with free slots would learn of a new job after its commit and claim it with a second one. A
-//! parked claim runs in the transaction that adds the job, which saves a commit and two thread switches.
+//! long poll runs in the transaction that adds the job, which saves a commit and two thread switches.
 
 use std::mem;
 use std::sync::Arc;
@@ -12,21 +12,21 @@ use tokio::sync::oneshot;
 
 use crate::{Claim, Claims, StoreError};
 
-/// Where the reply to a parked claim goes.
-pub type ParkedReply = oneshot::Sender<Result<Claims, StoreError>>;
+/// Where the reply to a long poll goes.
+pub type LongPollReply = oneshot::Sender<Result<Claims, StoreError>>;
 
 /// A claim that is shared between a worker and the store. Only the first of them to take it gets it.
 #[derive(Clone)]
-pub struct ParkedClaim(Arc<Mutex<State>>);
+pub struct LongPoll(Arc<Mutex<State>>);
 
 enum State {
-    Open(Claim, ParkedReply),
+    Open(Claim, LongPollReply),
     Withdrawn,
     Taken(Instant),
 }
 
-impl ParkedClaim {
-    /// Creates a parked claim and the receiver for its reply.
+impl LongPoll {
+    /// Creates a long poll and the receiver for its reply.
     pub fn new(claim: Claim) -> (Self, oneshot::Receiver<Result<Claims, StoreError>>) {
         let (reply, reply_rx) = oneshot::channel();
         (Self(Arc::new(Mutex::new(State::Open(claim, reply)))), reply_rx)
@@ -52,7 +52,7 @@ impl ParkedClaim {
     }
 
     /// Takes the claim and its reply channel, or returns `None` if it was withdrawn. Intended for backends.
-    pub fn take(&self) -> Option<(Claim, ParkedReply)> {
+    pub fn take(&self) -> Option<(Claim, LongPollReply)> {
         let mut state = self.lock();
         match mem::replace(&mut *state, State::Taken(Instant::now())) {
             State::Open(claim, reply) => Some((claim, reply)),
