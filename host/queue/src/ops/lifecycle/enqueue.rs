@@ -155,7 +155,7 @@ async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Out
         return Ok(Some(Outcome::Duplicate(completed)));
     }
     Ok(match job.on_duplicate {
-        OnDuplicate::Keep => holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Outcome::Held),
+        OnDuplicate::Keep => holders::unfinished(tx, &job.job_type, key.as_str()).await?.map(Outcome::Duplicate),
         OnDuplicate::Replace { max_wait } => replace::replace(tx, job, key, max_wait).await?.map(Outcome::Replaced),
     })
 }
