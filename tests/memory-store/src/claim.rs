@@ -146,7 +146,7 @@ struct TypeClaim {
 impl TypeClaim {
     fn open(table: &Table, want: Want, now: Timestamp) -> Self {
         let last = table.round_robin_positions.get(&want.job_type).copied().unwrap_or_default();
-        let Ok(round_robin) = RoundRobin::begin(&groups(table, &want.job_type), last, want.slots + want.ahead, now);
+        let round_robin = RoundRobin::new(groups(table, &want.job_type).quota, last, now);
         let mut found =
             Self { want, at: ClaimPosition::FIRST, first: None, next_due: None, is_exhausted: false, round_robin };
         found.advance(table, now);
@@ -168,7 +168,7 @@ impl TypeClaim {
 
     /// Moves to the next due jobs.
     fn advance(&mut self, table: &Table, now: Timestamp) {
-        let Ok(()) = self.round_robin.advance(&groups(table, &self.want.job_type), self.want.slots + self.want.ahead);
+        groups(table, &self.want.job_type).advance(&mut self.round_robin, self.want.slots + self.want.ahead);
         if self.first.is_none() {
             self.advance_ungrouped(table, table.indexes.waiting.get(self.want.job_type.as_str()), now);
         }

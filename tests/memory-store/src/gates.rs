@@ -1,11 +1,10 @@
 //! What a claim may take: the limits of a type and of its groups.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::ops::Bound;
 
 use jobq_queue::policy::limits::{Usage, micros};
-use jobq_queue::policy::round_robin::{Groups, Head};
+use jobq_queue::policy::round_robin::{Head, Lookup, RoundRobin};
 use jobq_queue::{Job, JobRef, JobType, Quota, Timestamp};
 
 use crate::indexes::GroupPosition;
@@ -79,39 +78,44 @@ impl GroupsOfType<'_> {
     fn group_of(&self, job: JobRef) -> Option<String> {
         self.table.rows.get(&job).and_then(|row| row.job.group.clone())
     }
-}
 
-impl Groups for GroupsOfType<'_> {
-    type Error = Infallible;
-
-    fn quota(&self) -> Quota {
-        self.quota
+    /// Answers the lookups of `round_robin` until it has found its next job, or that there is none.
+    pub(crate) fn advance(&self, round_robin: &mut RoundRobin, limit: usize) {
+        while let Some(lookup) = round_robin.advance(limit) {
+            match lookup {
+                Lookup::NextPriority { below } => round_robin.found_priority(self.next_priority(below)),
+                Lookup::NextGroup { priority, after } => round_robin.found_group(self.next_group(priority, after)),
+                Lookup::FirstOfGroup { priority, job, limit } => {
+                    round_robin.found_jobs(self.first_of_group(priority, job, limit));
+                }
+            }
+        }
     }
 
-    fn next_priority(&self, below: i64) -> Result<Option<i64>, Infallible> {
+    fn next_priority(&self, below: i64) -> Option<i64> {
         if self.table.indexes.grouped.get(self.job_type.as_str()).is_none_or(BTreeSet::is_empty) {
-            return Ok(None);
+            return None;
         }
         let first = self.waiting_behind(first_position(below - 1, String::new())).next();
-        Ok(first.map(|head| head.priority))
+        first.map(|head| head.priority)
     }
 
-    fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Infallible> {
+    fn next_group(&self, priority: i64, after: Option<JobRef>) -> Option<(Head, Usage)> {
         let position = match after.and_then(|job| self.group_of(job)) {
             Some(group) => (-priority, group, Timestamp::from_millis(i64::MAX), JobRef::from_seq(i64::MAX)),
             None => first_position(priority, String::new()),
         };
         let head = self.waiting_behind(position).next().filter(|head| head.priority == priority);
         let usage = |head: &Head| self.table.usage(self.job_type.as_str(), self.group_of(head.job).as_deref());
-        Ok(head.map(|head| (head, usage(&head))))
+        head.map(|head| (head, usage(&head)))
     }
 
-    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Infallible> {
-        let Some(group) = self.group_of(job) else { return Ok(Vec::new()) };
+    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Vec<Head> {
+        let Some(group) = self.group_of(job) else { return Vec::new() };
         let behind = self.waiting_behind(first_position(priority, group.clone()));
         let of_group =
             behind.take_while(|head| head.priority == priority && self.group_of(head.job).as_ref() == Some(&group));
-        Ok(of_group.take(limit).collect())
+        of_group.take(limit).collect()
     }
 }
 

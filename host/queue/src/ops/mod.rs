@@ -3,7 +3,8 @@
 //! An operation is a function that takes a [`Tx`](crate::sql::Tx), defined next to its SQL. It reads rows, lets
 //! [`policy`](crate::policy) decide, and writes the result. It may run more than once, after a rollback.
 //!
-//! The backends keep what depends on how a database works: the claim scan, deleting rows, and the activity counters.
+//! The backends keep what depends on how a database works: how a claim reads and leases rows, how rows are deleted,
+//! and the activity counters.
 
 pub(crate) mod dispatch;
 pub(crate) mod fleet;

@@ -30,9 +30,6 @@ pub(crate) use not_set_aside;
 const MIN_PAUSE: Duration = Duration::from_secs(5);
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 
-/// The maximum number of jobs that one claim fails to lease before it returns.
-pub(crate) const MAX_PER_CLAIM: usize = 100;
-
 const FIND: Sql =
     sql!(r#"SELECT id, (SELECT since FROM "jobs__set_aside" WHERE seq = $1) AS since FROM "jobs" WHERE seq = $1"#);
 

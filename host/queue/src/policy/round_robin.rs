@@ -26,23 +26,30 @@ pub struct Head {
     pub job: JobRef,
 }
 
-/// A backend's view of the waiting jobs of one type that have a group.
-pub trait Groups {
-    /// The error that the queries can return.
-    type Error;
-
-    /// The limits of each group.
-    fn quota(&self) -> Quota;
-
-    /// Returns the highest priority below `below` that any job has.
-    fn next_priority(&self, below: i64) -> Result<Option<i64>, Self::Error>;
-
-    /// Returns the first job with this priority in the group that follows the group of `after`, or in the first group
-    /// if `after` is `None`. Also returns that group's usage of its limits.
-    fn next_group(&self, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>, Self::Error>;
-
-    /// Returns the first `limit` jobs with this priority in the group of `job`.
-    fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>, Self::Error>;
+/// A query that [`RoundRobin::advance`] needs answered. It is about the type's claimable jobs that have a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lookup {
+    /// Find the next lower priority that any job has. Answer with [`RoundRobin::found_priority`].
+    NextPriority {
+        /// The exclusive upper bound.
+        below: i64,
+    },
+    /// Find the next group by name, with its first job and its usage. Answer with [`RoundRobin::found_group`].
+    NextGroup {
+        /// Only jobs of this priority count.
+        priority: i64,
+        /// A job of the preceding group, or `None` to find the first group.
+        after: Option<JobRef>,
+    },
+    /// Find a group's first jobs in claim order. Answer with [`RoundRobin::found_jobs`].
+    FirstOfGroup {
+        /// Only jobs of this priority count.
+        priority: i64,
+        /// Any job of the group.
+        job: JobRef,
+        /// The maximum number of jobs to return.
+        limit: usize,
+    },
 }
 
 /// Where the next claim of a type continues. The default is the first group of the highest priority.
@@ -102,11 +109,12 @@ struct Member {
 }
 
 impl RoundRobin {
-    /// Starts at `cursor`. `limit` is the maximum number of jobs that will be taken.
-    pub fn begin<G: Groups>(groups: &G, cursor: Cursor, limit: usize, now: Timestamp) -> Result<Self, G::Error> {
+    /// Continues where the previous claim ended. `quota` has the limits of each group. There is no
+    /// [first](Self::first) job until [`Self::advance`] has found one.
+    pub fn new(quota: Quota, cursor: Cursor, now: Timestamp) -> Self {
         let (priority, round, at) = cursor.gave_up_at.unwrap_or((i64::MAX, Round::Known, None));
-        let mut round_robin = Self {
-            quota: groups.quota(),
+        Self {
+            quota,
             now,
             last: cursor.last,
             priority,
@@ -121,9 +129,7 @@ impl RoundRobin {
             opens: None,
             is_paced: false,
             is_exhausted: false,
-        };
-        round_robin.advance(groups, limit)?;
-        Ok(round_robin)
+        }
     }
 
     /// Returns the next job in round-robin order.
@@ -143,28 +149,61 @@ impl RoundRobin {
         Some(taken)
     }
 
-    /// Finds the next job that may start. The previous one must no longer be waiting. `limit` is the maximum number of
-    /// jobs that are still to be taken.
-    pub fn advance<G: Groups>(&mut self, groups: &G, limit: usize) -> Result<(), G::Error> {
+    /// Searches for the next job that may start. Call it again after answering each lookup, until it returns `None`.
+    ///
+    /// The job that was taken last must no longer be waiting. `limit` is how many more jobs the claim can take.
+    pub fn advance(&mut self, limit: usize) -> Option<Lookup> {
         while self.first.is_none() && !self.is_exhausted && self.visited < MAX_VISITED {
-            if self.round == Round::Known {
-                match self.members.pop_front() {
-                    Some(member) => self.next_in_rotation(groups, member, limit)?,
-                    None => self.descend(groups)?,
-                }
-                continue;
+            let priority = self.priority;
+            if self.round != Round::Known {
+                return Some(Lookup::NextGroup { priority, after: self.at });
             }
-            match groups.next_group(self.priority, self.at)? {
-                Some((head, usage)) => {
-                    self.at = Some(head.job);
-                    self.visit(Member { head, next: VecDeque::new(), usage });
-                    self.visited += usize::from(self.first.is_none());
-                }
-                None if self.round == Round::Rest => (self.round, self.at) = (Round::Whole, None),
-                None => self.round = Round::Known,
+            let Some(member) = self.members.front() else { return Some(Lookup::NextPriority { below: priority }) };
+            if member.next.is_empty() {
+                // Read the group's whole share of the claim at once.
+                let share = limit.div_ceil(self.members.len()).max(1);
+                return Some(Lookup::FirstOfGroup { priority, job: member.head.job, limit: share });
             }
+            self.rotate();
         }
-        Ok(())
+        None
+    }
+
+    /// Answers [`Lookup::NextPriority`]. The search continues at that priority, after the group that was served last.
+    pub fn found_priority(&mut self, found: Option<i64>) {
+        let Some(priority) = found else {
+            self.is_exhausted = true;
+            return;
+        };
+        self.priority = priority;
+        self.round = if self.last.is_some() { Round::Rest } else { Round::Whole };
+        self.at = self.last;
+    }
+
+    /// Answers [`Lookup::NextGroup`].
+    pub fn found_group(&mut self, found: Option<(Head, Usage)>) {
+        match found {
+            Some((head, usage)) => {
+                self.at = Some(head.job);
+                self.visit(Member { head, next: VecDeque::new(), usage });
+                if self.first.is_none() {
+                    self.visited += 1;
+                }
+            }
+            None if self.round == Round::Rest => {
+                self.round = Round::Whole;
+                self.at = None;
+            }
+            None => self.round = Round::Known,
+        }
+    }
+
+    /// Answers [`Lookup::FirstOfGroup`].
+    pub fn found_jobs(&mut self, found: Vec<Head>) {
+        if let Some(member) = self.members.front_mut() {
+            member.next = found.into();
+        }
+        self.rotate();
     }
 
     /// Returns whether another job may start now.
@@ -195,28 +234,13 @@ impl RoundRobin {
         self.first.is_none() && !self.is_exhausted && self.visited >= MAX_VISITED
     }
 
-    /// Continues at the next lower priority, after the group that was served last.
-    fn descend<G: Groups>(&mut self, groups: &G) -> Result<(), G::Error> {
-        match groups.next_priority(self.priority)? {
-            Some(priority) => {
-                self.priority = priority;
-                (self.round, self.at) = (if self.last.is_some() { Round::Rest } else { Round::Whole }, self.last);
-            }
-            None => self.is_exhausted = true,
-        }
-        Ok(())
-    }
-
-    /// Gives a known group another turn, if it has another job. Reads as many jobs as are left for it to take.
-    fn next_in_rotation<G: Groups>(&mut self, groups: &G, mut member: Member, limit: usize) -> Result<(), G::Error> {
-        if member.next.is_empty() {
-            let share = limit.div_ceil(self.members.len() + 1).max(1);
-            member.next = groups.first_of_group(self.priority, member.head.job, share)?.into();
-        }
-        if let Some(head) = member.next.pop_front() {
+    /// Gives the next known group another turn. A group with no job left drops out of the rotation.
+    fn rotate(&mut self) {
+        if let Some(mut member) = self.members.pop_front()
+            && let Some(head) = member.next.pop_front()
+        {
             self.visit(Member { head, ..member });
         }
-        Ok(())
     }
 
     fn visit(&mut self, member: Member) {

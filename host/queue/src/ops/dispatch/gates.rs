@@ -19,7 +19,7 @@ pub(crate) struct Admission {
     pub(crate) open: Vec<(Want, Option<Limited>)>,
     pub(crate) paused: Vec<Exhausted>,
     /// The types that are at their limits, and until when if that is because of a rate.
-    pub(crate) at_limit: Vec<(JobType, Option<Timestamp>)>,
+    pub(crate) throttled: Vec<(JobType, Option<Timestamp>)>,
     /// All types that have limits and aren't paused.
     pub(crate) limited: Vec<JobType>,
 }
@@ -54,7 +54,7 @@ impl Admission {
         if want.is_open(free) {
             self.open.push((want, Some(limited)));
         } else if let Gate::Closed(until) = limited.gate(now) {
-            self.at_limit.push((want.job_type, until));
+            self.throttled.push((want.job_type, until));
         }
     }
 }

@@ -1,17 +1,18 @@
-//! The queries behind [`RoundRobin`](crate::policy::round_robin::RoundRobin), and what each group uses of its limits.
+//! Runs the queries that [`RoundRobin`] asks for, and stores what each group uses of its limits.
 //!
 //! A group is named by one of its jobs, so that its text is never converted.
 
 use std::time::Duration;
 
+use super::backend::Survey;
 use super::rates;
 use crate::ops::indexes::from_index;
 use crate::ops::set_aside::not_set_aside;
 use crate::policy::limits::Usage;
 use crate::policy::retry::MAX_DELAY;
-use crate::policy::round_robin::Head;
+use crate::policy::round_robin::{Cursor, Head, Lookup, RoundRobin};
 use crate::sql::{Params, Result, Row, Sql, Tx, sql};
-use crate::{JobRef, JobType, Quota};
+use crate::{JobRef, JobType, Quota, Timestamp};
 
 /// The usage of the group of `job`. Each part is read only if its parameter is true.
 macro_rules! usage {
@@ -67,45 +68,58 @@ const PRUNE_HOLDS: Sql = sql!(
         WHERE held_until <= $now ORDER BY held_until LIMIT 16 {postgres: FOR UPDATE SKIP LOCKED})"#
 );
 
-/// The waiting jobs of one type that have a group.
-#[derive(Clone, Debug)]
-pub(crate) struct GroupsOfType {
-    pub(crate) job_type: JobType,
+/// Serves one type's jobs that have a group, during one claim.
+pub(super) struct GroupScan {
+    job_type: JobType,
     /// The limits of each group.
-    pub(crate) quota: Quota,
-    /// Whether any group is held.
-    pub(crate) has_holds: bool,
+    quota: Quota,
+    has_holds: bool,
+    pub(super) round_robin: RoundRobin,
 }
 
-impl GroupsOfType {
-    pub(crate) async fn next_priority(&self, tx: &dyn Tx, below: i64) -> Result<Option<i64>> {
-        tx.first(NEXT_PRIORITY, &[&self.job_type, &below], |row| row.get("priority")).await
+impl GroupScan {
+    pub(super) fn new(job_type: JobType, quota: Quota, survey: Survey, cursor: Cursor, now: Timestamp) -> Self {
+        Self { job_type, quota, has_holds: survey.has_group_holds, round_robin: RoundRobin::new(quota, cursor, now) }
     }
 
-    pub(crate) async fn next_group(
-        &self,
-        tx: &dyn Tx,
-        priority: i64,
-        after: Option<JobRef>,
-    ) -> Result<Option<(Head, Usage)>> {
+    /// Finds the next job that may start. `limit` is how many more jobs the type can take.
+    pub(super) async fn advance(&mut self, tx: &dyn Tx, limit: usize) -> Result<()> {
+        // The search passes some groups a second time when it wraps around, and needn't query them again.
+        let mut passed = Vec::new();
+        while let Some(lookup) = self.round_robin.advance(limit) {
+            match lookup {
+                Lookup::NextPriority { below } => {
+                    let found = tx.first(NEXT_PRIORITY, &[&self.job_type, &below], |row| row.get("priority")).await?;
+                    self.round_robin.found_priority(found);
+                }
+                Lookup::NextGroup { priority, after } => {
+                    let found = match passed.iter().find(|(earlier, _)| *earlier == lookup) {
+                        Some((_, found)) => *found,
+                        None => self.next_group(tx, priority, after).await?,
+                    };
+                    self.round_robin.found_group(found);
+                    if self.round_robin.first().is_none() {
+                        passed.push((lookup, found));
+                    }
+                }
+                Lookup::FirstOfGroup { priority, job, limit } => {
+                    let found = tx.all(FIRST_OF_GROUP, &[&self.job_type, &priority, &job, &limit], head).await?;
+                    self.round_robin.found_jobs(found);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn next_group(&self, tx: &dyn Tx, priority: i64, after: Option<JobRef>) -> Result<Option<(Head, Usage)>> {
         let has_max = self.quota.max_running.is_some();
         let has_rate = self.quota.rate.is_some();
         let params: Params<'_> = &[&has_max, &has_rate, &self.has_holds, &self.job_type, &priority, &after];
         tx.first(NEXT_GROUP, params, |row| Ok((head(row)?, usage(row)?))).await
     }
 
-    pub(crate) async fn first_of_group(
-        &self,
-        tx: &dyn Tx,
-        priority: i64,
-        job: JobRef,
-        limit: usize,
-    ) -> Result<Vec<Head>> {
-        tx.all(FIRST_OF_GROUP, &[&self.job_type, &priority, &job, &limit], head).await
-    }
-
-    /// Counts a leased job against the rate of its group, which had used this much before.
-    pub(crate) async fn start(&self, tx: &dyn Tx, job: JobRef, mut usage: Usage) -> Result<()> {
+    /// Counts a leased job against its group's rate limit. `usage` is the group's usage before this job.
+    pub(super) async fn record_start(&self, tx: &dyn Tx, job: JobRef, mut usage: Usage) -> Result<()> {
         if self.quota.rate.is_none() {
             return Ok(());
         }

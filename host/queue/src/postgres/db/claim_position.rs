@@ -6,28 +6,12 @@ use tokio_postgres::Row;
 
 use super::error::Result;
 use crate::Timestamp;
-use crate::policy::round_robin::Head;
-
-/// The position of a waiting job in the order of claims: highest priority first, then by time, then by insertion.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ClaimPosition {
-    inverse_priority: i64,
-    pub(crate) scheduled_at: Timestamp,
-    pub(crate) seq: i64,
-}
+use crate::ops::dispatch::backend::ClaimPosition;
 
 impl ClaimPosition {
     /// Before every job.
     pub(crate) const START: Self =
         Self { inverse_priority: i64::MIN + 1, scheduled_at: Timestamp::from_millis(0), seq: 0 };
-
-    pub(crate) fn priority(self) -> i64 {
-        -self.inverse_priority
-    }
-
-    pub(crate) fn of(head: Head) -> Self {
-        Self { inverse_priority: -head.priority, scheduled_at: head.scheduled_at, seq: head.job.seq() }
-    }
 
     pub(crate) fn read(found: &Row) -> Result<Self> {
         Ok(Self {

@@ -1,7 +1,6 @@
-//! The claim scan, and completing many jobs at once.
+//! PostgreSQL's statements for claims, and for completing many jobs at once.
 
 pub(crate) mod claim;
 pub(crate) mod complete;
-mod front;
-mod groups;
-mod present;
+mod lease;
+mod scan;

@@ -1,5 +1,4 @@
-//! The claim scan.
+//! SQLite's statements for claims.
 
 pub(crate) mod claim;
-mod groups;
-mod present;
+mod scan;

@@ -1,0 +1,210 @@
+//! Claim: pending, failed → running.
+//!
+//! This is the planner, which decides what to lease on both databases. [`ClaimBackend`] has the statements that differ.
+//! `docs/design/queue.md` follows an example through the stages of [`claim`].
+
+use super::backend::{ClaimBackend, ClaimPosition, Pick, Survey};
+use super::gates::Admission;
+use super::type_claim::{self, TypeClaim};
+use super::{deferred, rates};
+use crate::ops::lifecycle::children;
+use crate::ops::set_aside;
+use crate::sql::Result;
+use crate::{Claim, Claimed, Claims, Exhausted, JobType};
+
+/// A claim returns early after failing to lease this many jobs, so that its transaction stays short.
+const MAX_MISSES: usize = 100;
+
+/// Leases the due jobs that `claim` asks for, as far as pauses and limits allow.
+pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Claims> {
+    // 1. Survey the queue, and release the children of parents that have finished.
+    let mut survey = take_survey(&mut db, claim).await?;
+    let mut has_more_children = false;
+    if survey.has_changed_parents {
+        has_more_children = children::update(db.tx()).await?;
+        survey = take_survey(&mut db, claim).await?;
+    }
+
+    // 2. Admit the types that are neither paused nor throttled.
+    let mut plan = Plan::admit(&db, claim, survey).await?;
+
+    // 3. Promote their deferred jobs that have become due.
+    if plan.promote(&db).await? {
+        survey = take_survey(&mut db, claim).await?;
+        plan.reread_next_deferred(&db).await?;
+    }
+
+    // 4. Read the first due jobs of each type.
+    type_claim::read_first_jobs(&db, &mut plan.types, claim.slots, survey).await?;
+
+    // 5. Lease jobs in claim order, and record what that has used of the rate limits.
+    let jobs = plan.lease(&db, claim).await?;
+    for of_type in &mut plan.types {
+        deferred::defer(db.tx(), of_type.jobs_to_defer()).await?;
+        of_type.record_starts(db.tx(), &jobs).await?;
+    }
+
+    // 6. Report which types have nothing more to claim, and until when.
+    let mut claims = plan.report(&db, jobs, survey).await?;
+    if has_more_children {
+        // Any type may have children that the next claim releases.
+        claims.exhausted.clear();
+    }
+    Ok(claims)
+}
+
+/// Returns the result of [`claim`] if it would write nothing, and `None` otherwise. This only reads, so an idle daemon
+/// can poll SQLite without taking the write lock.
+pub(crate) async fn precheck(mut db: impl ClaimBackend, claim: &Claim) -> Result<Option<Claims>> {
+    let survey = db.survey(claim).await?;
+    if survey.has_changed_parents || survey.is_clock_set_back {
+        return Ok(None);
+    }
+
+    let mut plan = Plan::admit(&db, claim, survey).await?;
+    for of_type in &mut plan.types {
+        if of_type.has_job_to_promote(db.tx().now()) {
+            return Ok(None);
+        }
+        type_claim::read_first_jobs(&db, std::slice::from_mut(of_type), claim.slots, survey).await?;
+        if of_type.first().is_some() || of_type.jobs_to_defer().count() > deferred::TOLERATED {
+            return Ok(None);
+        }
+    }
+    plan.report(&db, Vec::new(), survey).await.map(Some)
+}
+
+/// Surveys the queue, and corrects the rate limits if the clock has been set back.
+async fn take_survey(db: &mut impl ClaimBackend, claim: &Claim) -> Result<Survey> {
+    let survey = db.survey(claim).await?;
+    if survey.is_clock_set_back {
+        rates::follow_clock(db.tx()).await?;
+    }
+    Ok(survey)
+}
+
+/// The wanted types during a claim.
+struct Plan<B: ClaimBackend> {
+    /// The admitted types, which may lease jobs.
+    types: Vec<TypeClaim<B>>,
+    /// The types that are paused or throttled.
+    exhausted: Vec<Exhausted>,
+    /// See [`Claims::limited`].
+    limited: Vec<JobType>,
+}
+
+impl<B: ClaimBackend> Plan<B> {
+    async fn admit(db: &B, claim: &Claim, survey: Survey) -> Result<Self> {
+        let admission = Admission::read(db.tx(), claim, survey.has_type_states).await?;
+
+        let mut exhausted = admission.paused;
+        for (job_type, until) in admission.throttled {
+            exhausted.push(type_claim::report_throttled(db, &job_type, until, survey).await?);
+        }
+
+        let mut types = Vec::with_capacity(admission.open.len());
+        for (want, limited) in admission.open {
+            let next_deferred = db.next_deferred(&want.job_type).await?;
+            types.push(TypeClaim::new(want, limited, next_deferred));
+        }
+        Ok(Self { types, exhausted, limited: admission.limited })
+    }
+
+    /// Promotes the deferred jobs that are due, and returns whether there were any.
+    async fn promote(&self, db: &B) -> Result<bool> {
+        let mut has_promoted = false;
+        for of_type in &self.types {
+            if of_type.has_job_to_promote(db.tx().now()) {
+                deferred::promote(db.tx(), &of_type.want.job_type, self.types.len()).await?;
+                has_promoted = true;
+            }
+        }
+        Ok(has_promoted)
+    }
+
+    /// Updates the types whose earliest deferred job has just been promoted.
+    async fn reread_next_deferred(&mut self, db: &B) -> Result<()> {
+        for of_type in &mut self.types {
+            if of_type.has_job_to_promote(db.tx().now()) {
+                of_type.next_deferred = db.next_deferred(&of_type.want.job_type).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the first job among all types, again and again, until no type that has a due job may take another.
+    async fn lease(&mut self, db: &B, claim: &Claim) -> Result<Vec<Claimed>> {
+        let mut free_slots = claim.slots;
+        let mut jobs = Vec::new();
+        let mut picks = Vec::new();
+        let mut misses = 0;
+
+        while misses < MAX_MISSES
+            && let Some((of_type, position)) = self.next_job(free_slots)
+        {
+            let leased = if of_type.scan.due.front() != Some(&position) {
+                // Jobs with a group are never batched, because each lease decides which group's job comes next.
+                of_type.lease_grouped(db, claim, &mut free_slots).await?
+            } else if B::BATCHES_LEASES {
+                of_type.pick_ungrouped(&mut free_slots);
+                picks.push(Pick { job_type: of_type.want.job_type.clone(), position, index: jobs.len() + picks.len() });
+                continue;
+            } else {
+                of_type.lease_ungrouped(db, claim, &mut free_slots).await?
+            };
+            match leased {
+                Some(job) => jobs.push(job),
+                None => misses += 1,
+            }
+        }
+
+        if !picks.is_empty() {
+            self.lease_picks(db, claim, &picks, &mut jobs).await?;
+        }
+        Ok(jobs)
+    }
+
+    /// Returns the job that comes first in claim order, among the types that may take another.
+    fn next_job(&mut self, free_slots: usize) -> Option<(&mut TypeClaim<B>, ClaimPosition)> {
+        self.types
+            .iter_mut()
+            .filter(|of_type| of_type.want.is_open(free_slots))
+            .filter_map(|of_type| of_type.first().map(|position| (of_type, position)))
+            .min_by_key(|(_, position)| *position)
+    }
+
+    /// Leases the picked jobs in one batch, and inserts them into `jobs` at their places.
+    async fn lease_picks(&mut self, db: &B, claim: &Claim, picks: &[Pick], jobs: &mut Vec<Claimed>) -> Result<()> {
+        let batch = db.lease_batch(claim, picks).await?;
+
+        for of_type in &mut self.types {
+            let job_type = &of_type.want.job_type;
+            let picked = picks.iter().filter(|pick| pick.job_type == *job_type).count();
+            let leased = batch.iter().filter(|job| job.job_type == *job_type).count();
+            if leased < picked {
+                // A job that another transaction has locked may soon be free again, so the worker must ask again (I14).
+                of_type.scan.is_complete = false;
+            }
+        }
+
+        for (pick, job) in picks.iter().zip(batch) {
+            jobs.insert(pick.index, job);
+        }
+        Ok(())
+    }
+
+    /// Builds the result, and saves each type's round-robin position for the next claim.
+    async fn report(self, db: &B, jobs: Vec<Claimed>, survey: Survey) -> Result<Claims> {
+        let Self { types, mut exhausted, limited } = self;
+        for of_type in types {
+            if let Some(entry) = of_type.exhausted(db, survey).await? {
+                exhausted.push(entry);
+            }
+            if let Some(groups) = of_type.groups {
+                db.set_round_robin_position(of_type.want.job_type, groups.round_robin.end());
+            }
+        }
+        let refusal = set_aside::newly_refused(db.tx()).await?;
+        Ok(Claims { jobs, exhausted, limited, refusal })
+    }
+}

@@ -1,0 +1,134 @@
+//! Leases the jobs that a claim has chosen, without waiting for rows that another transaction has locked (I22).
+
+use std::collections::BTreeMap;
+
+use crate::ops::dispatch::backend::{ClaimPosition, Pick};
+use crate::ops::dispatch::claimed::{self, claimed_columns};
+use crate::ops::set_aside::{self, not_set_aside};
+use crate::postgres::db::claim_position;
+use crate::postgres::db::session::Session;
+use crate::sql::{Error, Params, Result, Row, Sql, Tx, column, sql};
+use crate::{Claim, Claimed, JobRef, Timestamp};
+
+/// Leases the jobs that the subquery `taken` has locked. Returns at least one row, which says how many that were.
+macro_rules! lease {
+    ($($taken:expr),+) => {
+        concat!(
+            "WITH taken AS MATERIALIZED (",
+            $($taken,)+
+            r#"), leased AS (
+UPDATE "jobs" AS job
+SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
+    lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
+FROM taken WHERE job.seq = taken.seq
+RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
+            claimed_columns!(),
+            ") SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
+        )
+    };
+}
+
+/// The first jobs of some types and priorities, without those that another daemon is just leasing. Each search begins at the first
+/// one that was found, because the dead index entries before it can be many.
+const LEASE_LANES: Sql = sql!(lease!(
+    r#"
+  SELECT first.seq, first.started_at
+  FROM unnest($4::text[], $5::bigint[], $6::timestamptz[], $7::bigint[], $8::bigint[])
+    AS lane (type, priority, scheduled_at, seq, most)
+  CROSS JOIN LATERAL (
+    SELECT seq, started_at FROM "jobs"
+    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lane.type COLLATE "C" AND priority = lane.priority
+      AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807"#,
+    not_set_aside!(postgres),
+    r#"ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
+));
+
+const LEASE_ONE: Sql = sql!(lease!(
+    r#"
+  SELECT seq, started_at FROM "jobs"
+  WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807
+  FOR NO KEY UPDATE SKIP LOCKED"#
+));
+
+struct Leased {
+    position: ClaimPosition,
+    job: Claimed,
+}
+
+/// The picked jobs that have the same type and priority.
+struct Lane {
+    first: ClaimPosition,
+    jobs: i64,
+}
+
+/// See [`ClaimBackend::lease_one`](crate::ops::dispatch::backend::ClaimBackend::lease_one).
+pub(super) async fn one(db: &Session, claim: &Claim, job: JobRef) -> Result<Option<Claimed>> {
+    Ok(lease_row(db, claim, job).await?.pop().map(|leased| leased.job))
+}
+
+/// See [`ClaimBackend::lease_batch`](crate::ops::dispatch::backend::ClaimBackend::lease_batch).
+pub(super) async fn batch(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<Claimed>> {
+    let lease = async |picks: &[Pick]| match picks {
+        // A lane could lease another job instead, and if that one were refused, the wrong job would be set aside.
+        [only] if db.is_isolating() => lease_row(db, claim, only.position.job()).await,
+        _ => lease_lanes(db, claim, picks).await,
+    };
+    let mut leased = set_aside::each(db, "claim it", picks, |pick| pick.position.job(), lease).await?;
+    leased.sort_unstable_by_key(|leased| leased.position);
+    Ok(leased.into_iter().map(|leased| leased.job).collect())
+}
+
+async fn lease_row(db: &Session, claim: &Claim, job: JobRef) -> Result<Vec<Leased>> {
+    let now = db.now();
+    let leased = run(db, LEASE_ONE, &[&now.after(claim.lease), &claim.worker, &now, &job], claim).await?;
+    if leased.is_empty() {
+        claimed::cancel_unleasable(db, &[job]).await?;
+    }
+    Ok(leased)
+}
+
+async fn lease_lanes(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<Leased>> {
+    let mut lanes: BTreeMap<(&str, i64), Lane> = BTreeMap::new();
+    for Pick { job_type, position, .. } in picks {
+        let lane = lanes.entry((job_type.as_str(), position.priority())).or_insert(Lane { first: *position, jobs: 0 });
+        lane.jobs += 1;
+    }
+    let names: Vec<&str> = lanes.keys().map(|(name, _)| *name).collect();
+    let counts: Vec<i64> = lanes.values().map(|lane| lane.jobs).collect();
+    let firsts: Vec<ClaimPosition> = lanes.values().map(|lane| lane.first).collect();
+    let (priorities, times, seqs) = claim_position::columns(&firsts);
+
+    let now = db.now();
+    let until = now.after(claim.lease);
+    let params: Params<'_> = &[&until, &claim.worker, &now, &names, &priorities, &times, &seqs, &counts];
+    let leased = run(db, LEASE_LANES, params, claim).await?;
+    if leased.len() < picks.len() {
+        claimed::cancel_unleasable(db, &column(picks, |pick| pick.position.job())).await?;
+    }
+    Ok(leased)
+}
+
+/// Runs one of the two statements. Fails if a trigger has skipped the update of a locked row.
+async fn run(tx: &dyn Tx, statement: Sql, params: Params<'_>, claim: &Claim) -> Result<Vec<Leased>> {
+    let read_row = |row: &dyn Row| Ok((row.get::<usize>("locked")?, read(row, claim, tx.now())?));
+    let rows = tx.all(statement, params, read_row).await?;
+    let locked = rows.first().map_or(0, |(locked, _)| *locked);
+    let leased: Vec<Leased> = rows.into_iter().filter_map(|(_, leased)| leased).collect();
+    if leased.len() < locked {
+        return Err(Error::skipped_by_trigger());
+    }
+    Ok(leased)
+}
+
+/// Returns `None` for the row that only carries the count when nothing was leased.
+fn read(row: &dyn Row, claim: &Claim, now: Timestamp) -> Result<Option<Leased>> {
+    let Some(name) = row.get::<Option<String>>("type")? else { return Ok(None) };
+    let Some(want) = claim.wants.iter().find(|want| want.job_type.as_str() == name) else {
+        return Err(Error::Refused(format!("`{name}` was not wanted")));
+    };
+    let job = claimed::read(row, &want.job_type, &claim.worker, now)?;
+    let priority: i64 = row.get("priority")?;
+    let position =
+        ClaimPosition { inverse_priority: -priority, scheduled_at: job.scheduled_at, seq: job.lease.job.seq() };
+    Ok(Some(Leased { position, job }))
+}
