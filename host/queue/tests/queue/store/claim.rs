@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Claim, Claimed, Due, Id, NewJob, Next, Status, Timestamp, Want};
+use jobq_queue::{Claim, Claimed, Due, Group, Id, NewJob, Next, Quota, Status, Timestamp, TypeLimits, Want};
 
-use super::{DAY, HOUR, MayHaveMore, Queue, claim, due_in, failure, is_since, job, next_in, receipt, want};
+use super::limits::max_running;
+use super::{DAY, HOUR, MayHaveMore, Queue, claim, due_in, failure, is_since, job, job_type, next_in, receipt, want};
 
 fn ids(jobs: &[Claimed]) -> Vec<Id> {
     jobs.iter().map(|job| job.id.clone()).collect()
@@ -13,6 +14,38 @@ fn ids(jobs: &[Claimed]) -> Vec<Id> {
 /// This many minutes before a fixed time in the past.
 fn before(minutes: i64) -> Due {
     Due::At(Timestamp::from_millis(1_700_000_000_000 - minutes * 60_000))
+}
+
+/// Keep this in step with "An example" in `docs/design/queue.md`.
+#[test]
+async fn the_example_in_the_design_notes_leases_what_it_says() {
+    let (queue, clock) = Queue::with_clock();
+    let limits = TypeLimits { total: Quota::default(), per_group: max_running(1) };
+    queue.store.set_limits(vec![(job_type("report"), limits)]).await.unwrap();
+    let table = [
+        ("mail", 0, -10, None),
+        ("report", 0, -9, Some("acme")),
+        ("report", 0, -8, Some("acme")),
+        ("report", 0, -7, Some("zeta")),
+        ("mail", 9, -6, None),
+        ("mail", 9, 30, None),
+    ];
+    let mut added = Vec::new();
+    for (name, priority, minutes_from_now, group) in table {
+        let due = Due::At(Timestamp::from_millis(clock.now().as_millis() + minutes_from_now * 60_000));
+        let group = group.map(|group| Group::parse(group).unwrap());
+        added.push(queue.add(NewJob { priority, due, group, ..job(name) }).await);
+    }
+    let numbered = |number: usize| added[number - 1].clone();
+    let request = Claim { wants: vec![want("mail", 5), want("report", 5)], ..claim("mail", 5) };
+
+    let claims = queue.store.claim(request.clone()).await.unwrap();
+    assert_eq!(ids(&claims.jobs), [5, 1, 2, 4].map(numbered));
+    assert_eq!(next_in(&claims, "mail"), Ok(Some(HOUR / 2)));
+    assert_eq!(next_in(&claims, "report"), Ok(None));
+
+    queue.store.complete(receipt(&claims.jobs[2]), "done".into(), vec![]).await.unwrap();
+    assert_eq!(ids(&queue.store.claim(request).await.unwrap().jobs), [numbered(3)]);
 }
 
 #[test]
