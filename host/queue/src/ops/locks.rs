@@ -17,14 +17,6 @@ pub(crate) const INCIDENTS: Sql = sql!(
     {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#
 );
 
-/// The first half of the key of the lock that a daemon's session holds for as long as it lives.
-macro_rules! session_lock_class {
-    () => {
-        "1785684598"
-    };
-}
-pub(crate) use session_lock_class;
-
 /// Locks the rows of `jobs` that are free. Returns the others, which another transaction has locked.
 pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
     const LOCKED: Sql = sql!(

@@ -11,7 +11,6 @@ pub(crate) mod fleet;
 pub(crate) mod indexes;
 pub(crate) mod lifecycle;
 pub(crate) mod locks;
-pub(crate) mod padding;
 pub(crate) mod query;
 pub(crate) mod retention;
 pub(crate) mod set_aside;

@@ -14,19 +14,6 @@ use crate::policy::round_robin::{Cursor, Head, Lookup, RoundRobin};
 use crate::sql::{Params, Result, Row, Sql, Tx, sql};
 use crate::{JobRef, JobType, Quota, Timestamp};
 
-/// The usage of the group of `job`. Each part is read only if its parameter is true.
-macro_rules! usage {
-    () => {
-        r#"CASE WHEN $1 THEN (
-               SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
-               WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
-                 AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
-           CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
-           CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
-               AS held_until"#
-    };
-}
-
 const NEXT_PRIORITY: Sql = sql!(
     "SELECT priority",
     from_index!(grouped),
@@ -34,9 +21,17 @@ const NEXT_PRIORITY: Sql = sql!(
     "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1"
 );
 
+/// `$1`, `$2` and `$3` say which parts of the group's usage to read, so that limits that aren't set cost nothing.
 const NEXT_GROUP: Sql = sql!(
-    "SELECT priority, scheduled_at, seq, ",
-    usage!(),
+    r#"
+    SELECT priority, scheduled_at, seq,
+        CASE WHEN $1 THEN (
+            SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
+            WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
+              AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
+        CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
+        CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
+            AS held_until"#,
     from_index!(grouped),
     not_set_aside!(),
     r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $6), '')
@@ -51,7 +46,19 @@ const FIRST_OF_GROUP: Sql = sql!(
        ORDER BY scheduled_at, seq LIMIT $4"#
 );
 
-const USAGE: Sql = sql!("SELECT ", usage!(), r#" FROM "jobs" AS job WHERE seq = $4 AND group_key IS NOT NULL"#);
+/// Reads the same usage as [`NEXT_GROUP`], for the group of the job `$4`.
+const USAGE: Sql = sql!(
+    r#"
+    SELECT
+        CASE WHEN $1 THEN (
+            SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
+            WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
+              AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
+        CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
+        CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
+            AS held_until
+    FROM "jobs" AS job WHERE seq = $4 AND group_key IS NOT NULL"#
+);
 
 const HOLD: Sql = sql!(
     r#"

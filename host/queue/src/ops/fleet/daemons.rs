@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::ops::locks::session_lock_class;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
 
@@ -38,13 +37,14 @@ const SET_PAUSED: Sql = sql!(
 
 const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND drained_at IS NOT NULL"#);
 
-/// Omits daemons that have lost their session: they have either died, or their status is unknown until they reconnect.
+/// Omits the daemons that have lost their PostgreSQL session, because they have died or are still reconnecting.
+/// `classid` is the `LOCK_CLASS` of a session key.
 const DAEMONS: Sql = sql!(
     r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at, failure, schedules, external_workers FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
-           SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = "#,
-    session_lock_class!(),
-    " AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))} ORDER BY worker"
+           SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = 1785684598
+             AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))}
+       ORDER BY worker"#
 );
 
 const PLUGINS: Sql = sql!(

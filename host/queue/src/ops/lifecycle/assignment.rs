@@ -5,29 +5,13 @@
 
 use crate::sql::{Error, Params, Result, Sql, Tx};
 
-/// Create one with [`assignment!`]. `$1` is the job, which the caller has locked.
+/// Two statements that must list the same columns and values. `$1` is the job, which the caller has locked.
 pub(super) struct Assignment {
     pub(super) update: Sql,
+    /// Returns a row if the job already has the values. PostgreSQL compares them as text, because it has no equality for
+    /// `json`.
     pub(super) is_in_effect: Sql,
 }
-
-/// Assigns a list of values to a list of columns.
-macro_rules! assignment {
-    ($columns:literal, $values:literal) => {
-        $crate::ops::lifecycle::assignment::Assignment {
-            update: $crate::sql::sql!(r#"UPDATE "jobs" SET ("#, $columns, ") = (", $values, ") WHERE seq = $1"),
-            // PostgreSQL has no equality for `json`.
-            is_in_effect: $crate::sql::sql!(
-                r#"SELECT 1 FROM "jobs" WHERE seq = $1 AND ("#,
-                $columns,
-                "){postgres: ::text =} {sqlite: IS} (",
-                $values,
-                "){postgres: ::text}"
-            ),
-        }
-    };
-}
-pub(super) use assignment;
 
 impl Assignment {
     /// Runs the update. Fails if a trigger skipped it, unless the row already has these values.

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use super::dependencies::blocks_child;
 use crate::ops::query::origins;
 use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
@@ -27,9 +26,10 @@ const DEPENDENTS: Sql = sql!(
     WITH RECURSIVE dependents (seq) AS (
         SELECT $1::bigint
         UNION
-        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq"#,
-    blocks_child!(),
-    ") SELECT seq FROM dependents LIMIT 10000"
+        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq
+          AND after.state = 'waiting'
+          AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed'))
+    SELECT seq FROM dependents LIMIT 10000"#
 );
 
 const RESULTS: Sql = sql!(r#"SELECT id, status, result, error FROM "jobs" WHERE id = ANY ($1)"#);
@@ -46,27 +46,28 @@ const UPDATE_BLOCKED: Sql = sql!(
     r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
 );
 
-macro_rules! of_awaited {
-    ($columns:literal, $rest:literal) => {
-        concat!(
-            "SELECT ",
-            $columns,
-            r#" FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent "#,
-            $rest
-        )
-    };
-}
+/// Includes the jobs that a parent has cancelled, because retrying that parent would otherwise revive them.
+const CANCELLABLE: Sql = sql!(
+    r#"
+    SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter
+    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent
+      AND (job.completed_at IS NULL OR job.cancelled_by = 'parent')
+    ORDER BY after.parent {postgres: FOR NO KEY UPDATE OF job}"#
+);
 
-/// Includes jobs that retrying one of their own dependencies would revive.
-const CANCELLABLE: Sql = sql!(of_awaited!(
-    r#"job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter"#,
-    "AND (job.completed_at IS NULL OR job.cancelled_by = 'parent') ORDER BY after.parent {postgres: FOR NO KEY UPDATE OF job}"
-));
+const COUNT: Sql = sql!(
+    r#"
+    SELECT count(*) AS total, count(*) - count(job.completed_at) AS unfinished
+    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent"#
+);
 
-const COUNT: Sql = sql!(of_awaited!("count(*) AS total, count(*) - count(job.completed_at) AS unfinished", ""));
-
-const UNFINISHED: Sql =
-    sql!(of_awaited!("job.id, job.type, job.status", "AND job.completed_at IS NULL ORDER BY after.parent LIMIT $2"));
+const UNFINISHED: Sql = sql!(
+    r#"
+    SELECT job.id, job.type, job.status
+    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent
+      AND job.completed_at IS NULL
+    ORDER BY after.parent LIMIT $2"#
+);
 
 /// Decides a wait of `job`, which must be locked, and blocks the job if it has to wait.
 pub(super) async fn wait(

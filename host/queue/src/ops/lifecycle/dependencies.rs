@@ -54,25 +54,16 @@ const MAY_BE_IN_CYCLE: Sql = sql!(
     WHERE seq <= parent AND state = 'waiting' AND parent >= $1 AND seq + 0 <= $1 LIMIT 1"#
 );
 
-/// Completes a condition on a dependency `after`: its child can't start before its parent has finished.
-///
-/// The state alone doesn't show that. A cancelled child keeps its waiting dependencies, for when it is retried.
-macro_rules! blocks_child {
-    () => {
-        r#" AND after.state = 'waiting'
-        AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed') "#
-    };
-}
-pub(super) use blocks_child;
-
+/// Follows the dependencies that keep a child from starting. The child's status is checked as well as the state,
+/// because a cancelled child keeps its waiting dependencies in case it is retried.
 const IS_OWN_ANCESTOR: Sql = sql!(
     r#"
     WITH RECURSIVE ancestors (seq) AS (
         SELECT parent FROM "jobs__after" WHERE seq = $1 AND state = 'waiting'
         UNION
-        SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq"#,
-    blocks_child!(),
-    r#")
+        SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq
+          AND after.state = 'waiting'
+          AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed'))
     SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS nearest WHERE seq = $1"#
 );
 

@@ -2,18 +2,31 @@
 
 use std::time::Duration;
 
-use super::assignment::{Assignment, assignment};
+use super::assignment::Assignment;
 use super::changes;
 use super::target::Target;
 use crate::policy::expiry::Timing;
-use crate::sql::{Result, Tx};
+use crate::sql::{Result, Tx, sql};
 use crate::{Edit, Edited, Event, Id};
 
-const EDIT: Assignment = assignment!(
-    "payload, priority, max_attempts, timeout_ms, group_key, scheduled_at, start_by {sqlite: , deferred}",
-    "coalesce($2, payload), coalesce($3, priority), coalesce($4, max_attempts), coalesce($5, timeout_ms),
-     coalesce($6, group_key), $7::timestamptz, $8::timestamptz {sqlite: , $7 > $now}"
-);
+const EDIT: Assignment = Assignment {
+    update: sql!(
+        r#"
+        UPDATE "jobs"
+        SET (payload, priority, max_attempts, timeout_ms, group_key, scheduled_at, start_by {sqlite: , deferred})
+          = (coalesce($2, payload), coalesce($3, priority), coalesce($4, max_attempts), coalesce($5, timeout_ms),
+               coalesce($6, group_key), $7::timestamptz, $8::timestamptz {sqlite: , $7 > $now})
+        WHERE seq = $1"#
+    ),
+    is_in_effect: sql!(
+        r#"
+        SELECT 1 FROM "jobs" WHERE seq = $1
+          AND (payload, priority, max_attempts, timeout_ms, group_key, scheduled_at, start_by {sqlite: , deferred})
+              {postgres: ::text =} {sqlite: IS}
+              (coalesce($2, payload), coalesce($3, priority), coalesce($4, max_attempts), coalesce($5, timeout_ms),
+               coalesce($6, group_key), $7::timestamptz, $8::timestamptz {sqlite: , $7 > $now}){postgres: ::text}"#
+    ),
+};
 
 pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     let Some(Target { job, status, timing, .. }) = Target::by_id(tx, id).await? else { return Ok(Edited::NotFound) };

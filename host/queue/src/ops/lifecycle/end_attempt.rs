@@ -7,18 +7,18 @@ use std::time::Duration;
 use super::{attempts, dependencies, enqueue, fence, steps, waits};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::{incidents, versions};
-use crate::ops::padding::{make_room, text_size};
 use crate::policy::crash::Verdict;
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
 
-/// The status grows by two letters, and one timestamp replaces another.
+/// On SQLite, the padding shrinks so that the row keeps its size, as it does in a claim's `LEASE` statement. The row
+/// gains the result and two letters of status, and `completed_at` takes the room of `lease_until`.
 const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
-        lease_until = NULL {sqlite: , "#,
-    make_room!("2 + ", text_size!("$6")),
-    r#"}
+        lease_until = NULL
+        {sqlite: , padding = substr(padding, 1 + (2 + (octet_length($6) + (octet_length($6) > 57)))
+            - (octet_length(padding) > 57 AND octet_length(padding) - (2 + (octet_length($6) + (octet_length($6) > 57))) < 57))}
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 

@@ -8,22 +8,22 @@ use crate::ops::set_aside;
 use crate::sql::{AnyText, Error, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Lease, Progress, StaleLease, Status};
 
-/// `$keyword` joins the list of leases to the table on PostgreSQL.
-macro_rules! where_held {
-    ($keyword:literal) => {
-        concat!(
-            "{postgres: ",
-            $keyword,
-            " unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
-             WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"
-        )
-    };
-}
-
 /// Renews a lease even after it has expired, as long as no daemon has rescued the job.
-const RENEW: Sql = sql!(r#"UPDATE "jobs" SET lease_until = $4 "#, where_held!("FROM"));
+const RENEW: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET lease_until = $4
+    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
+);
 
-const NOT_RENEWED: Sql = sql!(r#"SELECT 1 FROM "jobs" "#, where_held!("CROSS JOIN"), " AND lease_until <> $4");
+/// Finds a valid lease that [`RENEW`] has left unchanged, which means that a trigger skipped its row.
+const NOT_RENEWED: Sql = sql!(
+    r#"
+    SELECT 1 FROM "jobs"
+    {postgres: CROSS JOIN unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'
+      AND lease_until <> $4"#
+);
 
 const LATEST: Sql = sql!(r#"SELECT seq, lease, worker, status FROM "jobs" WHERE seq = ANY ($1)"#);
 

@@ -3,26 +3,27 @@
 use crate::NewJob;
 use crate::sql::{Error, Result, Sql, Tx, column, sql};
 
-macro_rules! insert {
-    ($on_conflict:literal) => {
-        concat!(
-            r#"
-            INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,
-                tags, start_by, unique_until, traceparent, exclusive_schedule, enqueued_by, created_at {sqlite: , deferred})
-            {sqlite: VALUES {rows: ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $now, $7 > $now)}}
-            {postgres: SELECT *, $now FROM unnest($1::text[], $2::text[], $3::json[], $4::bigint[], $5::bigint[],
-                $6::bigint[], $7::timestamptz[], $8::text[], $9::text[], $10::jsonb[], $11::timestamptz[],
-                $12::timestamptz[], $13::text[], $14::text[], $15::text[])} "#,
-            $on_conflict
-        )
-    };
-}
+const INSERT: Sql = sql!(
+    r#"
+    INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,
+        tags, start_by, unique_until, traceparent, exclusive_schedule, enqueued_by, created_at {sqlite: , deferred})
+    {sqlite: VALUES {rows: ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $now, $7 > $now)}}
+    {postgres: SELECT *, $now FROM unnest($1::text[], $2::text[], $3::json[], $4::bigint[], $5::bigint[],
+        $6::bigint[], $7::timestamptz[], $8::text[], $9::text[], $10::jsonb[], $11::timestamptz[],
+        $12::timestamptz[], $13::text[], $14::text[], $15::text[])}"#
+);
 
-const INSERT: Sql = sql!(insert!(""));
-
-const INSERT_UNLESS_HELD: Sql = sql!(insert!(
-    "ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"
-));
+/// This must have the same columns as [`INSERT`], because [`run`] passes the same parameters to both.
+const INSERT_UNLESS_HELD: Sql = sql!(
+    r#"
+    INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,
+        tags, start_by, unique_until, traceparent, exclusive_schedule, enqueued_by, created_at {sqlite: , deferred})
+    {sqlite: VALUES {rows: ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $now, $7 > $now)}}
+    {postgres: SELECT *, $now FROM unnest($1::text[], $2::text[], $3::json[], $4::bigint[], $5::bigint[],
+        $6::bigint[], $7::timestamptz[], $8::text[], $9::text[], $10::jsonb[], $11::timestamptz[],
+        $12::timestamptz[], $13::text[], $14::text[], $15::text[])}
+    ON CONFLICT (type, unique_key) WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') DO NOTHING"#
+);
 
 /// Inserts jobs in order. Fails if a key is held.
 pub(super) async fn all(tx: &dyn Tx, jobs: &[&NewJob]) -> Result<()> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::assignment::{Assignment, assignment};
+use super::assignment::Assignment;
 use super::{children, dependencies, insert, signals};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
@@ -17,12 +17,26 @@ const HOLDER: Sql = sql!(
 );
 
 /// The job keeps its id, its creation time and its dependencies.
-const OVERWRITE: Assignment = assignment!(
-    "payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
-     {sqlite: , deferred}",
-    "$2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
-     $11::timestamptz, NULL {sqlite: , $11 > $now}"
-);
+const OVERWRITE: Assignment = Assignment {
+    update: sql!(
+        r#"
+        UPDATE "jobs"
+        SET (payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
+               {sqlite: , deferred})
+          = ($2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
+               $11::timestamptz, NULL {sqlite: , $11 > $now})
+        WHERE seq = $1"#
+    ),
+    is_in_effect: sql!(
+        r#"
+        SELECT 1 FROM "jobs" WHERE seq = $1
+          AND (payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
+               {sqlite: , deferred})
+              {postgres: ::text =} {sqlite: IS}
+              ($2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
+               $11::timestamptz, NULL {sqlite: , $11 > $now}){postgres: ::text}"#
+    ),
+};
 
 const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1"#);
 

@@ -18,43 +18,36 @@ use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
 
-/// The number of running jobs is bounded by the daemons' slots and prefetching, so these queries read them all.
-macro_rules! running {
-    ($($condition:expr),+) => {
-        concat!(
-            "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
-            from_index!(running),
-            not_set_aside!(),
-            $($condition),+
-        )
-    };
-}
+/// Finds expired leases. No daemon grants a lease that ends after `$2`, so such a lease dates from before the clock was
+/// set back.
+///
+/// This reads all running jobs, which is cheap because the daemons' slots and prefetching bound their number.
+const EXPIRED: Sql = sql!(
+    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+    from_index!(running),
+    not_set_aside!(),
+    "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2)
+     ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $3"
+);
 
-/// No daemon grants a lease that ends after `$2`, so such a lease dates from before the clock was set back.
-macro_rules! expired {
-    ($lock:literal) => {
-        running!(
-            "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2) ",
-            oldest_first!(),
-            " LIMIT $3 ",
-            $lock
-        )
-    };
-}
+/// Locks the rows of [`EXPIRED`]. Rows that another transaction has locked are left for the next rescue.
+const LOCK_EXPIRED: Sql = sql!(
+    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+    from_index!(running),
+    not_set_aside!(),
+    "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2)
+     ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $3
+     {postgres: FOR NO KEY UPDATE SKIP LOCKED}"
+);
 
-macro_rules! oldest_first {
-    () => {
-        "ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq"
-    };
-}
-
-const EXPIRED: Sql = sql!(expired!(""));
-
-/// Rows that another transaction has locked are left for the next rescue.
-const LOCK_EXPIRED: Sql = sql!(expired!("{postgres: FOR NO KEY UPDATE SKIP LOCKED}"));
-
-const LOCK_OF_WORKER: Sql =
-    sql!(running!("AND worker = $1 ", oldest_first!(), " LIMIT $2 {postgres: FOR NO KEY UPDATE SKIP LOCKED}"));
+const LOCK_OF_WORKER: Sql = sql!(
+    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+    from_index!(running),
+    not_set_aside!(),
+    "AND worker = $1
+     ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $2
+     {postgres: FOR NO KEY UPDATE SKIP LOCKED}"
+);
 
 const HOLDS_JOBS: Sql = sql!("SELECT 1", from_index!(running), "AND worker = $1 LIMIT 1");
 

@@ -5,20 +5,17 @@ use crate::policy::expiry::Timing;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{CancelledBy, Id, JobRef, Status, Timestamp};
 
-macro_rules! find {
-    ($condition:literal) => {
-        concat!(
-            r#"SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
-               FROM "jobs" WHERE "#,
-            $condition,
-            " {postgres: FOR NO KEY UPDATE}"
-        )
-    };
-}
+const BY_ID: Sql = sql!(
+    r#"
+    SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+    FROM "jobs" WHERE id = $1 {postgres: FOR NO KEY UPDATE}"#
+);
 
-const BY_ID: Sql = sql!(find!("id = $1"));
-
-const BY_SEQ: Sql = sql!(find!("seq = $1"));
+const BY_SEQ: Sql = sql!(
+    r#"
+    SELECT seq, id, type, status, lease, attempts, max_attempts, started_at, cancelled_by, created_at, scheduled_at, start_by
+    FROM "jobs" WHERE seq = $1 {postgres: FOR NO KEY UPDATE}"#
+);
 
 pub(crate) struct Target {
     pub(crate) job: JobRef,

@@ -7,21 +7,19 @@ use crate::ops::query::select;
 use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Retention, Selected, Timestamp};
 
-macro_rules! old {
-    ($lock:literal) => {
-        concat!(
-            "SELECT completed_at, seq",
-            from_index!(done),
-            "AND status = $1 AND completed_at <= $2 AND (completed_at, seq) > ($3, $4) ORDER BY completed_at, seq LIMIT $5 ",
-            $lock
-        )
-    };
-}
+const OLD: Sql = sql!(
+    "SELECT completed_at, seq",
+    from_index!(done),
+    "AND status = $1 AND completed_at <= $2 AND (completed_at, seq) > ($3, $4) ORDER BY completed_at, seq LIMIT $5"
+);
 
-const OLD: Sql = sql!(old!(""));
-
-/// Several daemons may prune at once. Each skips the rows that another has locked.
-const LOCK_OLD: Sql = sql!(old!("{postgres: FOR UPDATE SKIP LOCKED}"));
+/// Locks the rows of [`OLD`]. Several daemons may prune at once, so each skips the rows that another has locked.
+const LOCK_OLD: Sql = sql!(
+    "SELECT completed_at, seq",
+    from_index!(done),
+    "AND status = $1 AND completed_at <= $2 AND (completed_at, seq) > ($3, $4) ORDER BY completed_at, seq LIMIT $5
+     {postgres: FOR UPDATE SKIP LOCKED}"
+);
 
 /// Locks and returns the next `limit` old jobs with the same status. At the end of a status, moves the cursor to the next.
 pub(crate) async fn next(tx: &dyn Tx, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {

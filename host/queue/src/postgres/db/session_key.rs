@@ -3,7 +3,8 @@
 //! A lost session doesn't prove that the daemon is dead: the network may have failed, and its leases remain valid. It
 //! therefore affects only what commands such as `jobq status` show.
 
-use crate::ops::locks::session_lock_class;
+/// The first half of the lock's key. The statement that lists daemons looks for the same number.
+const LOCK_CLASS: i32 = 1_785_684_598;
 
 /// The key of a lock that a session holds, and that is written to the daemon's row. Chosen at random for each store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +22,6 @@ impl SessionKey {
 
     /// Takes the lock until the session ends.
     pub(crate) fn lock(self) -> String {
-        format!("SELECT pg_advisory_lock_shared({}, {})", session_lock_class!(), self.0)
+        format!("SELECT pg_advisory_lock_shared({LOCK_CLASS}, {})", self.0)
     }
 }

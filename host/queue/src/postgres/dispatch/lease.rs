@@ -10,45 +10,52 @@ use crate::postgres::db::session::Session;
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Claim, Claimed, JobRef, Timestamp};
 
-/// Leases the jobs that the subquery `taken` has locked. Returns at least one row, which says how many that were.
-macro_rules! lease {
-    ($($taken:expr),+) => {
-        concat!(
-            "WITH taken AS MATERIALIZED (",
-            $($taken,)+
-            r#"), leased AS (
-UPDATE "jobs" AS job
-SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
-    lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
-FROM taken WHERE job.seq = taken.seq
-RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
-            claimed_columns!(),
-            ") SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
-        )
-    };
-}
-
-/// The first jobs of some types and priorities, without those that another daemon is just leasing. Each search begins at the first
-/// one that was found, because the dead index entries before it can be many.
-const LEASE_LANES: Sql = sql!(lease!(
+/// Leases the first unlocked jobs of each [`Lane`]. The search begins at the lane's first picked job, because many dead
+/// index entries may precede that job.
+///
+/// The result has at least one row, so that `locked` always reports how many jobs should have been updated.
+const LEASE_LANES: Sql = sql!(
     r#"
-  SELECT first.seq, first.started_at
-  FROM unnest($4::text[], $5::bigint[], $6::timestamptz[], $7::bigint[], $8::bigint[])
-    AS lane (type, priority, scheduled_at, seq, most)
-  CROSS JOIN LATERAL (
-    SELECT seq, started_at FROM "jobs"
-    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lane.type COLLATE "C" AND priority = lane.priority
-      AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807"#,
+    WITH taken AS MATERIALIZED (
+      SELECT first.seq, first.started_at
+      FROM unnest($4::text[], $5::bigint[], $6::timestamptz[], $7::bigint[], $8::bigint[])
+        AS lane (type, priority, scheduled_at, seq, most)
+      CROSS JOIN LATERAL (
+        SELECT seq, started_at FROM "jobs"
+        WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked
+          AND type = lane.type COLLATE "C" AND priority = lane.priority
+          AND (scheduled_at, seq) >= (lane.scheduled_at, lane.seq) AND scheduled_at <= $3 AND lease < 9223372036854775807"#,
     not_set_aside!(postgres),
-    r#"ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first"#
-));
-
-const LEASE_ONE: Sql = sql!(lease!(
     r#"
-  SELECT seq, started_at FROM "jobs"
-  WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807
-  FOR NO KEY UPDATE SKIP LOCKED"#
-));
+        ORDER BY scheduled_at, seq LIMIT lane.most FOR NO KEY UPDATE SKIP LOCKED) AS first),
+    leased AS (
+      UPDATE "jobs" AS job
+      SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
+          lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
+      FROM taken WHERE job.seq = taken.seq
+      RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
+    claimed_columns!(),
+    ")
+    SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
+);
+
+/// Leases the job `$4` unless it is locked. The update and the result must stay the same as in [`LEASE_LANES`].
+const LEASE_ONE: Sql = sql!(
+    r#"
+    WITH taken AS MATERIALIZED (
+      SELECT seq, started_at FROM "jobs"
+      WHERE seq = $4 AND status IN ('pending', 'failed') AND blocked IS NOT TRUE AND lease < 9223372036854775807
+      FOR NO KEY UPDATE SKIP LOCKED),
+    leased AS (
+      UPDATE "jobs" AS job
+      SET status = 'running', lease = greatest(job.lease + 1, (extract(epoch FROM $3::timestamptz) * 1000)::bigint),
+          lease_until = $1, worker = $2, started_at = $3, progress_percent = NULL, progress_message = NULL
+      FROM taken WHERE job.seq = taken.seq
+      RETURNING job.lease AS token, taken.started_at IS NOT NULL AS has_started, job.type, job.priority, "#,
+    claimed_columns!(),
+    ")
+    SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
+);
 
 struct Leased {
     position: ClaimPosition,

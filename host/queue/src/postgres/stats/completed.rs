@@ -12,31 +12,23 @@ use crate::postgres::db::session::Session;
 use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
 
-/// Completed jobs after the watermark, in the order of the index.
-macro_rules! after_watermark {
-    ($select:literal, $which:literal) => {
-        concat!(
-            "SELECT ",
-            $select,
-            r#" FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
-  AND (completed_at, seq) > ((SELECT completed_at FROM "jobs__counted" WHERE completed_at IS NOT NULL),
-                             (SELECT seq FROM "jobs__counted" WHERE completed_at IS NOT NULL)) "#,
-            $which
-        )
-    };
-}
-
+/// Adds the completed jobs after the watermark to the stored count.
 const COMPLETED: Sql = sql!(
-    r#"SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + ("#,
-    after_watermark!("count(*)", ""),
-    ")"
+    r#"
+SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + (
+  SELECT count(*) FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
+    AND (completed_at, seq) > ((SELECT completed_at FROM "jobs__counted" WHERE completed_at IS NOT NULL),
+                               (SELECT seq FROM "jobs__counted" WHERE completed_at IS NOT NULL)))"#
 );
 
 /// Advances the watermark to the last job that completed before `$1`, and adds the rows up.
 const ADVANCE_WATERMARK: Sql = sql!(
-    "WITH next AS MATERIALIZED (",
-    after_watermark!("completed_at, seq", "AND completed_at < $1"),
-    r#"),
+    r#"
+WITH next AS MATERIALIZED (
+  SELECT completed_at, seq FROM "jobs" WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0 AND status = 'completed'
+    AND (completed_at, seq) > ((SELECT completed_at FROM "jobs__counted" WHERE completed_at IS NOT NULL),
+                               (SELECT seq FROM "jobs__counted" WHERE completed_at IS NOT NULL))
+    AND completed_at < $1),
 last AS (SELECT completed_at, seq FROM next ORDER BY completed_at DESC, seq DESC LIMIT 1),
 old AS (DELETE FROM "jobs__counted" RETURNING completed, completed_at, seq, recounted_at)
 INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at)

@@ -6,7 +6,6 @@ use super::scan::{self, ScanState};
 use crate::ops::dispatch::backend::{ClaimBackend, Scan, Survey};
 use crate::ops::dispatch::claim as planner;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
-use crate::ops::padding::{make_room, text_size};
 use crate::ops::set_aside::not_set_aside;
 use crate::policy::round_robin::Cursor;
 use crate::sql::{Error, Result, Sql, Tx, sql};
@@ -39,14 +38,19 @@ const READ: Sql = sql!(
     r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
 );
 
-/// The first claim of a job adds three timestamps and the worker's name to its row.
+/// Leases a job, and shrinks its padding by as much as its first claim adds to the row.
+///
+/// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. A wrong
+/// estimate therefore only makes the update slower. The sizes come from
+/// <https://www.sqlite.org/fileformat2.html#record_format>: each of the three timestamps takes 6 bytes, and a string of
+/// more than 57 bytes takes an extra byte in the header. That goes for the worker's name, and for the padding itself.
 const LEASE: Sql = sql!(
     r#"
 UPDATE "jobs"
 SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5,
-    progress_percent = NULL, progress_message = NULL, "#,
-    make_room!("3 * 6 + ", text_size!("?4")),
-    r#"
+    progress_percent = NULL, progress_message = NULL,
+    padding = substr(padding, 1 + (3 * 6 + (octet_length(?4) + (octet_length(?4) > 57)))
+        - (octet_length(padding) > 57 AND octet_length(padding) - (3 * 6 + (octet_length(?4) + (octet_length(?4) > 57))) < 57))
 WHERE seq = ?1 AND status IN ('pending', 'failed')"#
 );
 

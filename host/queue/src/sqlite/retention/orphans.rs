@@ -9,25 +9,19 @@ use crate::JobRef;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-/// The jobs that a table mentions after `?1`, one seek for each.
-macro_rules! jobs_in {
-    ($table:literal) => {
-        concat!(
-            r#"WITH RECURSIVE known(seq) AS (SELECT (SELECT min(seq) FROM ""#,
-            $table,
-            r#"" WHERE seq > ?1) UNION ALL SELECT (SELECT min(seq) FROM ""#,
-            $table,
-            r#"" WHERE seq > known.seq) FROM known WHERE known.seq IS NOT NULL LIMIT ?2)
-SELECT seq, EXISTS (SELECT 1 FROM "jobs" WHERE "jobs".seq = known.seq) FROM known WHERE seq IS NOT NULL"#
-        )
-    };
-}
-
-/// For each table, the scan of its jobs and the deletion of one job's rows.
+/// Generates two statements for each table. The first lists the jobs that the table mentions after `?1`, with one seek
+/// for each, and the second deletes one job's rows.
 macro_rules! tables {
     ($($table:literal),+) => {
         [$((
-            sql!(jobs_in!($table)),
+            sql!(
+                r#"WITH RECURSIVE known(seq) AS (
+                    SELECT (SELECT min(seq) FROM ""#, $table, r#"" WHERE seq > ?1)
+                    UNION ALL
+                    SELECT (SELECT min(seq) FROM ""#, $table, r#"" WHERE seq > known.seq) FROM known
+                    WHERE known.seq IS NOT NULL LIMIT ?2)
+                SELECT seq, EXISTS (SELECT 1 FROM "jobs" WHERE "jobs".seq = known.seq) FROM known WHERE seq IS NOT NULL"#
+            ),
             sql!(r#"DELETE FROM ""#, $table, r#"" WHERE seq = ?1 AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = ?1)"#),
         )),+]
     };
