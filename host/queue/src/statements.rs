@@ -6,11 +6,11 @@ use parking_lot::Mutex;
 
 pub use crate::sql::dialect::Dialect;
 
-/// A registered statement.
+/// A statement that `sql!` has registered. Only debug builds register statements.
 pub struct Statement {
-    /// Where it is defined.
+    /// The path of the source file that defines the statement.
     pub file: &'static str,
-    /// The line in that file.
+    /// The line of the `sql!` call, starting at 1.
     pub line: u32,
     pub(crate) source: &'static str,
 }

@@ -5,9 +5,9 @@ use crate::sql::Sql;
 
 /// `FROM … WHERE …` for the rows of one index, with the table named `job`.
 ///
-/// A waiting job is in one of four. `blocked` has those that wait for a parent, and `deferred` those that are
-/// [due later](super::dispatch::deferred). Of the rest, `claim` has those without a group and `grouped` those with one.
-/// `start_by` overlaps with these: it has the jobs that may miss their own start deadline.
+/// Each waiting job is in exactly one of four indexes. `blocked` has the jobs that wait for a parent, and `deferred`
+/// has the jobs that are [due later](super::dispatch::deferred). The remaining jobs are in `grouped` if they have a
+/// group, and in `claim` otherwise. A job that may miss its own start deadline is also in `start_by`.
 macro_rules! from_index {
     (claim) => {
         r#" FROM "jobs" AS job {sqlite: INDEXED BY "jobs__claim"}
@@ -44,7 +44,8 @@ macro_rules! from_index {
 }
 pub(crate) use from_index;
 
-/// One query for each index of waiting jobs that aren't blocked, followed by any further statements.
+/// Builds an array with the same query on the `claim`, `grouped` and `deferred` indexes, followed by any `$more`
+/// statements.
 macro_rules! of_unblocked {
     ($select:expr, $rest:expr $(, $more:expr)*) => {
         [
@@ -57,7 +58,8 @@ macro_rules! of_unblocked {
 }
 pub(crate) use of_unblocked;
 
-/// The same query on every index. `$1` is a status, or NULL for both waiting ones. `$2` is a type, or NULL for all.
+/// The same query on every index. `$1` is a status, or NULL for both `pending` and `failed`. `$2` is a type, or NULL
+/// for all types.
 pub(crate) struct ByStatus {
     pub(crate) waiting: [Sql; 4],
     pub(crate) running: Sql,
@@ -101,12 +103,16 @@ impl ByStatus {
     /// Returns the queries that find the jobs in `states`, each with its `$1`.
     pub(crate) fn of(&self, states: &[Status]) -> Vec<(Sql, Option<Status>)> {
         let has_both = states.contains(&Status::Pending) && states.contains(&Status::Failed);
-        let of_status = |&status: &Status| match status {
-            Status::Failed if has_both => Vec::new(),
-            Status::Pending | Status::Failed => self.waiting.map(|sql| (sql, (!has_both).then_some(status))).into(),
-            Status::Running => vec![(self.running, Some(status))],
-            Status::Completed | Status::Dead | Status::Cancelled => vec![(self.finished, Some(status))],
-        };
-        states.iter().flat_map(of_status).collect()
+        let mut queries = Vec::new();
+        for &status in states {
+            match status {
+                Status::Pending if has_both => queries.extend(self.waiting.map(|sql| (sql, None))),
+                Status::Failed if has_both => {}
+                Status::Pending | Status::Failed => queries.extend(self.waiting.map(|sql| (sql, Some(status)))),
+                Status::Running => queries.push((self.running, Some(status))),
+                Status::Completed | Status::Dead | Status::Cancelled => queries.push((self.finished, Some(status))),
+            }
+        }
+        queries
     }
 }

@@ -3,7 +3,8 @@
 use crate::JobRef;
 use crate::sql::{Result, Sql, Tx, sql};
 
-/// Lets one daemon at a time update the children of changed parents. The others don't wait: they get a row.
+/// Tries to take the lock for updating the children of changed parents. Returns a row, without waiting, if another
+/// daemon holds the lock.
 pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
     sql!("{postgres: SELECT 1 WHERE NOT pg_try_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
 
@@ -11,13 +12,14 @@ pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
 pub(crate) const LIMITS: Sql =
     sql!("{postgres: SELECT pg_advisory_xact_lock(1785684596, hashtext('{schema}.{jobs}'))}");
 
-/// Makes incidents commit in the order of their numbers, so that no watermark passes one that is still invisible.
+/// Makes incidents commit in the order of their numbers. Otherwise, a hook's watermark could pass an uncommitted
+/// incident, which would never be reported.
 pub(crate) const INCIDENTS: Sql = sql!(
     r#"
     {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#
 );
 
-/// Locks the rows of `jobs` that are free. Returns the others, which another transaction has locked.
+/// Locks the rows of `jobs` without waiting. Returns the jobs that it could not lock, because another transaction has.
 pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
     const LOCKED: Sql = sql!(
         r#"

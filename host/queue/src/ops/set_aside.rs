@@ -11,12 +11,13 @@ use super::lifecycle::dependencies;
 use crate::sql::{AnyText, Error, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Obstacle, Timestamp};
 
-/// A condition that leaves out the skipped rows of the table `job`.
+/// A condition that excludes the jobs that are set aside. The table of jobs must have the alias `job`.
 macro_rules! not_set_aside {
     (sqlite) => {
         r#" AND NOT EXISTS (SELECT 1 FROM "jobs__set_aside" AS aside WHERE aside.seq = job.seq AND is_skipped) "#
     };
-    // PostgreSQL hashes this form once, however many rows the table had when the statement was planned.
+    // PostgreSQL evaluates `NOT IN` with one hash table, so the plan stays cheap even if it was made while the table
+    // was empty.
     (postgres) => {
         r#" AND seq NOT IN (SELECT seq FROM "jobs__set_aside" WHERE is_skipped) "#
     };
@@ -26,9 +27,9 @@ macro_rules! not_set_aside {
 }
 pub(crate) use not_set_aside;
 
-/// A job is skipped for as long as it has been failing, within these bounds.
-const MIN_PAUSE: Duration = Duration::from_secs(5);
-const MAX_PAUSE: Duration = Duration::from_secs(300);
+/// A job is skipped for as long as it has already been failing, so the delay doubles between these two bounds.
+const MIN_DELAY: Duration = Duration::from_secs(5);
+const MAX_DELAY: Duration = Duration::from_secs(300);
 
 const FIND: Sql =
     sql!(r#"SELECT id, (SELECT since FROM "jobs__set_aside" WHERE seq = $1) AS since FROM "jobs" WHERE seq = $1"#);
@@ -49,7 +50,8 @@ const OF_JOB: Sql = sql!(r#"SELECT error, retry_at FROM "jobs__set_aside" WHERE 
 
 const COUNT: Sql = sql!(r#"SELECT count(*) AS jobs FROM "jobs__set_aside" WHERE is_skipped"#);
 
-/// `$1` and `$2` are `MAX_PAUSE` from now. A later `retry_at` means that the clock was set back.
+/// `$1` is [`MAX_DELAY`] ago, and `$2` is [`MAX_DELAY`] from now. A `retry_at` after `$2` means that the clock was set
+/// back.
 const IS_DUE: Sql = sql!(
     r#"SELECT 1 FROM "jobs__set_aside" WHERE is_skipped AND retry_at <= $now OR retry_at < $1 OR retry_at > $2 LIMIT 1"#
 );
@@ -74,13 +76,17 @@ pub(crate) async fn one<T>(
     if !tx.is_isolating() {
         return work.await.map(Some);
     }
-    match attempt(tx, &[job], work).await? {
+    match in_savepoint(tx, &[job], work).await? {
         Ok(done) => Ok(Some(done)),
-        Err(reason) => add(tx, job, &format!("cannot {action}: {reason}")).await.map(|()| None),
+        Err(reason) => {
+            add(tx, job, &format!("cannot {action}: {reason}")).await?;
+            Ok(None)
+        }
     }
 }
 
-/// Runs `work` on all `items` at once. If that is refused, runs it on each, and sets aside the jobs of those that fail.
+/// Runs `work` on all `items` at once. If the database refuses that, runs it on one item at a time, and sets aside the
+/// job of each item that fails.
 pub(crate) async fn each<I, T>(
     tx: &dyn Tx,
     action: &str,
@@ -91,12 +97,14 @@ pub(crate) async fn each<I, T>(
     if !tx.is_isolating() {
         return work(items).await;
     }
-    if let Ok(done) = attempt(tx, &column(items, &job_of), work(items)).await? {
+    if let Ok(done) = in_savepoint(tx, &column(items, &job_of), work(items)).await? {
         return Ok(done);
     }
     let mut done = Vec::new();
     for item in items {
-        done.extend(one(tx, action, job_of(item), work(std::slice::from_ref(item))).await?.unwrap_or_default());
+        if let Some(results) = one(tx, action, job_of(item), work(std::slice::from_ref(item))).await? {
+            done.extend(results);
+        }
     }
     Ok(done)
 }
@@ -106,21 +114,33 @@ pub(crate) async fn naming<T>(tx: &dyn Tx, job: JobRef, work: impl Future<Output
     if !tx.is_isolating() {
         return work.await;
     }
-    let reason = match attempt(tx, &[job], work).await? {
+    let reason = match in_savepoint(tx, &[job], work).await? {
         Ok(done) => return Ok(done),
         Err(reason) => reason,
     };
-    let id: Option<Id> = tx.first(FIND, &[&job], |row| row.get("id")).await?;
-    Err(Error::Refused(id.map_or_else(|| reason.clone(), |id| format!("job {id}: {reason}"))))
+    match tx.first(FIND, &[&job], |row| row.get::<Id>("id")).await? {
+        Some(id) => Err(Error::Refused(format!("job {id}: {reason}"))),
+        None => Err(Error::Refused(reason)),
+    }
 }
 
 /// Returns the result of `work`, or why it was refused and undone.
-async fn attempt<T>(tx: &dyn Tx, jobs: &[JobRef], work: impl Future<Output = Result<T>>) -> Result<Result<T, String>> {
+async fn in_savepoint<T>(
+    tx: &dyn Tx,
+    jobs: &[JobRef],
+    work: impl Future<Output = Result<T>>,
+) -> Result<Result<T, String>> {
     let tally = tx.tally().clone();
     let mut done = None;
-    let refusal = tx.unless_refused(jobs, Box::pin(async { work.await.map(|value| done = Some(value)) })).await?;
+    let work = async {
+        done = Some(work.await?);
+        Ok(())
+    };
+    let refusal = tx.unless_refused(jobs, Box::pin(work)).await?;
     if refusal.is_some() {
-        (*tx.tally(), done) = (tally, None);
+        // The statistics are in memory, so rolling back to the savepoint hasn't restored them.
+        *tx.tally() = tally;
+        done = None;
     }
     Ok(done.ok_or_else(|| refusal.unwrap_or_default()))
 }
@@ -131,8 +151,8 @@ async fn add(tx: &dyn Tx, job: JobRef, error: &str) -> Result<()> {
     if since.is_none() {
         tracing::warn!("job {id} is set aside and will be tried again: {error}");
     }
-    let pause = since.map_or(Duration::ZERO, |since| tx.now().since(since)).clamp(MIN_PAUSE, MAX_PAUSE);
-    tx.execute(ADD, &[&job, &tx.now().after(pause), &AnyText(error)]).await.map(drop)
+    let delay = since.map_or(Duration::ZERO, |since| tx.now().since(since)).clamp(MIN_DELAY, MAX_DELAY);
+    tx.execute(ADD, &[&job, &tx.now().after(delay), &AnyText(error)]).await.map(drop)
 }
 
 /// Describes a job that this transaction has set aside for the first time.
@@ -154,15 +174,16 @@ pub(crate) async fn count(tx: &dyn Tx) -> Result<u64> {
 
 /// Returns whether [`release`] has anything to do.
 pub(crate) async fn is_due(tx: &dyn Tx) -> Result<bool> {
-    tx.exists(IS_DUE, &[&tx.now().before(MAX_PAUSE), &tx.now().after(MAX_PAUSE)]).await
+    tx.exists(IS_DUE, &[&tx.now().before(MAX_DELAY), &tx.now().after(MAX_DELAY)]).await
 }
 
-/// Stops skipping the jobs whose pause is over, and forgets those that haven't been refused again.
+/// Stops skipping the jobs whose delay is over, and forgets the jobs that haven't been refused again since.
 pub(crate) async fn release(tx: &dyn Tx) -> Result<()> {
-    let released: Vec<JobRef> = tx.all(RELEASE, &[&tx.now().after(MAX_PAUSE)], |row| row.get("seq")).await?;
-    // They may have missed a change of a parent.
-    dependencies::parents_changed(tx, &tx.all(PARENTS, &[&released], |row| row.get("parent")).await?).await?;
-    tx.execute(FORGET, &[&tx.now().before(MAX_PAUSE)]).await.map(drop)
+    let released: Vec<JobRef> = tx.all(RELEASE, &[&tx.now().after(MAX_DELAY)], |row| row.get("seq")).await?;
+    // Updates of children skipped these jobs while they were set aside, so their parents are processed again.
+    let parents = tx.all(PARENTS, &[&released], |row| row.get("parent")).await?;
+    dependencies::parents_changed(tx, &parents).await?;
+    tx.execute(FORGET, &[&tx.now().before(MAX_DELAY)]).await.map(drop)
 }
 
 fn error(row: &dyn Row) -> Result<String> {

@@ -43,7 +43,7 @@ pub struct Rate {
 /// How much of a quota is in use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Running jobs.
+    /// The number of running jobs, across all daemons.
     pub running: usize,
     /// The rate's theoretical arrival time, at which the next job would start at the steady rate, in microseconds since
     /// the Unix epoch. `None` if no job has started recently.
@@ -69,7 +69,7 @@ pub enum Gate {
 }
 
 impl TypeLimits {
-    /// Returns whether the quota sets no limit.
+    /// Returns whether neither the type nor its groups have a limit.
     pub fn is_unlimited(&self) -> bool {
         *self == Self::default()
     }
@@ -103,14 +103,15 @@ impl Quota {
 }
 
 impl Rate {
-    /// The time between two starts at the steady pace, rounded up so that the rate is never exceeded.
+    /// Returns the microseconds between two starts at the steady pace, rounded up so that the rate is never exceeded.
     fn interval(self) -> i64 {
         let period = i64::try_from(self.period.as_micros()).unwrap_or(i64::MAX);
         let starts = i64::from(self.starts.get());
         (period / starts + i64::from(period % starts > 0)).max(1)
     }
 
-    /// How far the arrival time may be ahead of the clock when another job starts.
+    /// Returns how many microseconds the arrival time may be ahead of the clock when a job starts. This allows the
+    /// burst.
     fn tolerance(self) -> i64 {
         self.interval().saturating_mul(i64::from(self.burst.get()) - 1)
     }
@@ -123,6 +124,8 @@ impl Rate {
         micros(now).saturating_add(self.tolerance()).saturating_add(self.interval())
     }
 
+    /// Clamps the stored arrival time, so that neither an idle period nor an invalid value counts for more than one
+    /// burst.
     fn arrival(self, stored: Option<i64>, now: Timestamp) -> i64 {
         stored.unwrap_or(i64::MIN).clamp(micros(now), self.latest_arrival(now))
     }
@@ -133,7 +136,7 @@ impl Rate {
         if left < 0 { 0 } else { usize::try_from(left / self.interval() + 1).unwrap_or(usize::MAX) }
     }
 
-    /// When the next job may start, rounded up to a millisecond.
+    /// Returns when the next job may start, rounded up to a millisecond.
     fn opens(self, stored: Option<i64>, now: Timestamp) -> Timestamp {
         let opens = self.arrival(stored, now) - self.tolerance();
         Timestamp::from_millis(opens.div_euclid(1_000) + i64::from(opens.rem_euclid(1_000) > 0))
@@ -144,7 +147,7 @@ impl Rate {
     }
 }
 
-/// Converts a time to the unit of arrival times.
+/// Converts a time to microseconds since the Unix epoch, the unit of arrival times.
 pub fn micros(instant: Timestamp) -> i64 {
     instant.as_millis().saturating_mul(1_000)
 }
@@ -161,12 +164,17 @@ impl fmt::Display for Rate {
 
 impl fmt::Display for Quota {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let running = self.max_running.map(|max| format!("max_running {max}"));
-        let rate = self.rate.map(|rate| match rate.burst == rate.starts {
-            true => format!("rate {rate}"),
-            false => format!("rate {rate}, burst {}", rate.burst),
-        });
-        f.write_str(&running.into_iter().chain(rate).collect::<Vec<_>>().join(", "))
+        let mut parts = Vec::new();
+        if let Some(max) = self.max_running {
+            parts.push(format!("max_running {max}"));
+        }
+        if let Some(rate) = self.rate {
+            parts.push(format!("rate {rate}"));
+            if rate.burst != rate.starts {
+                parts.push(format!("burst {}", rate.burst));
+            }
+        }
+        f.write_str(&parts.join(", "))
     }
 }
 
@@ -208,20 +216,24 @@ mod tests {
         let quota = only(rate(10, Duration::from_secs(1), 3));
         let mut usage = Usage::default();
         assert_eq!(quota.capacity(usage, at(0)), 3);
-        (0..3).for_each(|_| quota.start(&mut usage, at(0)));
+        for _ in 0..3 {
+            quota.start(&mut usage, at(0));
+        }
         assert_eq!((quota.capacity(usage, at(0)), quota.gate(usage, at(0))), (0, Gate::Closed(Some(at(100)))));
         assert_eq!(
             (quota.capacity(usage, at(99)), quota.capacity(usage, at(100)), quota.capacity(usage, at(250))),
             (0, 1, 2)
         );
-        assert_eq!(quota.capacity(usage, at(60_000)), 3, "a pause saves up no more than the burst");
+        assert_eq!(quota.capacity(usage, at(60_000)), 3, "an idle period saves up no more than the burst");
     }
 
     #[test]
     fn a_clock_that_is_set_back_costs_at_most_one_burst() {
         let quota = only(rate(2, Duration::from_secs(1), 2));
         let mut usage = Usage::default();
-        (0..2).for_each(|_| quota.start(&mut usage, at(3_600_000)));
+        for _ in 0..2 {
+            quota.start(&mut usage, at(3_600_000));
+        }
         assert_eq!(quota.gate(usage, at(0)), Gate::Closed(Some(at(500))));
     }
 
@@ -261,15 +273,15 @@ mod tests {
         #[test]
         fn no_time_sees_more_starts_than_the_burst_and_the_pace(
             starts in 1..50_u32, period in 1..5_000_u64, burst in 1..20_u32,
-            steps in prop::collection::vec((0..400_i64, 1..30_usize), 1..60),
+            claims in prop::collection::vec((0..400_i64, 1..30_usize), 1..60),
         ) {
             let period = Duration::from_millis(period);
             let quota = only(rate(starts, period, burst));
             let mut usage = Usage::default();
             let mut now = 0;
             let mut log = Vec::new();
-            for (pause, wanted) in steps {
-                now += pause;
+            for (delay, wanted) in claims {
+                now += delay;
                 let capacity = quota.capacity(usage, at(now)).min(wanted);
                 prop_assert_eq!(capacity == 0, quota.gate(usage, at(now)) != Gate::Open);
                 for _ in 0..capacity {

@@ -1,7 +1,7 @@
 //! Fairness between groups: within a priority, the groups of a type are served round-robin.
 //!
 //! A group with a large backlog delays another by only one turn, and a group at its limit delays none. Each claim
-//! visits a bounded number of blocked groups, and the next claim resumes after them.
+//! visits a bounded number of groups that can't start a job, and the next claim resumes after them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,11 +9,12 @@ use std::time::Duration;
 use super::limits::{Gate, Usage};
 use crate::{JobRef, Quota, Timestamp};
 
-/// The maximum number of blocked groups that one claim visits, which takes a fraction of a millisecond.
+/// A claim gives up after visiting this many groups that can't start a job, which takes a fraction of a millisecond
+/// (I8).
 const MAX_VISITED: usize = 64;
 
-/// The delay after a claim reaches that limit, before the next claim continues the search.
-const PAUSE: Duration = Duration::from_millis(5);
+/// How long a worker waits after a claim has given up, before its next claim continues the search.
+const RESUME_DELAY: Duration = Duration::from_millis(5);
 
 /// A waiting job that has a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,10 +56,18 @@ pub enum Lookup {
 /// Where the next claim of a type continues. The default is the first group of the highest priority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cursor {
-    /// A job of the group that had its turn last.
+    /// Identifies the group that was served last, by one of its jobs.
     last: Option<JobRef>,
-    /// The priority, round and group at which a claim gave up, if the last one did.
-    gave_up_at: Option<(i64, Round, Option<JobRef>)>,
+    /// Where the previous claim gave up its search, if it did.
+    gave_up_at: Option<SearchPosition>,
+}
+
+/// The fields of [`RoundRobin`] that a later claim needs in order to continue its search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct SearchPosition {
+    priority: i64,
+    round: Round,
+    at: Option<JobRef>,
 }
 
 /// The round-robin over the groups of one type during one claim.
@@ -66,44 +75,47 @@ pub struct Cursor {
 pub struct RoundRobin {
     quota: Quota,
     now: Timestamp,
-    /// A job of the group that had its turn last; `None`: the first group is next.
+    /// Identifies the group that was served last, by one of its jobs. If `None`, the first group is next.
     last: Option<JobRef>,
     priority: i64,
     round: Round,
-    /// A job of the group that was looked at last.
+    /// Identifies the group that the search visited last, by one of its jobs.
     at: Option<JobRef>,
-    /// The groups of this priority that may have another turn, in order. Complete once the round is [`Round::Known`].
+    /// The groups of this priority that may get another turn, in order. The list is complete once the round is
+    /// [`Round::Known`].
     members: VecDeque<Member>,
+    /// How many visited groups couldn't start a job.
     visited: usize,
     has_taken: bool,
+    /// The group whose job is next.
     first: Option<Member>,
-    /// Jobs that were met although they are not due.
+    /// The future jobs that the search has stepped over, which the claim may defer.
     pub(crate) not_due: Vec<Head>,
-    /// The earliest time at which a blocked group can be served without waiting for a job to end.
+    /// The earliest time at which a group's rate limit or group hold allows another start.
     opens: Option<Timestamp>,
-    /// Whether that is so because of a rate.
-    is_paced: bool,
+    /// Whether any visited group is waiting for its rate limit.
+    is_rate_limited: bool,
     is_exhausted: bool,
-    /// Whether this claim continues a search, and so hasn't seen the groups before.
+    /// Whether this claim continues an earlier claim's search, and so hasn't seen the groups that precede it.
     is_resumed: bool,
 }
 
 /// The phases of iterating over the groups of one priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Round {
-    /// From the group that had its turn last to the last one.
+    /// Visits the groups that follow the group that was served last.
     Rest,
-    /// From the first group to the last one.
+    /// Visits all groups in order, and collects those that start a job.
     Whole,
-    /// Repeatedly over the groups that the full round found.
+    /// Rotates through the collected groups until none can start a job.
     Known,
 }
 
-/// A group that has its turn.
+/// A group that takes part in the rotation, with its current job.
 #[derive(Clone, Debug)]
 struct Member {
     head: Head,
-    /// Its next jobs, as far as they were read.
+    /// The jobs after `head` that have already been read.
     next: VecDeque<Head>,
     usage: Usage,
 }
@@ -112,7 +124,9 @@ impl RoundRobin {
     /// Continues where the previous claim ended. `quota` has the limits of each group. There is no
     /// [first](Self::first) job until [`Self::advance`] has found one.
     pub fn new(quota: Quota, cursor: Cursor, now: Timestamp) -> Self {
-        let (priority, round, at) = cursor.gave_up_at.unwrap_or((i64::MAX, Round::Known, None));
+        // A finished round above all priorities makes the first lookup ask for the highest priority.
+        let start = SearchPosition { priority: i64::MAX, round: Round::Known, at: None };
+        let SearchPosition { priority, round, at } = cursor.gave_up_at.unwrap_or(start);
         Self {
             quota,
             now,
@@ -127,7 +141,7 @@ impl RoundRobin {
             first: None,
             not_due: Vec::new(),
             opens: None,
-            is_paced: false,
+            is_rate_limited: false,
             is_exhausted: false,
         }
     }
@@ -137,11 +151,13 @@ impl RoundRobin {
         self.first.as_ref().map(|member| member.head)
     }
 
-    /// Takes the next job in round-robin order. Returns it with its group's prior usage of its limits.
+    /// Takes the next job in round-robin order. Also returns its group's usage from before this job.
     pub fn take(&mut self) -> Option<(Head, Usage)> {
         let mut member = self.first.take()?;
         let taken = (member.head, member.usage);
-        (self.last, self.has_taken) = (Some(member.head.job), true);
+        self.last = Some(member.head.job);
+        self.has_taken = true;
+        // A group from the partial round joins the rotation when the whole round reaches it.
         if self.round != Round::Rest {
             self.quota.start(&mut member.usage, self.now);
             self.members.push_back(member);
@@ -212,7 +228,7 @@ impl RoundRobin {
         if self.is_exhausted && !self.is_resumed {
             Gate::Closed(next.min())
         } else if (self.is_exhausted || self.has_given_up()) && !self.has_taken {
-            Gate::Closed(next.chain([self.now.after(PAUSE)]).min())
+            Gate::Closed(next.chain([self.now.after(RESUME_DELAY)]).min())
         } else {
             Gate::Open
         }
@@ -221,15 +237,19 @@ impl RoundRobin {
     /// Returns whether due jobs are only waiting for time to pass, because of a rate limit or because the claim visited
     /// too many groups.
     pub const fn is_throttled(&self) -> bool {
-        self.is_paced || self.has_given_up() || self.is_resumed
+        self.is_rate_limited || self.has_given_up() || self.is_resumed
     }
 
-    /// Where the next claim begins.
+    /// Returns the cursor for the type's next claim.
     pub fn end(&self) -> Cursor {
-        Cursor { last: self.last, gave_up_at: self.has_given_up().then_some((self.priority, self.round, self.at)) }
+        if !self.has_given_up() {
+            return Cursor { last: self.last, gave_up_at: None };
+        }
+        let position = SearchPosition { priority: self.priority, round: self.round, at: self.at };
+        Cursor { last: self.last, gave_up_at: Some(position) }
     }
 
-    /// Returns whether the claim has visited too many blocked groups.
+    /// Returns whether the search stopped at [`MAX_VISITED`] without finding a job.
     const fn has_given_up(&self) -> bool {
         self.first.is_none() && !self.is_exhausted && self.visited >= MAX_VISITED
     }
@@ -243,18 +263,21 @@ impl RoundRobin {
         }
     }
 
+    /// Makes the group's current job the next one if it may start. Otherwise, notes when that may change.
     fn visit(&mut self, member: Member) {
         if member.head.scheduled_at > self.now {
             self.not_due.push(member.head);
             return;
         }
-        let hold = member.usage.hold(self.now);
-        let until = match self.quota.gate(member.usage, self.now) {
-            _ if hold.is_some() => hold,
-            Gate::Open => return self.first = Some(member),
-            Gate::Closed(until) => until,
+        let until = if let Some(hold_end) = member.usage.hold(self.now) {
+            Some(hold_end)
+        } else if let Gate::Closed(until) = self.quota.gate(member.usage, self.now) {
+            self.is_rate_limited |= until.is_some();
+            until
+        } else {
+            self.first = Some(member);
+            return;
         };
-        self.is_paced |= hold.is_none() && until.is_some();
         self.opens = self.opens.into_iter().chain(until).min();
     }
 }

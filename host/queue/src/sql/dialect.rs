@@ -12,14 +12,14 @@
 
 use std::fmt::Write;
 
-/// A database.
+/// The database that a statement is translated for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(not(debug_assertions), expect(unreachable_pub, reason = "only debug builds export it"))]
 #[cfg_attr(not(any(feature = "postgres", debug_assertions)), expect(dead_code, reason = "nothing selects PostgreSQL"))]
 pub enum Dialect {
-    /// SQLite.
+    /// SQLite, with `?1` for parameters and no casts.
     Sqlite,
-    /// PostgreSQL.
+    /// PostgreSQL, in whose syntax shared statements are written.
     Postgres,
 }
 
@@ -27,9 +27,9 @@ pub enum Dialect {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Translated {
     pub(crate) text: String,
-    /// How many of the caller's parameters it uses. The rest are for the other database.
+    /// How many of the caller's parameters the statement uses. Any further parameters are for the other database.
     pub(crate) params: usize,
-    /// Whether it takes the transaction's timestamp as an extra parameter.
+    /// Whether the statement takes the transaction's timestamp as an extra parameter.
     pub(crate) uses_now: bool,
 }
 
@@ -43,11 +43,16 @@ impl Dialect {
         let sql = self.select_fragments(sql);
         let numbers = sql.split('$').skip(1).filter_map(|rest| split_number(rest).0.parse::<usize>().ok());
         let params = numbers.max().unwrap_or(0);
-        let text = repeat_rows(&sql, rows, params).replace("$now", &format!("${}::timestamptz", rows * params + 1));
-        let text = if self == Self::Sqlite { for_sqlite(&text) } else { text };
+
+        let now_param = format!("${}::timestamptz", rows * params + 1);
+        let mut text = repeat_rows(&sql, rows, params).replace("$now", &now_param);
+        if self == Self::Sqlite {
+            text = for_sqlite(&text);
+        }
         Translated { text: text.trim().to_owned(), params, uses_now: sql.contains("$now") }
     }
 
+    /// Keeps this database's fragments and drops the other's. Any other text in braces stays as it is.
     fn select_fragments(self, mut sql: &str) -> String {
         let mut selected = String::new();
         while let Some((before, after)) = sql.split_once('{') {
@@ -72,23 +77,35 @@ pub(crate) const ROWS: &str = "{rows:";
 fn repeat_rows(sql: &str, rows: usize, params: usize) -> String {
     let Some((before, rest)) = sql.split_once(ROWS) else { return sql.to_owned() };
     let (row, after) = split_at_closing_brace(rest);
-    let renumber = |offset: usize| {
-        let shift = |part: &str| {
-            let (number, rest) = split_number(part);
-            number.parse().map_or_else(|_| part.to_owned(), |number: usize| format!("{}{rest}", number + offset))
-        };
-        row.split('$').map(shift).collect::<Vec<_>>().join("$")
+    let copies: Vec<String> = (0..rows).map(|copy| shift_params(row, copy * params)).collect();
+    format!("{before}{}{after}", copies.join(","))
+}
+
+/// Adds `offset` to the number of each parameter in `sql`.
+fn shift_params(sql: &str, offset: usize) -> String {
+    let shift = |part: &str| {
+        let (digits, rest) = split_number(part);
+        match digits.parse::<usize>() {
+            Ok(number) => format!("{}{rest}", number + offset),
+            Err(_) => part.to_owned(),
+        }
     };
-    format!("{before}{}{after}", (0..rows).map(|row| renumber(row * params)).collect::<Vec<_>>().join(","))
+    sql.split('$').map(shift).collect::<Vec<_>>().join("$")
 }
 
 fn split_at_closing_brace(text: &str) -> (&str, &str) {
     let mut depth = 1;
-    let closes = |character: char| {
-        depth += i32::from(character == '{') - i32::from(character == '}');
-        depth == 0
-    };
-    text.split_once(closes).unwrap_or((text, ""))
+    for (index, character) in text.char_indices() {
+        match character {
+            '{' => depth += 1,
+            '}' => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 {
+            return (&text[..index], &text[index + 1..]);
+        }
+    }
+    (text, "")
 }
 
 fn split_number(text: &str) -> (&str, &str) {

@@ -4,7 +4,7 @@ use thiserror::Error;
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Each backend converts this back into its own error, which decides whether to retry.
+/// An operation's error. Each backend converts it into its own error type, and decides from that whether to retry.
 #[derive(Debug, Error)]
 pub(crate) enum Error {
     /// The request, or a row that it touches, is invalid. Other requests in the transaction may still succeed.

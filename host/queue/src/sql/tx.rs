@@ -25,10 +25,10 @@ pub(crate) trait Tx {
     /// The transaction's timestamp, from the database's clock. Statements refer to it as `$now`.
     fn now(&self) -> Timestamp;
 
-    /// Who requested the operation.
+    /// Returns who requested the operation, for the audit log.
     fn author(&self) -> Arc<str>;
 
-    /// Statistics for the attempts that end in this transaction. Don't hold this across an `await`.
+    /// Returns the statistics of the attempts that end in this transaction. Don't keep the borrow across an `await`.
     fn tally(&self) -> RefMut<'_, Tally>;
 
     /// Runs a statement, and returns how many rows it changed or returned.
@@ -40,7 +40,7 @@ pub(crate) trait Tx {
     /// Runs `work` unless it would have to wait for another transaction. In that case, undoes what it has done.
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;
 
-    /// Returns whether this transaction repeats one that failed, in order to find out what was at fault.
+    /// Returns whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     fn is_isolating(&self) -> bool;
 
     /// Runs `work`, which changes `jobs`, in a savepoint. If the database refuses it, undoes it and returns the reason.
@@ -75,7 +75,11 @@ impl dyn Tx + '_ {
         read: impl Fn(&dyn Row) -> Result<T>,
     ) -> Result<Option<T>> {
         let mut first = None;
-        self.run(sql, params, Some(&mut |row| read(row).map(|value| _ = first.get_or_insert(value)))).await?;
+        let mut on_row = |row: &dyn Row| {
+            first.get_or_insert(read(row)?);
+            Ok(())
+        };
+        self.run(sql, params, Some(&mut on_row)).await?;
         Ok(first)
     }
 
@@ -87,7 +91,11 @@ impl dyn Tx + '_ {
         read: impl Fn(&dyn Row) -> Result<T>,
     ) -> Result<Vec<T>> {
         let mut all = Vec::new();
-        self.run(sql, params, Some(&mut |row| read(row).map(|value| all.push(value)))).await?;
+        let mut on_row = |row: &dyn Row| {
+            all.push(read(row)?);
+            Ok(())
+        };
+        self.run(sql, params, Some(&mut on_row)).await?;
         Ok(all)
     }
 }

@@ -116,7 +116,7 @@ macro_rules! list_param {
 
 list_param!([T], Vec<T>, Column<T>);
 
-/// A list parameter. Most have a single element, which needs no allocation.
+/// A list parameter. Most lists have a single element, which is stored without an allocation.
 pub(crate) type Column<T> = SmallVec<[T; 1]>;
 
 /// Builds a list parameter by extracting one value from each item.

@@ -95,7 +95,7 @@ struct Plan<B: ClaimBackend> {
 
 impl<B: ClaimBackend> Plan<B> {
     async fn admit(db: &B, claim: &Claim, survey: Survey) -> Result<Self> {
-        let admission = Admission::read(db.tx(), claim, survey.has_type_states).await?;
+        let admission = Admission::read(db.tx(), claim, survey).await?;
 
         let mut exhausted = admission.paused;
         for (job_type, until) in admission.throttled {

@@ -5,7 +5,8 @@ use crate::ops::query::job_row::trace_parent;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Claimed, JobRef, JobType, Lease, Timestamp, WorkerName};
 
-/// The columns of the table `job` that [`read`] needs. It also needs `token`, the new lease, and `has_started`.
+/// The columns that [`read`] needs from the table aliased as `job`. A statement must also return `has_started`, and the
+/// new fencing token as `token`.
 macro_rules! claimed_columns {
     () => {
         "job.seq, job.id, job.payload, job.attempts, job.max_attempts, job.timeout_ms, job.created_at, job.scheduled_at, \
@@ -40,8 +41,8 @@ pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName, now: 
     })
 }
 
-/// Cancels any of `jobs` whose token another program has set to the maximum, since a new lease couldn't be
-/// distinguished from the previous one.
+/// Cancels those of `jobs` whose fencing token another program has set to the maximum. A new lease on such a job would
+/// have the same token as the previous lease.
 pub(crate) async fn cancel_unleasable(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let cancelled = tx.all(CANCEL_UNLEASABLE, &[&jobs], |row| row.get("seq")).await?;
     dependencies::parents_changed(tx, &cancelled).await

@@ -1,9 +1,9 @@
 //! Keeps jobs that aren't due out of the way of claims.
 //!
 //! Such jobs are marked as `deferred`, which moves them to an index that is ordered by time. The mark is only a hint: a
-//! claim first promotes the deferred jobs that are due, and defers any others that it meets in large numbers.
+//! claim first promotes the deferred jobs that are due, and defers unmarked future jobs if it meets many.
 //!
-//! PostgreSQL ignores the mark on jobs without a group, because its scan of those stops at the first that isn't due.
+//! PostgreSQL ignores the mark on jobs without a group, because their scan stops at the first future job anyway.
 
 use crate::ops::indexes::from_index;
 use crate::ops::locks;
@@ -15,7 +15,7 @@ use crate::{JobRef, JobType};
 /// the same time, claim order applies only among the earliest.
 pub(crate) const MAX_MOVED: usize = 1000;
 
-/// A claim defers jobs that aren't due if the scan of a type meets more than this.
+/// A claim steps over this many future jobs of a type without deferring them, because a write would cost more.
 pub(crate) const TOLERATED: usize = 16;
 
 const DUE: Sql = sql!(
@@ -28,13 +28,14 @@ const DUE: Sql = sql!(
 /// The row keeps its size, so SQLite overwrites it in place.
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = ANY ($1)"#);
 
-/// Makes the deferred jobs of a type that are now due ready to be claimed. The claim's `types` share its budget.
+/// Makes a type's deferred jobs claimable if they are due. [`MAX_MOVED`] is divided among the `types` that the claim
+/// has admitted.
 pub(crate) async fn promote(tx: &dyn Tx, job_type: &JobType, types: usize) -> Result<()> {
     let due = tx.all(DUE, &[job_type, &MAX_MOVED.div_ceil(types.max(1))], |row| row.get("seq")).await?;
     mark(tx, due, false).await
 }
 
-/// Defers the jobs that the scan of a type has met although they aren't due, if there are many.
+/// Defers the future jobs that a type's scans have met, if there are more than [`TOLERATED`].
 pub(crate) async fn defer(tx: &dyn Tx, not_due: impl Iterator<Item = JobRef>) -> Result<()> {
     let jobs: Vec<JobRef> = not_due.take(MAX_MOVED).collect();
     if jobs.len() > TOLERATED { mark(tx, jobs, true).await } else { Ok(()) }

@@ -2,32 +2,34 @@
 
 use std::collections::HashMap;
 
+use super::backend::Survey;
 use super::{rates, types};
 use crate::ops::indexes::from_index;
 use crate::policy::limits::{Gate, Usage};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Claim, Exhausted, JobType, Quota, Timestamp, TypeLimits, TypeStates, Want};
 
-/// SQLite would have to sort the rows to count them, so it returns each.
+/// Counts the running jobs of each type. SQLite returns one row per job instead, because `GROUP BY` would need a sort.
 const RUNNING: Sql =
     sql!("SELECT type, {sqlite: 1} {postgres: count(*)} AS running", from_index!(running), "{postgres: GROUP BY type}");
 
 /// The wanted types of a claim, sorted by whether they may take a job.
 #[derive(Default)]
 pub(crate) struct Admission {
-    /// The types that may, with how many jobs they may take.
+    /// The types that may take a job. Each want has been reduced to what the type's limits allow.
     pub(crate) open: Vec<(Want, Option<Limited>)>,
     pub(crate) paused: Vec<Exhausted>,
-    /// The types that are at their limits, and until when if that is because of a rate.
+    /// The types that have reached their limits. The time is when the rate allows another start, or `None` if a running
+    /// job has to end first.
     pub(crate) throttled: Vec<(JobType, Option<Timestamp>)>,
     /// All types that have limits and aren't paused.
     pub(crate) limited: Vec<JobType>,
 }
 
 impl Admission {
-    /// `has_states`: whether any type has a pause or limits. Usually none has, which saves a query.
-    pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, has_states: bool) -> Result<Self> {
-        let states = if has_states { types::states(tx).await? } else { TypeStates::default() };
+    /// Sorts the claim's types. Usually no type has a pause or limits, and then this runs no query.
+    pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, survey: Survey) -> Result<Self> {
+        let states = if survey.has_type_states { types::states(tx).await? } else { TypeStates::default() };
         let mut admission = Self::default();
         let mut running = Running::default();
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
@@ -45,8 +47,8 @@ impl Admission {
         Ok(admission)
     }
 
-    /// Jobs of a limited type are never prefetched, because one that waited for a slot would use up the limit for
-    /// nothing.
+    /// Admits a type as far as its limits allow. Its jobs are never prefetched, because a job that is waiting for a
+    /// slot would use up the limit without running.
     fn add_limited(&mut self, want: &Want, limited: Limited, free: usize, now: Timestamp) {
         self.limited.push(want.job_type.clone());
         let capacity = limited.limits.total.capacity(limited.usage, now);
@@ -81,8 +83,8 @@ impl Running {
 pub(crate) struct Limited {
     pub(crate) limits: TypeLimits,
     usage: Usage,
-    /// The arrival time of its rate, as stored.
-    stored: Option<i64>,
+    /// The rate's arrival time as it was read, so that an unchanged value isn't written again.
+    stored_arrival: Option<i64>,
 }
 
 impl Limited {
@@ -94,7 +96,7 @@ impl Limited {
     ) -> Result<Self> {
         let running = if limits.total.max_running.is_some() { running.of(tx, job_type).await? } else { 0 };
         let arrival = if limits.total.rate.is_some() { rates::of_type(tx, job_type).await? } else { None };
-        Ok(Self { limits, usage: Usage { running, arrival, held_until: None }, stored: arrival })
+        Ok(Self { limits, usage: Usage { running, arrival, held_until: None }, stored_arrival: arrival })
     }
 
     pub(crate) fn gate(&self, now: Timestamp) -> Gate {
@@ -108,10 +110,10 @@ impl Limited {
 
     /// Stores the usage of the type's rate limit, if it has changed.
     pub(crate) async fn store(&self, tx: &dyn Tx, job_type: &JobType) -> Result<()> {
-        if self.usage.arrival == self.stored {
+        if self.usage.arrival == self.stored_arrival {
             return Ok(());
         }
-        rates::set(tx, job_type, None, self.usage.arrival, self.stored.is_none()).await
+        rates::set(tx, job_type, None, self.usage.arrival, self.stored_arrival.is_none()).await
     }
 }
 
@@ -122,8 +124,11 @@ pub(crate) async fn states(tx: &dyn Tx) -> Result<TypeStates> {
     for (name, state) in &mut states.by_type {
         let Ok(job_type) = JobType::parse(name) else { continue };
         let Limited { usage, .. } = Limited::read(tx, &job_type, state.limits, &mut running).await?;
-        let rate = Quota { max_running: None, ..state.limits.total };
-        (state.running, state.starts_left) = (usage.running, rate.rate.map(|_| rate.capacity(usage, tx.now())));
+        let rate_only = Quota { max_running: None, ..state.limits.total };
+        state.running = usage.running;
+        if rate_only.rate.is_some() {
+            state.starts_left = Some(rate_only.capacity(usage, tx.now()));
+        }
     }
     Ok(states)
 }

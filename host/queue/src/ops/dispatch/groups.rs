@@ -1,6 +1,7 @@
 //! Runs the queries that [`RoundRobin`] asks for, and stores what each group uses of its limits.
 //!
-//! A group is named by one of its jobs, so that its text is never converted.
+//! Statements identify a group by one of its jobs. The name never leaves the database, because it might not be valid
+//! UTF-8.
 
 use std::time::Duration;
 
@@ -67,7 +68,7 @@ const HOLD: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET held_until = greatest(hold.held_until, excluded.held_until)"#
 );
 
-/// Adding a hold also deletes a few expired ones.
+/// Runs whenever a group hold is added, so that expired holds don't need a maintenance task.
 const PRUNE_HOLDS: Sql = sql!(
     r#"
     DELETE FROM "jobs__holds" WHERE (type, group_key) IN (
@@ -136,12 +137,12 @@ impl GroupScan {
     }
 }
 
-/// Returns `None` if the job has no group.
+/// Returns how much of its limits the job's group uses, or `None` if the job has no group.
 pub(super) async fn usage_of(tx: &dyn Tx, job: JobRef) -> Result<Option<Usage>> {
     tx.first(USAGE, &[&true, &true, &true, &job], usage).await
 }
 
-/// Keeps all jobs in this one's group from starting for a while.
+/// Starts a group hold: no job of the same type and group as `job` starts for `length`.
 pub(crate) async fn hold(tx: &dyn Tx, job: JobRef, length: Duration) -> Result<()> {
     tx.execute(HOLD, &[&job, &tx.now().after(length.min(MAX_DELAY))]).await?;
     tx.execute(PRUNE_HOLDS, &[]).await.map(drop)

@@ -6,7 +6,7 @@ use crate::{JobRef, JobType, TypeLimits};
 
 const OF_TYPE: Sql = sql!(r#"SELECT arrival FROM "jobs__rates" WHERE type = $1 AND group_key = ''"#);
 
-/// A group is named by one of its jobs, so that its text is never converted.
+/// `$2` is any job of the group, or NULL for the type's own rate.
 const SET: Sql = sql!(
     r#"
     INSERT INTO "jobs__rates" (type, group_key, arrival, updated_at)
@@ -14,7 +14,7 @@ const SET: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET arrival = $3, updated_at = $now"#
 );
 
-/// An expired row is equivalent to no row. Adding a row also deletes a few expired ones.
+/// A row whose arrival time has passed means the same as no row, so a few such rows are deleted whenever one is added.
 const PRUNE: Sql = sql!(
     r#"
     DELETE FROM "jobs__rates" WHERE (type, group_key) IN (
@@ -29,7 +29,8 @@ const FOLLOW_CLOCK: Sql = sql!(
     WHERE updated_at > $now"#
 );
 
-/// Also dates the rows that it doesn't lower. Otherwise, setting the clock back would make them too late for the rate.
+/// Caps arrival times at `$3`. Every row gets a new `updated_at`, capped or not. Otherwise, [`FOLLOW_CLOCK`] could
+/// leave an arrival time above the cap after the clock is set back.
 const LOWER: Sql = sql!(
     r#"
     UPDATE "jobs__rates" SET arrival = CASE WHEN arrival > $3 THEN $3 ELSE arrival END, updated_at = $now
@@ -41,7 +42,8 @@ pub(crate) async fn follow_clock(tx: &dyn Tx) -> Result<()> {
     tx.execute(FOLLOW_CLOCK, &[]).await.map(drop)
 }
 
-/// Makes sure that an earlier, slower rate uses up no more than the burst of the new one.
+/// Caps the stored usage when a type's limits change, so that a previous, slower rate costs at most one burst of the
+/// new rate.
 pub(super) async fn follow_limits(tx: &dyn Tx, job_type: &JobType, limits: &TypeLimits) -> Result<()> {
     for (is_per_group, rate) in [(false, limits.total.rate), (true, limits.per_group.rate)] {
         if let Some(rate) = rate {
@@ -55,7 +57,8 @@ pub(super) async fn of_type(tx: &dyn Tx, job_type: &JobType) -> Result<Option<i6
     tx.first(OF_TYPE, &[job_type], |row| row.get("arrival")).await
 }
 
-/// Stores the arrival time of a type's rate, or of the rate of a job's group. `is_new`: whether there was none before.
+/// Stores the arrival time of a type's rate or, if `group` is a job, of the rate of that job's group. `is_new` says
+/// that no time was stored before.
 pub(super) async fn set(
     tx: &dyn Tx,
     job_type: &JobType,

@@ -72,24 +72,21 @@ pub(crate) async fn resume(tx: &dyn Tx, scope: &PauseScope) -> Result<Option<Pau
 
 /// Replaces the limits of these types.
 pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) -> Result<()> {
-    // All daemons lock the rows in the same order.
+    // Sorting by type makes all daemons lock the rows in the same order, which prevents deadlocks.
     let limits: BTreeMap<&JobType, &TypeLimits> = limits.iter().map(|(job_type, limits)| (job_type, limits)).collect();
     tx.execute(locks::LIMITS, &[]).await?;
     for (job_type, limits @ TypeLimits { total, per_group }) in limits {
         rates::follow_limits(tx, job_type, limits).await?;
-        let parts = |rate: Option<Rate>| (rate.map(|it| it.starts), rate.map(|it| it.period), rate.map(|it| it.burst));
-        let of_type = parts(total.rate);
-        let of_group = parts(per_group.rate);
         let row: Params<'_> = &[
             job_type,
             &total.max_running,
-            &of_type.0,
-            &of_type.1,
-            &of_type.2,
+            &total.rate.map(|rate| rate.starts),
+            &total.rate.map(|rate| rate.period),
+            &total.rate.map(|rate| rate.burst),
             &per_group.max_running,
-            &of_group.0,
-            &of_group.1,
-            &of_group.2,
+            &per_group.rate.map(|rate| rate.starts),
+            &per_group.rate.map(|rate| rate.period),
+            &per_group.rate.map(|rate| rate.burst),
         ];
         tx.execute(SET_LIMITS, row).await?;
         tx.execute(PRUNE, &[job_type]).await?;
@@ -116,6 +113,11 @@ fn read_pause(row: &dyn Row) -> Result<Option<Pause>> {
 fn read_quota(row: &dyn Row, [max_running, starts, period, burst]: [&str; 4]) -> Result<Quota> {
     let number = |column| row.get::<Option<u32>>(column).map(|number| number.and_then(NonZeroU32::new));
     let burst = number(burst)?;
-    let rate = |(starts, period)| Rate { starts, period, burst: burst.unwrap_or(starts) };
-    Ok(Quota { max_running: number(max_running)?, rate: number(starts)?.zip(row.get(period)?).map(rate) })
+    let mut quota = Quota { max_running: number(max_running)?, rate: None };
+    if let Some(starts) = number(starts)?
+        && let Some(period) = row.get(period)?
+    {
+        quota.rate = Some(Rate { starts, period, burst: burst.unwrap_or(starts) });
+    }
+    Ok(quota)
 }

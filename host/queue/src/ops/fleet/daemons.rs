@@ -52,17 +52,20 @@ const PLUGINS: Sql = sql!(
     SELECT worker, type, file, state, digest, reason, since, attempts FROM "jobs__plugins" ORDER BY worker, type"#
 );
 
-/// `session_key` is the key of the lock that the daemon's PostgreSQL session holds.
+/// Stores a daemon's report, and removes the reports of daemons that have long been silent. `session_key` identifies
+/// the lock that the daemon's PostgreSQL session holds.
 pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i64>) -> Result<()> {
     for silent in tx.all(SILENT, &[&tx.now().before(Daemon::FORGOTTEN)], |row| row.get::<String>("worker")).await? {
         retire(tx, &silent).await?;
     }
+
     let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
     let failure = daemon.failure.as_deref().map(AnyText);
     let schedules = daemon.schedules.join(" ");
     let external = encode_workers(&daemon.external_workers);
     tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &external, &session_key])
         .await?;
+
     tx.execute(REMOVE_PLUGINS, &[worker]).await?;
     let rows: Params<'_> = &[
         worker,
@@ -82,7 +85,7 @@ pub(crate) async fn retire(tx: &dyn Tx, worker: &str) -> Result<()> {
     tx.execute(REMOVE_PLUGINS, &[&worker]).await.map(drop)
 }
 
-/// Returns whether the daemon has announced itself.
+/// Pauses or resumes a daemon. Returns `false` if no daemon of that name has announced itself.
 pub(crate) async fn set_daemon_paused(tx: &dyn Tx, worker: &WorkerName, paused: bool) -> Result<bool> {
     Ok(tx.execute(SET_PAUSED, &[worker, &paused]).await? > 0)
 }
@@ -138,7 +141,7 @@ fn encode_workers(workers: &[ExternalWorker]) -> String {
     workers.iter().map(encode).collect::<serde_json::Value>().to_string()
 }
 
-/// The list is only informative, so an invalid one is read as empty.
+/// Reads invalid JSON as an empty list, because the list is only displayed.
 fn decode_workers(json: &str) -> Vec<ExternalWorker> {
     let decode = |(name, types, millis)| ExternalWorker { name, types, seen_at: Timestamp::from_millis(millis) };
     serde_json::from_str::<Vec<_>>(json).unwrap_or_default().into_iter().map(decode).collect()

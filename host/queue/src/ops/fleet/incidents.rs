@@ -5,7 +5,8 @@ use crate::ops::locks;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TrialAttempt};
 
-/// Nothing is recorded without hooks, or for the job of a hook.
+/// Records nothing if there are no hooks. A hook's own job is left out too, so that a failing hook doesn't trigger
+/// itself.
 const JOB_DIED: Sql = sql!(
     r#"
     INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
@@ -35,7 +36,7 @@ const ADD_HOOK: Sql = sql!(
     INSERT INTO "jobs__hooks" (name, told, last_at, late_types) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
 );
 
-/// A no-op if another daemon has already advanced the hook.
+/// Changes no row if another daemon has already advanced the hook, so that no message is enqueued twice.
 const ADVANCE: Sql = sql!(
     r#"
     UPDATE "jobs__hooks" SET told = $2, last_at = $3, late_types = $4
@@ -81,7 +82,8 @@ fn read(row: &dyn Row) -> Result<Incident> {
     })
 }
 
-/// Returns whether the hook was still in the state `before`.
+/// Advances a hook and enqueues its message. Returns `false`, and does neither, if the hook is no longer in the state
+/// `before`.
 pub(crate) async fn advance_hook(tx: &dyn Tx, HookAdvance { hook, before, after, job }: &HookAdvance) -> Result<bool> {
     let late = |state: &HookState| state.late_types.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
     let HookState { watermark, last_at, .. } = after;

@@ -23,13 +23,14 @@ pub(crate) async fn remove(tx: &dyn Tx, name: &JobType) -> Result<bool> {
     Ok(tx.execute(REMOVE, &[name]).await? > 0)
 }
 
-/// Skips rows that another program has given an invalid name or digest.
+/// Lists the pushed plugins, except for rows to which another program has given an invalid name or digest.
 pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<PushedPlugin>> {
     let read = |row: &dyn Row| {
         let pushed_at = row.get("pushed_at")?;
         let pushed_by = row.get("pushed_by")?;
-        let valid = JobType::parse(&row.get::<String>("name")?).ok().zip(row.get("digest").ok());
-        Ok(valid.map(|(name, digest)| PushedPlugin { name, digest, pushed_at, pushed_by }))
+        let Ok(name) = JobType::parse(&row.get::<String>("name")?) else { return Ok(None) };
+        let Ok(digest) = row.get("digest") else { return Ok(None) };
+        Ok(Some(PushedPlugin { name, digest, pushed_at, pushed_by }))
     };
     Ok(tx.all(ALL, &[], read).await?.into_iter().flatten().collect())
 }

@@ -68,10 +68,10 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
     let mut refunded = Vec::new();
     for (spent, status, token) in tx.all(SPENT, &[job_type, &digest], read).await? {
         let restore = restore(tx, &spent, status, token);
-        let Some(Some(one)) = set_aside::one(tx, "refund its attempts", spent.job, restore).await? else { continue };
-        refund.attempts += one.attempts;
-        refund.revived += one.revived;
-        refund.key_taken += one.key_taken;
+        let Some(Some(of_job)) = set_aside::one(tx, "refund its attempts", spent.job, restore).await? else { continue };
+        refund.attempts += of_job.attempts;
+        refund.revived += of_job.revived;
+        refund.key_taken += of_job.key_taken;
         refunded.push(spent.job);
     }
     tx.execute(REFUNDED, &[job_type, &digest, &refunded]).await?;
@@ -79,7 +79,7 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
     Ok(refund)
 }
 
-/// Refunds the attempts of one job. Returns `None` if that has to wait.
+/// Refunds the attempts of one job. Returns `None` if the refund has to wait because the job is running.
 async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64) -> Result<Option<Refund>> {
     let SpentAttempts { job, attempts, scheduled_at, .. } = spent;
     let is_dead = status == Status::Dead;
@@ -96,19 +96,21 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
             }
             Refund { revived: u64::from(is_dead), ..refund }
         }
-        Restore::Count => tx.execute_on(1, LOWER_COUNT, &[job, attempts]).await.map(|()| refund)?,
+        Restore::Count => {
+            tx.execute_on(1, LOWER_COUNT, &[job, attempts]).await?;
+            refund
+        }
         Restore::Nothing => Refund::default(),
     }))
 }
 
 /// Returns what a job has spent, and its current status and token.
 fn read(row: &dyn Row) -> Result<(SpentAttempts, Status, i64)> {
-    let job = row.get("seq")?;
-    let token = row.get("lease")?;
-    let attempts = row.get("attempts")?;
-    Ok((
-        SpentAttempts { job, token, attempts, scheduled_at: row.get("scheduled_at")? },
-        row.get("status")?,
-        row.get("token")?,
-    ))
+    let spent = SpentAttempts {
+        job: row.get("seq")?,
+        token: row.get("lease")?,
+        attempts: row.get("attempts")?,
+        scheduled_at: row.get("scheduled_at")?,
+    };
+    Ok((spent, row.get("status")?, row.get("token")?))
 }

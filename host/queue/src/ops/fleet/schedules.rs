@@ -11,7 +11,7 @@ const ALL: Sql = sql!(
     FROM "jobs__schedules" ORDER BY name"#
 );
 
-/// Other daemons can still read, and wait if they want to write.
+/// Lets one daemon at a time change the set of schedules. Readers don't wait for this lock.
 const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
 
 /// A trigger sets `next_at` to NULL if the timing has changed.
@@ -65,7 +65,7 @@ fn read(row: &dyn Row) -> Result<Schedule> {
     })
 }
 
-/// Makes the configured schedules match `specs`, apart from those in `keep`.
+/// Makes the schedules that come from the settings match `specs`. The schedules named in `keep` aren't removed.
 pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], keep: &[String]) -> Result<ScheduleChanges> {
     tx.execute(LOCK, &[]).await?;
     let changes = ScheduleChanges::between(&all(tx).await?.all, specs, keep);
@@ -79,18 +79,18 @@ pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], keep: &[String]) ->
 
 pub(crate) async fn tick(tx: &dyn Tx, tick: &Tick) -> Result<Ticked> {
     let Schedule { spec: ScheduleSpec { name, cron, every_ms, zone, .. }, next_at: seen, .. } = &tick.schedule;
-    match tx.execute(TICK, &[name, cron, every_ms, zone, seen, &tick.next_at, &tick.last_at]).await? {
-        0 => Ok(Ticked::Outdated),
-        _ => enqueue::enqueue(tx, &tick.jobs).await.map(Ticked::Done),
+    if tx.execute(TICK, &[name, cron, every_ms, zone, seen, &tick.next_at, &tick.last_at]).await? == 0 {
+        return Ok(Ticked::Outdated);
     }
+    enqueue::enqueue(tx, &tick.jobs).await.map(Ticked::Done)
 }
 
-/// Returns whether the error is new.
+/// Stores why a schedule can't run. Returns `false` if that error was already stored.
 pub(crate) async fn record_error(tx: &dyn Tx, name: &str, error: &str) -> Result<bool> {
     Ok(tx.execute(RECORD_ERROR, &[&name, &AnyText(error)]).await? > 0)
 }
 
-/// Returns whether the schedule exists.
+/// Pauses or resumes a schedule. Returns `false` if it doesn't exist.
 pub(crate) async fn set_paused(tx: &dyn Tx, name: &str, is_paused: bool) -> Result<bool> {
     Ok(tx.execute(SET_PAUSED, &[&name, &is_paused]).await? > 0)
 }

@@ -24,7 +24,7 @@ const ALL: Sql = sql!(versions!("ORDER BY type, digest"));
 
 const OF_TYPE: Sql = sql!(versions!("WHERE type = $1 ORDER BY digest"));
 
-/// The attempts of a type are counted one after another.
+/// Locks a type's versions, so that concurrent attempts can't overwrite each other's counts.
 const LOCKED: Sql = sql!(versions!("WHERE type = $1 ORDER BY digest {postgres: FOR UPDATE OF version}"));
 
 const ACTIVATE: Sql = sql!(
@@ -55,7 +55,8 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<VersionRecord>> {
     tx.all(ALL, &[], read).await
 }
 
-/// Records the newest version of a type, which is on trial unless it is known. Forgets the type's oldest versions.
+/// Records the newest version of a type. A version that wasn't known before starts on trial. The type's oldest versions
+/// are forgotten.
 pub(crate) async fn activate(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<()> {
     tx.execute(ACTIVATE, &[job_type, &digest]).await?;
     let mut versions = tx.all(OF_TYPE, &[job_type], read).await?;
@@ -67,11 +68,14 @@ pub(crate) async fn activate(tx: &dyn Tx, job_type: &JobType, digest: Digest) ->
     Ok(())
 }
 
-/// Puts the newest version of a type on trial again and returns it, if it is quarantined.
+/// If the type's newest version is quarantined, puts it on trial again and returns its digest.
 pub(crate) async fn release(tx: &dyn Tx, job_type: &JobType) -> Result<Option<Digest>> {
     let versions = tx.all(OF_TYPE, &[job_type], read).await?;
     let Some(newest) = versions.iter().max_by_key(|version| version.activated_at) else { return Ok(None) };
-    Ok((tx.execute(RELEASE, &[job_type, &newest.digest]).await? > 0).then_some(newest.digest))
+    if tx.execute(RELEASE, &[job_type, &newest.digest]).await? == 0 {
+        return Ok(None);
+    }
+    Ok(Some(newest.digest))
 }
 
 /// Counts an attempt that a worker has just ended towards the trials of its type.
@@ -87,6 +91,7 @@ pub(crate) async fn count(
     if own.state != VersionState::Good && attempt.is_refundable(outcome) {
         refunds::spend(tx, lease, attempt).await?;
     }
+
     let crashed = if attempt.rules.on.contains(&outcome) { crashed(tx, lease.job, attempt).await? } else { Vec::new() };
     let after = attempt.judge(&before, EndedAttempt { job: lease.job, outcome, error, crashed: &crashed }, tx.now());
     for (old, new) in before.iter().zip(&after).filter(|(old, new)| old != new) {
@@ -105,8 +110,14 @@ pub(crate) async fn count(
 
 /// Returns the versions on which a job has had a bad attempt.
 async fn crashed(tx: &dyn Tx, job: JobRef, attempt: &TrialAttempt) -> Result<Vec<Digest>> {
-    let read = |row: &dyn Row| Ok(attempt.rules.on.contains(&row.get("outcome")?).then_some(row.get("digest")?));
-    Ok(tx.all(OUTCOMES, &[&job], read).await?.into_iter().flatten().collect())
+    let read = |row: &dyn Row| Ok((row.get::<Outcome>("outcome")?, row.get::<Digest>("digest")?));
+    let mut digests = Vec::new();
+    for (outcome, digest) in tx.all(OUTCOMES, &[&job], read).await? {
+        if attempt.rules.on.contains(&outcome) {
+            digests.push(digest);
+        }
+    }
+    Ok(digests)
 }
 
 async fn write(tx: &dyn Tx, VersionRecord { job_type, digest, state, since, trial, .. }: &VersionRecord) -> Result<()> {

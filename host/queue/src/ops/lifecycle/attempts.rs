@@ -2,9 +2,9 @@
 
 use super::logs;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
-use crate::{AttemptRecord, Id, JobRef, Outcome, Receipt, Timestamp};
+use crate::{AttemptRecord, Id, JobRef, Lease, Outcome, Receipt, Timestamp};
 
-/// A row with the same token can only exist if another program has reset the job's token.
+/// The conflict clause is for a job whose token another program has reset, so that a token is used a second time.
 const INSERT: Sql = sql!(
     r#"
     INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest,
@@ -40,36 +40,22 @@ const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $
 
 /// Records the attempt that a worker has just ended, with its last log lines.
 pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
-    let Receipt { ref lease, attempt, duration, fuel, peak_memory, digest, .. } = *receipt;
-    let job = lease.job;
-    let token = lease.token;
+    let Receipt { lease, attempt, duration, fuel, peak_memory, digest, .. } = receipt;
+    let Lease { job, token, worker } = lease;
     let error = error.map(AnyText);
     let started_at = started_at(tx, receipt);
-    tx.execute(
-        INSERT,
-        &[
-            &job,
-            &token,
-            &attempt,
-            &outcome,
-            &error,
-            &started_at,
-            &duration,
-            &fuel,
-            &peak_memory,
-            &digest,
-            &lease.worker,
-        ],
-    )
-    .await?;
+    let row: Params<'_> =
+        &[job, token, attempt, &outcome, &error, &started_at, duration, fuel, peak_memory, digest, worker];
+    tx.execute(INSERT, row).await?;
     finish(tx, receipt, outcome).await
 }
 
-/// Does the rest of [`add_receipt`] for an attempt whose row is already inserted.
+/// Stores the log lines and statistics of an attempt whose row has been inserted, and drops the job's oldest attempts.
 pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> Result<()> {
     logs::append(tx, &receipt.lease, receipt.attempt, &receipt.lines).await?;
     tx.tally().end(receipt, outcome, tx.now());
-    // A job completes only once, so the most common outcome can do without this statement.
+    // Trimming is skipped for the most common outcome. A job completes only once, so that keeps at most one extra
+    // attempt.
     if outcome == Outcome::Completed { Ok(()) } else { trim(tx, receipt.lease.job).await }
 }
 
@@ -78,7 +64,7 @@ pub(crate) struct Interrupted<'a> {
     pub(crate) job: JobRef,
     pub(crate) job_type: &'a str,
     pub(crate) token: i64,
-    /// The job's attempts before this one.
+    /// How many attempts the job had used before this attempt.
     pub(crate) attempts: u32,
     pub(crate) started_at: Option<Timestamp>,
 }
@@ -114,7 +100,7 @@ pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result
     Ok(())
 }
 
-/// When the guest of an attempt that ends now was started.
+/// Returns when an attempt began, assuming that it ends now. This avoids relying on the worker's clock.
 pub(crate) fn started_at(tx: &dyn Tx, receipt: &Receipt) -> Timestamp {
     tx.now().before(receipt.duration)
 }

@@ -10,7 +10,8 @@ use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
 
-/// Comparing `seq` excludes the children of a deleted job that had the same id.
+/// `is_child` also compares `seq`, because an older job with the same `enqueued_by` was enqueued by a deleted job that
+/// had the same id.
 const CANDIDATES: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.type, job.status,
@@ -20,7 +21,8 @@ const CANDIDATES: Sql = sql!(
     FROM "jobs" AS job WHERE job.id = ANY ($2)"#
 );
 
-/// The job itself and the nearest jobs that wait for it. A longer cycle is found later, and cancelled.
+/// Finds the job and up to 10,000 jobs that wait for it, directly or indirectly. Waiting for any of these would form a
+/// cycle. A longer cycle is found and cancelled by a later claim.
 const DEPENDENTS: Sql = sql!(
     r#"
     WITH RECURSIVE dependents (seq) AS (
@@ -69,7 +71,8 @@ const UNFINISHED: Sql = sql!(
     ORDER BY after.parent LIMIT $2"#
 );
 
-/// Decides a wait of `job`, which must be locked, and blocks the job if it has to wait.
+/// Decides the outcome of `job`'s wait for `ids`, and blocks `job` if the wait isn't over. The caller must have locked
+/// `job`.
 pub(super) async fn wait(
     tx: &dyn Tx,
     job: JobRef,
@@ -91,9 +94,13 @@ pub(super) async fn wait(
         Ok((row.get("id")?, candidate))
     };
     let candidates = tx.all(CANDIDATES, &[&job, &distinct], read).await?.into_iter().collect();
+
     let reply = match wait::for_jobs(ids, &candidates, readable, max_size) {
         Some(reply) => reply,
-        None => results(tx, ids, &distinct).await?.map_or(BLOCKED, |outcome| wait::done(&outcome, max_size)),
+        None => match results(tx, ids, &distinct).await? {
+            Some(outcome) => wait::done(&outcome, max_size),
+            None => BLOCKED,
+        },
     };
     if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
         release(tx, job).await?;
@@ -104,12 +111,17 @@ pub(super) async fn wait(
     Ok(reply)
 }
 
-/// Returns `None` if a concurrent transaction has just retried or deleted one of the jobs.
+/// Reads the results of the awaited jobs. Returns `None` if a concurrent transaction has just retried or deleted any of
+/// them.
 async fn results(tx: &dyn Tx, ids: &[Id], distinct: &[&Id]) -> Result<Option<WaitOutcome>> {
     let read = |row: &dyn Row| {
-        let (id, status): (Id, Status) = (row.get("id")?, row.get("status")?);
+        let id: Id = row.get("id")?;
+        let status: Status = row.get("status")?;
+        if !status.is_terminal() {
+            return Ok(None);
+        }
         let job = FinishedJob::new(&id, status, row.any_text("result")?, row.any_text("error")?);
-        Ok(status.is_terminal().then_some((id, job)))
+        Ok(Some((id, job)))
     };
     let finished: HashMap<Id, FinishedJob> = tx.all(RESULTS, &[&distinct], read).await?.into_iter().flatten().collect();
     Ok(ids.iter().map(|id| finished.get(id).cloned()).collect::<Option<_>>().map(WaitOutcome::Jobs))
@@ -128,7 +140,7 @@ pub(super) struct Cancellable {
     pub(super) job: JobRef,
     pub(super) id: Id,
     pub(super) status: Status,
-    /// Whether it awaits jobs of its own.
+    /// Whether this job is itself waiting for other jobs, which are then cancelled too.
     pub(super) is_waiter: bool,
 }
 

@@ -33,7 +33,11 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
 async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     let Some(target) = target else { return Ok(Cancelled::NotFound) };
     let cancelled = cancel_alone(tx, &target).await?;
-    let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some((target.job, target.id)));
+    if !matches!(cancelled, Cancelled::From(_)) {
+        return Ok(cancelled);
+    }
+
+    let mut waiters = vec![(target.job, target.id)];
     while let Some((waiter, id)) = waiters.pop() {
         let awaited = awaited::lock_cancellable(tx, waiter).await?;
         for child in awaited.iter().filter(|child| child.status == Status::Running) {
@@ -43,15 +47,21 @@ async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
         }
         children::cancel(tx, &column(&awaited, |child| child.job), CancelledBy::Operator, &abandoned_error(&id))
             .await?;
-        waiters.extend(awaited.into_iter().filter(|child| child.is_waiter).map(|child| (child.job, child.id)));
+        for child in awaited {
+            if child.is_waiter {
+                waiters.push((child.job, child.id));
+            }
+        }
     }
     Ok(cancelled)
 }
 
-/// Also ends a running attempt, whose worker then finds its lease stale.
+/// Cancels one job, but not the jobs that it awaits. If the job is running, its attempt ends here, and its worker later
+/// finds that the lease is stale.
 async fn cancel_alone(tx: &dyn Tx, target: &Target) -> Result<Cancelled> {
     let Target { job, ref job_type, status, token, attempts, started_at, cancelled_by, .. } = *target;
-    // Cancelling a job that its parent has cancelled keeps it from being revived.
+    // A job that was cancelled by its parent may be cancelled again by hand, so that retrying the parent won't revive
+    // it.
     if status.after(Event::Cancel).is_none() && cancelled_by != Some(CancelledBy::Parent) {
         return Ok(Cancelled::Forbidden(status));
     }

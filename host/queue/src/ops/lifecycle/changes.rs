@@ -21,7 +21,8 @@ const OF_JOB: Sql = sql!(
     SELECT time, who, action, detail FROM "jobs__changes" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY number"#
 );
 
-/// Changes that outlive their job or concern none, such as deletions and pauses, are stored under this row.
+/// The `seq` under which changes to the queue as a whole are stored, such as pauses and deletions. No job has this
+/// number.
 const QUEUE: JobRef = JobRef::from_seq(0);
 
 const KEPT_FOR_QUEUE: usize = 10_000;

@@ -17,11 +17,12 @@ const BUDGET: usize = 500;
 
 const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
 
-/// The lock orders this transaction against any that changes the parent: either this one sees the change, or the other
-/// sees every dependency that this one sees.
+/// Locks a parent against concurrent changes. A transaction that changes the parent has either committed already, so
+/// this one sees the change, or runs afterwards and sees every dependency that this one has seen.
 const LOCK_PARENT: Sql =
     sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
 
+/// Runs when [`LOCK_PARENT`] has returned no row, to tell a locked parent from a deleted parent.
 const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#);
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
@@ -86,17 +87,28 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
             skipped = job;
             continue;
         }
+
+        // This value remains if the update is abandoned because it would have to wait for a lock.
         let mut progress = Progress { updated: 0, has_locked: true };
-        let update = async { update_children(tx, job, parent.as_ref(), left).await.map(|made| progress = made) };
-        // A revived child may have to wait for its key, or for the locks of its own children.
+        let update = async {
+            progress = update_children(tx, job, parent.as_ref(), left).await?;
+            Ok(())
+        };
+        // Reviving a child can wait for another transaction that has its key or has locked its children. A claim must
+        // not wait (I22).
         if may_revive(tx, job, parent.as_ref()).await? {
             tx.unless_blocked(Box::pin(update)).await?;
         } else {
             update.await?;
         }
-        // Skipped jobs don't count, or many locked jobs would use up every claim's budget.
-        skipped = if progress.has_locked { job } else { skipped };
-        left = left.saturating_sub(progress.updated + usize::from(!progress.has_locked));
+
+        left = left.saturating_sub(progress.updated);
+        if progress.has_locked {
+            // A skipped parent isn't charged to the budget, or many locked jobs would use up every claim's budget.
+            skipped = job;
+        } else {
+            left = left.saturating_sub(1);
+        }
     }
     Ok(true)
 }
@@ -116,16 +128,19 @@ async fn may_revive(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>) -> Result
 struct Progress {
     /// How many children were updated.
     updated: usize,
-    /// Whether any were skipped because of another transaction's lock.
+    /// Whether any child was skipped because another transaction has locked it.
     has_locked: bool,
 }
 
-/// Updates up to `limit` children of a parent, which may have been deleted. If any are left, the parent stays recorded.
+/// Updates up to `limit` children of a parent. `parent` is `None` if it has been deleted. If children remain, the
+/// parent stays recorded as changed.
 async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<Progress> {
-    // First, because the update may cancel the parent itself.
+    // The record is deleted first, because the update may cancel the parent itself, which records a new change.
     tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
-    let [if_any_end, otherwise] = [true, false].map(|any_end| DependencyState::of(status, any_end));
+    let if_any_end = DependencyState::of(status, true);
+    let otherwise = DependencyState::of(status, false);
+
     let mut children = Vec::new();
     let mut has_locked = false;
     for state in DependencyState::outdated(status) {
@@ -136,15 +151,18 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
         children.extend(outdated.into_iter().filter(|child| !locked.contains(child)).map(|child| (child, state)));
         has_locked |= !locked.is_empty();
     }
+
     let error = broken_error(parent.map(|parent| (&parent.id, parent.status)));
     let update = async |children: &[(JobRef, &DependencyState)]| {
         for same in children.chunk_by(|one, other| one.1 == other.1) {
             let jobs = column(same, |(child, _)| child);
             tx.execute(UPDATE_STATES, &[&jobs, &job, same[0].1, &if_any_end, &otherwise]).await?;
         }
-        reconcile(tx, &column(children, |(child, _)| *child), &error).await.map(|()| Vec::<()>::new())
+        reconcile(tx, &column(children, |(child, _)| *child), &error).await?;
+        Ok(Vec::<()>::new())
     };
     set_aside::each(tx, "update it after its parent changed", &children, |(child, _)| *child, update).await?;
+
     let waits = |parent: &Parent| parent.is_blocked && parent.status.is_waiting();
     if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
         set_aside::one(tx, "cancel it", job, cancel(tx, &[job], CancelledBy::Queue, CYCLE)).await?;
@@ -161,12 +179,12 @@ struct Child {
     consequence: Consequence,
     was_blocked: bool,
     is_blocked: bool,
-    /// Whether it has a key or schedule that another job could hold.
+    /// Whether the child has a unique key or a non-overlapping schedule, which another job may have taken meanwhile.
     is_exclusive: bool,
     timing: Timing,
 }
 
-/// Updates jobs to match the states of their dependencies. `error` is stored on any that get cancelled.
+/// Blocks, releases, cancels or revives jobs according to the states of their dependencies. Cancelled jobs get `error`.
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
@@ -176,21 +194,33 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut changed = Vec::new();
     for child in children {
         let Child { job, consequence, was_blocked, is_blocked, timing, .. } = child;
-        let is_revived = consequence == Consequence::Revive && (!child.is_exclusive || take_key(tx, job).await?);
+        let mut is_revived = false;
         match consequence {
             Consequence::Cancel => cancelled.push(job),
-            Consequence::Waive => _ = tx.execute(WAIVE, &[&job]).await?,
-            Consequence::Revive if child.is_exclusive => revived.extend(is_revived.then_some(job)),
-            Consequence::Revive => to_revive.push(job),
+            Consequence::Waive => {
+                tx.execute(WAIVE, &[&job]).await?;
+            }
+            Consequence::Revive if child.is_exclusive => {
+                is_revived = take_key(tx, job).await?;
+                if is_revived {
+                    revived.push(job);
+                }
+            }
+            Consequence::Revive => {
+                is_revived = true;
+                to_revive.push(job);
+            }
             Consequence::Nothing => {}
         }
+
         let waits = consequence == Consequence::Nothing && child.status.is_waiting();
-        let is_released = !is_blocked && (is_revived || waits && was_blocked);
+        let is_released = !is_blocked && (is_revived || (waits && was_blocked));
         let new_timing = if is_released { timing.released(tx.now()) } else { timing };
-        if (is_blocked, new_timing) != (was_blocked, timing) {
+        if is_blocked != was_blocked || new_timing != timing {
             changed.push((job, is_blocked, new_timing));
         }
     }
+
     let rows: Params<'_> = &[
         &column(&changed, |(job, ..)| job),
         &column(&changed, |(_, is_blocked, _)| is_blocked),
@@ -207,10 +237,12 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
 /// Revives a job immediately, so that a sibling with the same key sees the key as taken. If another job already holds
 /// the key, this job stays cancelled and is never revived automatically.
 async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
-    match holders::rival(tx, job).await? {
-        Some(holder) => cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await.map(|()| false),
-        None => tx.execute_on(1, REVIVE, &[&vec![job]]).await.map(|()| true),
+    if let Some(holder) = holders::rival(tx, job).await? {
+        cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await?;
+        return Ok(false);
     }
+    tx.execute_on(1, REVIVE, &[&vec![job]]).await?;
+    Ok(true)
 }
 
 /// Cancels jobs that aren't running. The caller must have locked them.

@@ -1,14 +1,15 @@
 //! The dependencies between jobs.
 //!
 //! A job is `blocked` while one of its dependencies is waiting, and claims skip it. Blocking takes effect immediately,
-//! in the transaction that adds a dependency or makes a parent unfinished again. Everything else is deferred:
+//! in the transaction that adds a dependency or makes a parent unfinished again. Everything else happens later:
 //! [`parents_changed`] records the parent, and the next claim updates its [`children`](super::children).
 
 use crate::ops::query::origins;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
 
-/// A trigger blocks the child.
+/// Inserting a dependency fires a trigger that blocks the child. A later claim releases it if the parent has already
+/// finished.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end)
@@ -22,7 +23,8 @@ const REMOVE: Sql = sql!(
     RETURNING any_end"#
 );
 
-/// Returns a row if no job in a range has children. PostgreSQL checks a whole list in one statement anyway.
+/// Returns a row if no job between `$1` and `$2` has children, which saves SQLite one statement per job. PostgreSQL
+/// doesn't need this, because it checks a whole list in one statement.
 const CHILDLESS: Sql =
     sql!(r#"{sqlite: SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent BETWEEN $1 AND $2)}"#);
 
@@ -85,7 +87,8 @@ pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> 
     if tx.execute(ADD, &[child, parent, &any_end]).await? > 0 {
         return Ok(true);
     }
-    // If the job already has this parent, both conditions apply.
+    // Either the parent doesn't exist, or the child already depends on it. In that case, the stricter condition
+    // applies.
     let Some(earlier) = tx.first(REMOVE, &[child, parent], |row| row.get::<bool>("any_end")).await? else {
         return Ok(false);
     };
@@ -107,7 +110,7 @@ pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()>
     parents_changed(tx, jobs).await
 }
 
-/// Updates the dependencies of a finished job that is about to run again, and blocks its children.
+/// Prepares a finished job for running again: updates its own dependencies, and blocks its children.
 pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     let read = |row: &dyn Row| {
         let state: DependencyState = row.get("state")?;
@@ -116,7 +119,7 @@ pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     let dependencies = tx.all(OF_CHILD, &[&job], read).await?;
     for (parent, _, new) in dependencies.iter().filter(|(_, old, new)| old != new) {
         tx.execute(SET_STATE, &[&job, parent, new]).await?;
-        // The parent isn't locked, and may change before this commits. The next claim checks it again.
+        // The parent isn't locked, and may change before this commits. So the next claim checks the parent again.
         parents_changed(tx, &[*parent]).await?;
     }
     if !dependencies.is_empty() {

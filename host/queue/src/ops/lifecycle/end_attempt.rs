@@ -22,7 +22,8 @@ const COMPLETE: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// `$3` is NULL for a lost attempt, which doesn't clear a suspect.
+/// `$3` is the worker, or NULL for a lost attempt. A failure that a worker reports shows that the job didn't crash the
+/// daemon, so only that resets `crashes`.
 const FAIL: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = $4, scheduled_at = coalesce($5, scheduled_at), completed_at = $6, started_at = $7, attempts = $8,
@@ -45,7 +46,7 @@ const REQUEUE: Sql = sql!(
 
 const SET_CRASHES: Sql = sql!(r#"UPDATE "jobs" SET crashes = $2 WHERE seq = $1"#);
 
-/// Restores `started_at` to the last attempt that did start.
+/// Resets `started_at` to the start of the previous attempt, because this attempt never started.
 const UNCLAIM: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', lease_until = NULL, worker = NULL,
@@ -53,7 +54,7 @@ const UNCLAIM: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// running → completed. The job completes before its follow-ups are added, so that one of them may take its key.
+/// running → completed. The job completes before its follow-ups are added, so that a follow-up may take its unique key.
 pub(crate) async fn complete(
     tx: &dyn Tx,
     receipt: &Receipt,
@@ -74,10 +75,13 @@ pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) ->
     let mut done = Vec::with_capacity(calls.len());
     for (receipt, result) in calls {
         let write = mark_completed(tx, receipt, result).await?;
-        done.extend((write == AttemptWrite::Done).then_some(receipt));
+        if write == AttemptWrite::Done {
+            done.push(receipt);
+        }
         written.push(write);
     }
-    completed(tx, &done).await.map(|()| written)
+    completed(tx, &done).await?;
+    Ok(written)
 }
 
 async fn mark_completed(tx: &dyn Tx, receipt: &Receipt, result: &str) -> Result<AttemptWrite> {
@@ -108,7 +112,7 @@ pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailur
         next: failure.next,
     };
     let is_held = failed.update_job(tx).await?;
-    if let Some(length) = receipt.group_hold.filter(|_| is_held) {
+    if is_held && let Some(length) = receipt.group_hold {
         groups::hold(tx, receipt.lease.job, length).await?;
     }
     record(tx, is_held, receipt, failure.outcome, Some(&failure.error)).await
@@ -118,8 +122,8 @@ pub(crate) async fn fail(tx: &dyn Tx, receipt: &Receipt, failure: &AttemptFailur
 pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> Result<AttemptWrite> {
     let Lease { job, token, worker } = &receipt.lease;
     let started_at = attempts::started_at(tx, receipt);
-    let is_held =
-        fence::update(tx, SNOOZE, &[job, token, worker, &started_at, &tx.now().after(snooze_delay(delay))]).await?;
+    let due = tx.now().after(snooze_delay(delay));
+    let is_held = fence::update(tx, SNOOZE, &[job, token, worker, &started_at, &due]).await?;
     if is_held {
         waits::snoozed(tx, &receipt.lease).await?;
     }
@@ -170,7 +174,7 @@ async fn record(
     Ok(AttemptWrite::Done)
 }
 
-/// A failed attempt, as it changes the row of its job.
+/// The values that a failed attempt writes to its job's row.
 pub(crate) struct FailedAttempt<'a> {
     pub(crate) job: JobRef,
     pub(crate) token: i64,
@@ -188,7 +192,7 @@ impl FailedAttempt<'_> {
         let Self { job, token, worker, attempt, started_at, error, next } = self;
         let status = next.status();
         let due = next.due(tx.now());
-        let completed_at = status.is_terminal().then(|| tx.now());
+        let completed_at = if status.is_terminal() { Some(tx.now()) } else { None };
         let row: Params<'_> = &[job, token, worker, &status, &due, &completed_at, started_at, attempt, &AnyText(error)];
         let is_held = fence::update(tx, FAIL, row).await?;
         if is_held && status.is_terminal() {

@@ -29,13 +29,15 @@ pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<New
         return Ok(());
     }
     let id: Option<Id> = tx.first(ID, &[&job], |row| row.get("id")).await?;
-    follow_ups.iter_mut().for_each(|follow_up| follow_up.enqueued_by.clone_from(&id));
+    for follow_up in &mut follow_ups {
+        follow_up.enqueued_by.clone_from(&id);
+    }
     enqueue(tx, &follow_ups).await.map(drop)
 }
 
 /// Adds the jobs of many callers, with as few statements as possible.
 pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -> Result<Vec<Vec<Enqueued>>> {
-    // All daemons take keys in the same order, to avoid deadlocks. The sort is stable.
+    // All daemons take keys in the same order, to avoid deadlocks. The stable sort keeps calls with the same key in order.
     let mut sorted: Vec<_> = calls.iter().map(AsRef::as_ref).enumerate().collect();
     sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
     let mut plain = Vec::new();
@@ -52,7 +54,8 @@ pub(crate) fn is_plain(job: &NewJob) -> bool {
     job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
 }
 
-/// Leaves any trailing [plain](is_plain) jobs in `plain`, for the caller to insert in one batch.
+/// Adds `jobs` in order. [Plain](is_plain) jobs are collected in `plain` and inserted together, and the caller must
+/// insert those that remain there.
 async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob>) -> Result<Vec<Enqueued>> {
     let mut aliases = Aliases::default();
     let mut results = Vec::with_capacity(jobs.len());
@@ -96,7 +99,8 @@ enum Outcome {
     Replaced(Replaced),
 }
 
-/// Maps a job's id to the job that stands in for it as a parent, for the rest of the call.
+/// Maps the id of a job that was a duplicate or was replaced to the id of the job that took its place. Later jobs of
+/// the same call may name the first id as their parent.
 #[derive(Default)]
 struct Aliases(HashMap<Id, Id>);
 
@@ -114,12 +118,14 @@ impl Aliases {
             }
             Outcome::Added | Outcome::Replaced(_) => Enqueued::Added(job.id.clone()),
         };
-        self.0.extend((*result.id() != job.id).then(|| (job.id.clone(), result.id().clone())));
+        if *result.id() != job.id {
+            self.0.insert(job.id.clone(), result.id().clone());
+        }
         result
     }
 
-    /// Follows up to two aliases, because an id may map to a holder that was later superseded. The job that superseded
-    /// it is new, so it can't be superseded in turn.
+    /// Follows up to two aliases, because an id may map to a key's holder that was superseded later in the call. A
+    /// superseding job hasn't started, so it can't be superseded in turn.
     fn resolve<'a>(&'a self, id: &'a Id) -> &'a Id {
         let follow = |id| self.0.get(id).unwrap_or(id);
         follow(follow(id))
@@ -132,7 +138,10 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
     {
         return Ok(Outcome::Duplicate(holder));
     }
-    let Some(key) = &job.key else { return insert::all(tx, &[job]).await.map(|()| Outcome::Added) };
+    let Some(key) = &job.key else {
+        insert::all(tx, &[job]).await?;
+        return Ok(Outcome::Added);
+    };
     for _ in 0..MAX_ROUNDS {
         if let Some(outcome) = add_with_key(tx, job, key).await? {
             return Ok(outcome);
@@ -141,7 +150,8 @@ async fn add(tx: &dyn Tx, job: &NewJob) -> Result<Outcome> {
     Err(Error::Refused("the holder of its key keeps changing, or a trigger on the table skips the row".to_owned()))
 }
 
-/// Returns `None` if a concurrent transaction has finished the key's holder.
+/// Tries once to add a job that has a unique key. Returns `None` if a concurrent transaction has finished the key's
+/// holder, and the caller should try again.
 async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Outcome>> {
     if let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? {
         return Ok(Some(Outcome::Duplicate(completed)));

@@ -33,12 +33,13 @@ const NEXT_PRIORITY: Sql =
 
 const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
 
-/// The index has the groups before the time, so this reads the entries of the whole type.
+/// This reads all of the type's index entries, because the index is ordered by group before due time.
 const GROUPED: Sql = sql!(by_type!(grouped, ""));
 
 const DEFERRED: Sql = sql!(by_type!(deferred, ""));
 
-/// Checks again, because the job may have changed since it was found. A claim that has locked it keeps it.
+/// Locks overdue jobs and checks them again, because they may have changed since they were found. A job that a claim
+/// has locked is skipped, and gets to run.
 const LOCK: Sql = sql!(
     r#"
     SELECT seq, id, type FROM "jobs"

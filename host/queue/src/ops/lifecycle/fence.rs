@@ -11,7 +11,8 @@ pub(super) async fn update(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<
     if tx.execute(sql, params).await? > 0 {
         return Ok(true);
     }
-    ensure_lost(tx, &params[..3]).await.map(|()| false)
+    ensure_lost(tx, &params[..3]).await?;
+    Ok(false)
 }
 
 /// Checks why a fenced update changed no rows. Fails if the lease is still held, which means that a trigger skipped the row.

@@ -39,11 +39,11 @@ const PROGRESS: Sql = sql!(
 );
 
 /// Extends leases, and returns those that are no longer valid.
-pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], hold: Duration) -> Result<Vec<StaleLease>> {
+pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], length: Duration) -> Result<Vec<StaleLease>> {
     let jobs = column(leases, |lease| lease.job);
     let tokens = column(leases, |lease| lease.token);
     let workers = column(leases, |lease| &lease.worker);
-    let params: Params<'_> = &[&jobs, &tokens, &workers, &tx.now().after(hold)];
+    let params: Params<'_> = &[&jobs, &tokens, &workers, &tx.now().after(length)];
     if tx.execute(RENEW, params).await? == leases.len() {
         return Ok(Vec::new());
     }
@@ -56,15 +56,19 @@ pub(crate) async fn stale(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<StaleLeas
     let read = |row: &dyn Row| Ok(((row.get("seq")?, row.get("lease")?, row.get("worker")?), row.get("status")?));
     let latest: HashMap<Fence, Status> =
         tx.all(LATEST, &[&column(leases, |lease| lease.job)], read).await?.into_iter().collect();
-    let if_stale = |lease: &Lease| {
+
+    let mut stale = Vec::new();
+    for lease in leases {
         let status = latest.get(&(lease.job, lease.token, Some(lease.worker.to_string()))).copied();
-        let cancelled = status == Some(Status::Cancelled);
-        (status != Some(Status::Running)).then(|| StaleLease { lease: lease.clone(), cancelled })
-    };
-    Ok(leases.iter().filter_map(if_stale).collect())
+        if status != Some(Status::Running) {
+            stale.push(StaleLease { lease: lease.clone(), cancelled: status == Some(Status::Cancelled) });
+        }
+    }
+    Ok(stale)
 }
 
-/// Skips entries whose lease is stale. The log of a cancelled job continues until its guest has ended.
+/// Stores log lines and progress. An entry with a stale lease is skipped, except that a cancelled job's log lines are
+/// still stored until its guest has ended.
 pub(crate) async fn save_progress(tx: &dyn Tx, entries: &[Progress]) -> Result<()> {
     for entry in entries {
         set_aside::one(tx, "store its progress", entry.lease.job, save_entry(tx, entry)).await?;

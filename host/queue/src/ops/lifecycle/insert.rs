@@ -34,7 +34,7 @@ pub(super) async fn all(tx: &dyn Tx, jobs: &[&NewJob]) -> Result<()> {
     }
 }
 
-/// Returns `false` if an unfinished job holds the key.
+/// Inserts a job. Returns `false`, and inserts nothing, if an unfinished job holds its unique key.
 pub(super) async fn unless_held(tx: &dyn Tx, job: &NewJob) -> Result<bool> {
     Ok(run(tx, INSERT_UNLESS_HELD, &[job]).await? > 0)
 }

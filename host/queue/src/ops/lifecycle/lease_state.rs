@@ -17,18 +17,17 @@ pub(crate) async fn states(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<LeaseSta
     let mut states = Vec::with_capacity(leases.len());
     for Lease { job, token, worker } in leases {
         let held = tx.first(HELD, &[job, token, worker, &HeldJob::MIN_LINE], |row| read(row, tx.now())).await?;
-        states.push(match held.flatten() {
-            Some(held) => LeaseState::Held(Box::new(held)),
-            None => tx
-                .first(ENDED, &[job, token], |row| row.get("outcome"))
-                .await?
-                .map_or(LeaseState::Unknown, LeaseState::Ended),
-        });
+        if let Some(held) = held.flatten() {
+            states.push(LeaseState::Held(Box::new(held)));
+            continue;
+        }
+        let outcome = tx.first(ENDED, &[job, token], |row| row.get("outcome")).await?;
+        states.push(outcome.map_or(LeaseState::Unknown, LeaseState::Ended));
     }
     Ok(states)
 }
 
-/// Returns `None` if another program has given the job a type that no worker can have claimed.
+/// Returns `None` if another program has changed the job's type to an invalid name.
 fn read(row: &dyn Row, now: Timestamp) -> Result<Option<HeldJob>> {
     let Ok(job_type) = JobType::parse(&row.get::<String>("type")?) else { return Ok(None) };
     Ok(Some(HeldJob {

@@ -13,7 +13,8 @@ const APPEND: Sql = sql!(
                WITH ORDINALITY AS new (time, source, level, message, number)}"#
 );
 
-/// Lines are in the order of their leases, so the oldest attempts have the first ones.
+/// Deletes every line before the first line of the oldest remaining attempt. That works because lines are numbered in
+/// the order of their attempts.
 const TRIM: Sql = sql!(
     r#"
     DELETE FROM "jobs__logs" WHERE seq = $1 AND line < coalesce(
@@ -47,7 +48,7 @@ pub(super) async fn trim(tx: &dyn Tx, job: JobRef) -> Result<()> {
 }
 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id, skip: usize) -> Result<Vec<LogLine>> {
-    // The sum with the number of the first line must not overflow.
+    // The statement adds `skip` to a line number, so it is capped to prevent an overflow.
     tx.all(OF_JOB, &[id, &u32::try_from(skip).unwrap_or(u32::MAX)], read).await
 }
 

@@ -42,7 +42,8 @@ const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1
 
 const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
 
-/// A handler that awaits the old job learns that it was superseded. The successor may belong to somebody else.
+/// Moves the old job's children to its successor. A handler that awaits the old job isn't moved, because it might not
+/// be allowed to read the successor's result.
 const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1 AND NOT awaited"#);
 
 const INHERIT_PARENTS: Sql = sql!(
@@ -55,11 +56,11 @@ const INHERIT_PARENTS: Sql = sql!(
 pub(super) struct Replaced {
     pub(super) how: Replacement,
     pub(super) holder: Id,
-    /// The row that has the new payload.
+    /// The job that now has the new payload: the holder if it was overwritten, and otherwise the inserted job.
     pub(super) job: JobRef,
 }
 
-/// Returns `None` if a concurrent transaction has finished the holder.
+/// Replaces the holder of `key` with `new`. Returns `None` if a concurrent transaction has finished the holder.
 pub(super) async fn replace(
     tx: &dyn Tx,
     new: &NewJob,
@@ -73,7 +74,11 @@ pub(super) async fn replace(
     let Some((found, created_at)) = tx.first(HOLDER, &[&new.job_type, key], read).await? else { return Ok(None) };
     let old = found.job;
     let job = match found.how {
-        Replacement::Overwrite => overwrite(tx, old, new, replace::due(new, created_at, max_wait, tx.now())).await?,
+        Replacement::Overwrite => {
+            let due = replace::due(new, created_at, max_wait, tx.now());
+            overwrite(tx, old, new, due).await?;
+            old
+        }
         Replacement::Supersede => {
             children::cancel(tx, &[old], CancelledBy::Replacement, &replace::superseded_error(&new.id)).await?;
             let job = insert(tx, new).await?;
@@ -93,7 +98,7 @@ pub(super) async fn replace(
     Ok(Some(Replaced { job, ..found }))
 }
 
-async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Result<JobRef> {
+async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Result<()> {
     let row: Params<'_> = &[
         &job,
         &new.payload,
@@ -107,10 +112,11 @@ async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Re
         &new.trace_parent,
         &due,
     ];
-    OVERWRITE.apply(tx, row).await.map(|()| job)
+    OVERWRITE.apply(tx, row).await
 }
 
-/// No other transaction can take the key first: it would wait for this one, which has just freed it.
+/// Inserts the successor. No other transaction can take the key first, because this transaction has freed it and hasn't
+/// committed yet.
 async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
     insert::all(tx, &[new]).await?;
     let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;

@@ -22,10 +22,10 @@ const DELETE_OLD: Sql = sql!(
 );
 
 pub(crate) async fn enqueue(tx: &dyn Tx, request: RequestKey, jobs: &[NewJob]) -> Result<KeyedResponse> {
-    // Usually all jobs are added, which saves the second write.
+    // The key is stored with the most likely response, that all jobs were added, which usually saves a second write.
     let expected: Vec<Enqueued> = jobs.iter().map(|job| Enqueued::Added(job.id.clone())).collect();
     while tx.execute(TAKE_KEY, &[&request.key, &request.body, &encode(&expected)]).await? == 0 {
-        // The key may have expired in between.
+        // If the stored response has been deleted since the insert failed, the loop tries to take the key again.
         if let Some(response) = find(tx, request).await? {
             return Ok(response);
         }
@@ -57,7 +57,8 @@ pub(crate) async fn delete_old(tx: &dyn Tx, limit: usize) -> Result<bool> {
     Ok(tx.execute(DELETE_OLD, &[&tx.now().before(RequestKey::RETENTION), &limit]).await? == limit)
 }
 
-/// Returns JSON such as `[["added", "ID"], ["held", "ID"]]`.
+/// Returns JSON such as `[["added", "ID"], ["held", "ID"]]`. The stored word for a duplicate is `held`, which existing
+/// databases contain.
 fn encode(results: &[Enqueued]) -> String {
     let pair = |result: &Enqueued| {
         let word = match result {

@@ -54,17 +54,19 @@ const HOLDS_JOBS: Sql = sql!("SELECT 1", from_index!(running), "AND worker = $1 
 /// Which leases count as expired.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Expiry {
-    /// Those that ended by this time.
+    /// A lease has expired if it ended by this time.
     pub(crate) horizon: Timestamp,
-    /// Those that end more than this from now.
+    /// A lease also counts as expired if it ends more than this long from now, because the clock must have been set
+    /// back.
     pub(crate) max_lease: Duration,
 }
 
-/// What the worker files prove.
+/// What the workers' lock files show about which workers have stopped and which attempts they had started.
 #[derive(Debug)]
 pub(crate) struct Evidence {
     expiry: Option<Expiry>,
-    /// The stopped workers that have left something behind, and whether they are known to be dead.
+    /// The stopped workers that still have jobs or a report in the database. The value is `true` if the worker is known
+    /// to be dead.
     stopped: BTreeMap<String, bool>,
     /// The attempts that each worker has started.
     notes: HashMap<String, Notes>,
@@ -88,24 +90,33 @@ impl Evidence {
                 Leftover::Announcement | Leftover::Jobs => evidence.add(worker),
             }
         }
+
         let expired = evidence.expired(tx, EXPIRED, limit).await?;
         for worker in expired.iter().filter_map(|lost| lost.worker.as_ref()) {
-            if !evidence.notes.contains_key(worker) {
-                evidence.notes.extend(workers.notes_of(worker).map(|notes| (worker.clone(), notes)));
+            if !evidence.notes.contains_key(worker)
+                && let Some(notes) = workers.notes_of(worker)
+            {
+                evidence.notes.insert(worker.clone(), notes);
             }
         }
-        Ok((!expired.is_empty() || !evidence.stopped.is_empty()).then_some(evidence))
+
+        if expired.is_empty() && evidence.stopped.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(evidence))
     }
 
-    /// Skips a dead worker whose notes can't be read now.
+    /// Adds a stopped worker. A dead worker whose notes can't be read is left for a later rescue.
     fn add(&mut self, worker: &StoppedWorker) {
         if worker.is_dead {
-            match worker.notes() {
-                Ok(notes) => _ = self.notes.insert(worker.name().to_owned(), notes),
+            let notes = match worker.notes() {
+                Ok(notes) => notes,
                 Err(error) => {
-                    return tracing::warn!("cannot read what the dead worker `{}` had started: {error}", worker.name());
+                    tracing::warn!("cannot read what the dead worker `{}` had started: {error}", worker.name());
+                    return;
                 }
-            }
+            };
+            self.notes.insert(worker.name().to_owned(), notes);
         }
         self.stopped.insert(worker.name().to_owned(), worker.is_dead);
     }
@@ -130,12 +141,16 @@ pub(crate) async fn rescue(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evi
     let try_to_end =
         async |lost: Lost| set_aside::one(tx, "rescue it", lost.job, end(tx, policies, evidence, lost)).await;
     for lost in evidence.expired(tx, LOCK_EXPIRED, limit).await? {
-        rescue.rescued.extend(try_to_end(lost).await?.flatten());
+        if let Some(rescued) = try_to_end(lost).await?.flatten() {
+            rescue.rescued.push(rescued);
+        }
     }
     for (worker, &is_dead) in &evidence.stopped {
         if is_dead {
             for lost in tx.all(LOCK_OF_WORKER, &[worker, &(limit - rescue.rescued.len())], read).await? {
-                rescue.rescued.extend(try_to_end(lost).await?.flatten());
+                if let Some(rescued) = try_to_end(lost).await?.flatten() {
+                    rescue.rescued.push(rescued);
+                }
             }
         }
         if matches!(leftover(tx, worker, is_dead).await?, Leftover::Nothing | Leftover::Announcement) {
@@ -154,10 +169,11 @@ pub(crate) async fn holds_jobs(tx: &dyn Tx, worker: &str) -> Result<bool> {
 /// What a stopped worker has left behind.
 enum Leftover {
     Nothing,
-    /// Only its row in the daemons table.
+    /// The worker has no jobs, but still has a row in the daemons table.
     Announcement,
     Jobs,
-    /// Its file is from another boot, so it may be alive under another kernel. Its jobs wait for their leases to expire.
+    /// The worker's file is from another boot, so the worker may be alive under another kernel. Its jobs wait for their
+    /// leases to expire.
     Unknown,
 }
 
@@ -165,14 +181,20 @@ async fn leftover(tx: &dyn Tx, worker: &str, is_dead: bool) -> Result<Leftover> 
     let holds_jobs = holds_jobs(tx, worker).await?;
     let silent_for = daemons::seen_at(tx, worker).await?.map(|seen_at| tx.now().since(seen_at));
     let may_live = !is_dead && (holds_jobs || silent_for.is_some_and(|silent_for| silent_for < Daemon::SILENT));
-    Ok(match silent_for {
-        _ if may_live => Leftover::Unknown,
-        _ if holds_jobs => Leftover::Jobs,
-        Some(_) => Leftover::Announcement,
-        None => Leftover::Nothing,
-    })
+    let leftover = if may_live {
+        Leftover::Unknown
+    } else if holds_jobs {
+        Leftover::Jobs
+    } else if silent_for.is_some() {
+        Leftover::Announcement
+    } else {
+        Leftover::Nothing
+    };
+    Ok(leftover)
 }
 
+/// Ends a lost attempt: unclaims the job if it never started, applies the crash rules if its worker crashed, and fails
+/// it otherwise. Returns `None` if the lease has ended in the meantime.
 async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: Lost) -> Result<Option<Rescued>> {
     let worker = lost.worker.as_deref().unwrap_or_default();
     let notes = evidence.notes.get(worker);
@@ -180,10 +202,16 @@ async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: L
         end_attempt::unclaim(tx, &Lease { job: lost.job, token: lost.token, worker: WorkerName::new(worker) }).await?;
         return Ok(Some(lost.rescued(Status::Pending, None)));
     }
-    if let Some(verdict) = notes.and_then(|notes| notes.crash?.verdict(&lost, policies, tx.now())) {
-        let is_ended = end_attempt::crashed(tx, &verdict).await? == AttemptWrite::Done;
-        return Ok(is_ended.then(|| lost.rescued(verdict.status(), Some(verdict.error))));
+
+    if let Some(crash) = notes.and_then(|notes| notes.crash)
+        && let Some(verdict) = crash.verdict(&lost, policies, tx.now())
+    {
+        if end_attempt::crashed(tx, &verdict).await? != AttemptWrite::Done {
+            return Ok(None);
+        }
+        return Ok(Some(lost.rescued(verdict.status(), Some(verdict.error))));
     }
+
     let is_dead = evidence.stopped.get(worker) == Some(&true);
     let cause = if is_dead { LossCause::WorkerDied } else { LossCause::LeaseExpired };
     Ok(fail(tx, policies, &lost, cause).await?.map(|status| lost.rescued(status, None)))
@@ -195,8 +223,9 @@ async fn fail(tx: &dyn Tx, policies: &RetryPolicies, lost: &Lost, cause: LossCau
     let attempt = attempts.saturating_add(1);
     let error = cause.error(lost.worker.as_deref());
     let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
-    let next =
-        policy.after_failure(Outcome::Lost, Tries { attempt, max_attempts, earlier: &earlier }, None, fastrand::f64());
+    let tries = Tries { attempt, max_attempts, earlier: &earlier };
+    let next = policy.after_failure(Outcome::Lost, tries, None, fastrand::f64());
+
     let failed = FailedAttempt {
         job,
         token,

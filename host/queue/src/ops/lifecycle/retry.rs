@@ -60,9 +60,11 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     if let Some(names) = steps::drop_for_retry(tx, job, steps).await? {
         return Ok(Retried::NoStep(names));
     }
+
     let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
-    // The handler may no longer reach its wait. If it does, it waits again.
+    // The job stops waiting for other jobs, because the next attempt may never reach that wait. If it does, the wait
+    // begins again.
     awaited::release(tx, job).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;

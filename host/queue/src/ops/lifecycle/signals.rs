@@ -1,7 +1,7 @@
 //! Sends and reads signals.
 //!
 //! A job that waits for a signal is snoozed until its deadline. Inserting the signal fires a trigger that makes the job
-//! due, so a plain `INSERT` works too. Every step of this exchange locks the job's row, so no wake-up is lost.
+//! due, so a plain `INSERT` works too. The sender and the waiter both lock the job's row, so no wake-up is lost.
 
 use super::holders;
 use super::target::Target;
@@ -31,7 +31,7 @@ const OF_JOB: Sql = sql!(
     FROM "jobs__signals" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) ORDER BY name"#
 );
 
-/// Returns `None` if there is no such job.
+/// Sends a signal, and returns the recipient's id and whether it was delivered. Returns `None` if there is no such job.
 pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
     let id = match recipient {
         Recipient::Id(id) => Some(id.clone()),
@@ -39,15 +39,17 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
     };
     let Some(id) = id else { return Ok(None) };
     let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
+
     let name = AnyText(signal.name());
     let read = |row: &dyn Row| {
         Ok(Inbox { status, count: row.get("count")?, has_name: row.get("has_name")?, is_closed: row.get("is_closed")? })
     };
-    let delivery = tx.first(INBOX, &[&job, &name], read).await?.map(Inbox::accept);
-    if delivery == Some(Delivery::Delivered) {
+    let Some(inbox) = tx.first(INBOX, &[&job, &name], read).await? else { return Ok(None) };
+    let delivery = inbox.accept();
+    if delivery == Delivery::Delivered {
         tx.execute_on(1, INSERT, &[&job, &name, &signal.value(), &tx.author()]).await?;
     }
-    Ok(delivery.map(|delivery| (id, delivery)))
+    Ok(Some((id, delivery)))
 }
 
 /// Returns the value of a signal, if the job has received it.

@@ -7,7 +7,7 @@ use crate::{DropSteps, Id, JobRef, Lease, StepBegin, StepFinish, StepRecord, Ste
 
 const FENCE: Sql = sql!(r#"SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#);
 
-/// The same for a write, which must commit before the lease can end.
+/// Like [`FENCE`], but also locks the job, so that the lease can't end before a write to its steps has committed.
 const LOCKED_FENCE: Sql = sql!(
     r#"
     SELECT has_steps FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'
@@ -16,7 +16,8 @@ const LOCKED_FENCE: Sql = sql!(
 
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
 
-/// Leaves a finished step alone. An attempt that repeats the call, unsure whether it was committed, counts once.
+/// Counts a start of an unfinished step. A repeat under the same lease isn't counted, because a worker repeats the call
+/// if it doesn't know whether the first one committed.
 const BEGIN: Sql = sql!(
     r#"
     INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
@@ -33,7 +34,7 @@ const FINISH: Sql =
 
 const EXISTS: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
 
-/// The key that the job would free by completing.
+/// Finds the job's unique key, if completing the job would free that key.
 const OWN_KEY: Sql = sql!(
     r#"
     SELECT type, unique_key FROM "jobs" WHERE seq = $1 AND unique_key IS NOT NULL AND (unique_until IS NULL OR unique_until <= $now)"#
@@ -43,7 +44,7 @@ const FORGET: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = 
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1"#);
 
-/// A step and those that were first begun after it.
+/// Deletes the step `$2`, and every step that was first begun after it.
 const DELETE_FROM: Sql = sql!(
     r#"
     DELETE FROM "jobs__steps" WHERE seq = $1 AND position >= (SELECT position FROM "jobs__steps" WHERE seq = $1 AND name = $2)"#
@@ -53,7 +54,7 @@ const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = 
 
 const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
 
-/// Without `has_steps`, any rows were left by a job that another program has overwritten.
+/// If `has_steps` is false, any stored steps belong to an earlier job whose row another program has overwritten.
 const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
 
 const OF_JOB: Sql = sql!(
@@ -65,10 +66,9 @@ const OF_JOB: Sql = sql!(
 
 pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
     let Lease { job, token, .. } = &step.lease;
-    match lock(tx, &step.lease).await? {
-        None => return Ok(StepWrite::LeaseLost),
-        Some(true) => {}
-        Some(false) => mark(tx, *job).await?,
+    let Some(has_steps) = lock(tx, &step.lease).await? else { return Ok(StepWrite::LeaseLost) };
+    if !has_steps {
+        mark(tx, *job).await?;
     }
     tx.execute(BEGIN, &[job, &AnyText(&step.name), &step.position, &step.attempt, token, &step.digest]).await?;
     Ok(StepWrite::Done)
@@ -88,14 +88,17 @@ pub(super) async fn mark(tx: &dyn Tx, job: JobRef) -> Result<()> {
 
 /// Stores the value of a step, enqueues its jobs and extends the lease.
 pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> {
-    if !heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?.is_empty() {
+    let stale = heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?;
+    if !stale.is_empty() {
         return Ok(StepWrite::LeaseLost);
     }
+
     let job = step.lease.job;
     let name = AnyText(&step.name);
     if tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? == 0 {
         return Ok(if tx.exists(EXISTS, &[&job, &name]).await? { StepWrite::Done } else { StepWrite::NotBegun });
     }
+
     if !step.follow_ups.is_empty() {
         let mut jobs = step.follow_ups.clone();
         let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<String>("unique_key")?));
@@ -121,14 +124,16 @@ pub(super) async fn delete_all(tx: &dyn Tx, job: JobRef) -> Result<()> {
     tx.execute(MARK, &[&job, &false]).await.map(drop)
 }
 
-/// Deletes the steps that a manual retry drops. If the job has no step of the given name, returns those that it has.
+/// Deletes the steps that a manual retry drops, and returns `None`. If `steps` names a step that doesn't exist, returns
+/// the names of the job's steps instead.
 pub(super) async fn drop_for_retry(tx: &dyn Tx, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
     match steps {
         DropSteps::None => {}
         DropSteps::All => delete_all(tx, job).await?,
         DropSteps::From(first) => {
             if tx.execute(DELETE_FROM, &[&job, &AnyText(first)]).await? == 0 {
-                return Ok(Some(in_order(tx.all(NAMES, &[&job], |row| Ok((row.get("position")?, name(row)?))).await?)));
+                let names = tx.all(NAMES, &[&job], |row| Ok((row.get("position")?, name(row)?))).await?;
+                return Ok(Some(in_order(names)));
             }
         }
     }
@@ -154,11 +159,14 @@ pub(crate) async fn values(tx: &dyn Tx, id: &Id) -> Result<Vec<StoredStep>> {
 async fn stored(tx: &dyn Tx, job: JobRef) -> Result<Vec<StoredStep>> {
     let read = |row: &dyn Row| {
         let position = row.get("position")?;
-        let begun = row.get("begun")?;
-        Ok((
+        let step = StoredStep {
+            name: name(row)?,
             position,
-            StoredStep { name: name(row)?, position, begun, digest: row.get("digest")?, value: row.get("value")? },
-        ))
+            begun: row.get("begun")?,
+            digest: row.get("digest")?,
+            value: row.get("value")?,
+        };
+        Ok((position, step))
     };
     Ok(in_order(tx.all(LOAD, &[&job], read).await?))
 }
@@ -181,7 +189,7 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
     Ok(in_order(tx.all(OF_JOB, &[id], read).await?))
 }
 
-/// Sorts by position here, because the database would copy the values to sort them.
+/// Sorts steps by position. `ORDER BY` would make the database copy their values, which may be large.
 fn in_order<T>(mut steps: Vec<(u32, T)>) -> Vec<T> {
     steps.sort_by_key(|(position, _)| *position);
     steps.into_iter().map(|(_, step)| step).collect()

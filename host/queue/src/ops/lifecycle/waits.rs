@@ -16,7 +16,7 @@ const STORE: Sql = sql!(
     SET attempt = $4, lease = $5, digest = $6, waits_for = $7, deadline = $8, finished_at = $9, value = $10"#
 );
 
-/// The wait that ended the job's latest attempt.
+/// Finds the unfinished wait that suspended the job's latest attempt.
 const CURRENT: Sql = sql!(
     r#"
     SELECT job.seq, step.name, step.begun_at, step.waits_for, step.deadline FROM "jobs" AS job CROSS JOIN "jobs__steps" AS step
@@ -38,59 +38,96 @@ const SKIP_SNOOZE: Sql = sql!(
 const SIGNAL: &str = "signal";
 const JOBS: &str = "jobs";
 
-/// Ends a wait if its outcome is known, and records it otherwise. Idempotent.
+/// What an earlier call has stored for the step that has a wait's name.
+#[derive(Default)]
+struct Stored {
+    waits_for: Option<String>,
+    deadline: Option<Timestamp>,
+    value: Option<Vec<u8>>,
+}
+
+impl Stored {
+    fn read(row: &dyn Row) -> Result<Self> {
+        Ok(Self { waits_for: row.get("waits_for")?, deadline: row.get("deadline")?, value: row.get("value")? })
+    }
+}
+
+/// A row of [`CURRENT`].
+struct Current {
+    job: JobRef,
+    name: String,
+    since: Timestamp,
+    is_signal: bool,
+    deadline: Option<Timestamp>,
+}
+
+/// Finishes a wait if its outcome is known, and otherwise records what it waits for. Repeating the call is harmless.
 pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &StepWait) -> Result<WaitReply> {
     let StepBegin { lease, attempt, digest, name, position } = step;
     let Some(has_steps) = steps::lock(tx, lease).await? else { return Ok(WaitReply::LeaseLost) };
     let job = lease.job;
     let now = tx.now();
-    let read = |row: &dyn Row| Ok((row.get::<Option<String>>("waits_for")?, row.get("deadline")?, row.get("value")?));
-    let stored = if has_steps { tx.first(STORED, &[&job, &AnyText(name)], read).await? } else { None };
-    let first_deadline: Option<Option<Timestamp>> = match stored {
-        Some((.., Some(value))) => return Ok(WaitReply::Done(value)),
-        Some((Some(kind), deadline, None)) if kind == SIGNAL => Some(deadline),
-        _ => None,
-    };
-    let (kind, deadline, reply) = match condition {
+
+    let stored = if has_steps { tx.first(STORED, &[&job, &AnyText(name)], Stored::read).await? } else { None };
+    let stored = stored.unwrap_or_default();
+    if let Some(value) = stored.value {
+        return Ok(WaitReply::Done(value));
+    }
+
+    let mut deadline = None;
+    let reply = match condition {
         WaitCondition::Signal { timeout } => {
-            let deadline = first_deadline.unwrap_or_else(|| wait::deadline(*timeout, now));
-            (SIGNAL, deadline, wait::for_signal(signals::value(tx, job, name).await?, deadline, now, *max_size))
+            // The timeout counts from the first attempt that reached this wait.
+            let has_waited = stored.waits_for.as_deref() == Some(SIGNAL);
+            deadline = if has_waited { stored.deadline } else { wait::deadline(*timeout, now) };
+            wait::for_signal(signals::value(tx, job, name).await?, deadline, now, *max_size)
         }
-        WaitCondition::Jobs { ids, readable } => (JOBS, None, awaited::wait(tx, job, ids, readable, *max_size).await?),
+        WaitCondition::Jobs { ids, readable } => awaited::wait(tx, job, ids, readable, *max_size).await?,
     };
     let value = match &reply {
         WaitReply::Done(value) => Some(Blob(value)),
         WaitReply::Suspend(_) => None,
         _ => return Ok(reply),
     };
+
     if !has_steps {
         steps::mark(tx, job).await?;
     }
-    let finished_at = value.map(|_| now);
+    let kind = match condition {
+        WaitCondition::Signal { .. } => SIGNAL,
+        WaitCondition::Jobs { .. } => JOBS,
+    };
+    let finished_at = if value.is_some() { Some(now) } else { None };
     let row: Params<'_> =
         &[&job, &AnyText(name), position, attempt, &lease.token, digest, &kind, &deadline, &finished_at, &value];
     tx.execute(STORE, row).await?;
     Ok(reply)
 }
 
-/// Removes the delay of a job that was just snoozed, if its signal arrived while the attempt was ending, or if it waits
-/// for jobs, which block it instead.
+/// Makes a job that was just snoozed due again in two cases: its signal arrived while the attempt was ending, or it
+/// waits for other jobs and is blocked by them instead.
 pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
     tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {
     let read = |row: &dyn Row| {
-        let (job, is_signal): (JobRef, _) = (row.get("seq")?, row.get::<String>("waits_for")? == SIGNAL);
-        Ok((job, row.any_text("name")?.unwrap_or_default(), row.get("begun_at")?, is_signal, row.get("deadline")?))
+        Ok(Current {
+            job: row.get("seq")?,
+            name: row.any_text("name")?.unwrap_or_default(),
+            since: row.get("begun_at")?,
+            is_signal: row.get::<String>("waits_for")? == SIGNAL,
+            deadline: row.get("deadline")?,
+        })
     };
     let signals = signals::of_job(tx, id).await?;
-    let Some((job, name, since, is_signal, deadline)) = tx.first(CURRENT, &[id], read).await? else {
+    let Some(Current { job, name, since, is_signal, deadline }) = tx.first(CURRENT, &[id], read).await? else {
         return Ok(Waits { current: None, signals });
     };
-    let target = match is_signal {
-        true => WaitTarget::signal(&name, deadline, &signals, tx.now()),
-        false => awaited::target(tx, job).await?,
+    let target = if is_signal {
+        WaitTarget::signal(&name, deadline, &signals, tx.now())
+    } else {
+        awaited::target(tx, job).await?
     };
     Ok(Waits { current: target.map(|target| Wait { name, since, target }), signals })
 }

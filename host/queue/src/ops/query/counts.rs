@@ -57,7 +57,7 @@ pub(crate) async fn outlook(tx: &dyn Tx) -> Result<Outlook> {
     Ok(tx.first(OUTLOOK, &[], read).await?.unwrap_or(Outlook::Idle))
 }
 
-/// With `notes`, a leased job that is known not to have started counts as pending.
+/// Counts the jobs in each status. If `notes` show that a leased job hasn't started, it counts as pending.
 pub(crate) async fn overview(tx: &dyn Tx, notes: Option<&StartNotes<'_>>, completed: u64) -> Result<Overview> {
     let types = backlog(tx, notes).await?;
     let sum = |status| types.iter().filter_map(|found| found.counts.get(&status)).sum();
@@ -82,20 +82,25 @@ pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Resu
         }
         Ok(())
     };
+
     for sql in WAITING {
         let mut waiting = |row: &dyn Row| {
-            add(row, Status::Pending, row.get("pending")?, Some(row.get("due")?).zip(row.get("oldest_due")?))?;
+            let due: u64 = row.get("due")?;
+            let oldest_due: Option<Timestamp> = row.get("oldest_due")?;
+            add(row, Status::Pending, row.get("pending")?, oldest_due.map(|oldest| (due, oldest)))?;
             add(row, Status::Failed, row.get("failed")?, None)
         };
         tx.run(sql, &[], Some(&mut waiting)).await?;
     }
     tx.run(DEAD, &[], Some(&mut |row| add(row, Status::Dead, row.get("count")?, None))).await?;
+
     let mut leased = |row: &dyn Row| {
         let worker = row.get::<Option<String>>("worker")?;
         let attempt = (row.get("seq")?, row.get("lease")?);
-        match notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
-            true => add(row, Status::Pending, 1, Some((1, row.get("scheduled_at")?))),
-            false => add(row, Status::Running, 1, None),
+        if notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
+            add(row, Status::Pending, 1, Some((1, row.get("scheduled_at")?)))
+        } else {
+            add(row, Status::Running, 1, None)
         }
     };
     tx.run(LEASED, &[], Some(&mut leased)).await?;

@@ -14,8 +14,8 @@ pub(crate) async fn find(tx: &dyn Tx, id: &Id) -> Result<Option<Job>> {
 
 /// Returns the job whose id is `id`, or begins with it.
 pub(crate) async fn resolve(tx: &dyn Tx, id: &Id) -> Result<Resolved> {
-    let candidates =
-        tx.all(BY_PREFIX, &[id, &format!("{id}{}", char::MAX), &Resolved::LISTED], |row| row.get("id")).await?;
+    let prefix_end = format!("{id}{}", char::MAX);
+    let candidates = tx.all(BY_PREFIX, &[id, &prefix_end, &Resolved::LISTED], |row| row.get("id")).await?;
     if candidates.first() == Some(id) {
         return Ok(Resolved::Job(id.clone()));
     }

@@ -16,7 +16,8 @@ macro_rules! select_job {
         select_job!(summary, "substr({sqlite: payload} {postgres: payload::text}, 1, 300)")
     };
     (summary, $payload:literal) => {
-        // On PostgreSQL, one character may be stored as two.
+        // Twice the length of a summary's error is read, because PostgreSQL may store one character as an escape of
+        // two.
         select_job!(concat!($payload, " AS payload, NULL AS result, substr(error, 1, 600) AS error"))
     };
     ($large:expr) => {
@@ -34,6 +35,7 @@ pub(super) use select_job;
 pub(super) fn read(row: &dyn Row) -> Result<Job> {
     let percent =
         row.get::<Option<u32>>("progress_percent")?.map(|percent| u8::try_from(percent.min(100)).unwrap_or(100));
+    let message = row.any_text("progress_message")?.unwrap_or_default();
     Ok(Job {
         reference: row.get("seq")?,
         id: row.get("id")?,
@@ -63,7 +65,7 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
         lease: row.get("lease")?,
         lease_until: row.get("lease_until")?,
         worker: row.get("worker")?,
-        progress: percent.zip(Some(row.any_text("progress_message")?.unwrap_or_default())),
+        progress: percent.map(|percent| (percent, message)),
     })
 }
 
@@ -80,7 +82,7 @@ pub(crate) fn tags(row: &dyn Row) -> Result<Tags> {
     Ok(row.get::<Option<Tags>>("tags")?.unwrap_or_default())
 }
 
-/// Treats an invalid value as absent.
+/// Reads `traceparent`. An invalid value, which another program may have written, is treated as absent.
 pub(crate) fn trace_parent(row: &dyn Row) -> Result<Option<TraceParent>> {
     Ok(row.get::<Option<String>>("traceparent")?.and_then(|text| TraceParent::parse(&text).ok()))
 }

@@ -14,16 +14,16 @@ use crate::ops::indexes::{ByStatus, by_status};
 use crate::sql::{Result, Sql, Tx, column, sql};
 use crate::{Filter, Job, JobRef, JobSummary, Order, Page, Position, Status};
 
-/// The rows that are compared with a filter, or read, at once.
+/// How many rows one statement reads or compares with a filter.
 const CHUNK_SIZE: usize = 1_000;
 
-/// The rows that one call compares with a filter, so that its snapshot is short.
+/// A call returns after comparing this many rows with a filter, so that it doesn't keep a snapshot open for long.
 const MAX_COMPARED: usize = 20_000;
 
-/// The payloads that are searched at once. Each may be megabytes long.
+/// How many payloads one statement searches. This is small because each payload may be megabytes long.
 const SEARCH_CHUNK_SIZE: usize = 100;
 
-/// After this time, a call searches no more payloads.
+/// A text search returns a partial page once it has run for this long.
 const SEARCH_TIME: Duration = Duration::from_millis(500);
 
 const JOBS: Sql = sql!(select_job!(whole), "WHERE seq = ANY ($1)");
@@ -46,8 +46,8 @@ pub(crate) async fn jobs(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -
 }
 
 pub(crate) async fn summaries(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter) -> Result<Page<JobSummary>> {
-    let Page { jobs, next, compared } =
-        page(tx, notes, filter, if filter.previews { PREVIEWS } else { SUMMARIES }).await?;
+    let sql = if filter.previews { PREVIEWS } else { SUMMARIES };
+    let Page { jobs, next, compared } = page(tx, notes, filter, sql).await?;
     Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
 }
 
@@ -64,7 +64,8 @@ async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, sql: Sql) ->
             None => positions::next(tx, &rest).await?,
         };
         let is_last = candidates.is_some() || positions.len() < rest.limit;
-        rest.after = positions.last().copied().filter(|_| !is_last);
+        rest.after = if is_last { None } else { positions.last().copied() };
+
         for chunk in positions.chunks(chunk_size) {
             fill(tx, notes, filter, sql, chunk.to_vec(), &mut page).await?;
             if filter.search.is_some() && started.elapsed() > SEARCH_TIME {
@@ -80,7 +81,7 @@ async fn page(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, sql: Sql) ->
     }
 }
 
-/// Adds the jobs at `positions` that match the filter to `page`. Sets its `next` if it is then full.
+/// Adds the jobs at `positions` that match the filter to `page`. Sets `page.next` if that fills the page.
 async fn fill(
     tx: &dyn Tx,
     notes: &StartNotes<'_>,
@@ -89,14 +90,20 @@ async fn fill(
     mut positions: Vec<Position>,
     page: &mut Page<Job>,
 ) -> Result<()> {
-    page.compared += if filter.compares_each() { positions.len() } else { 0 };
+    if filter.compares_each() {
+        page.compared += positions.len();
+    }
     search::retain_matching(tx, filter, &mut positions).await?;
     for chunk in positions.chunks(filter.limit.clamp(1, CHUNK_SIZE)) {
         let jobs = tx.all(sql, &[&column(chunk, |position| position.job)], job_row::read).await?;
         let mut jobs: HashMap<JobRef, Job> = jobs.into_iter().map(|job| (job.reference, job)).collect();
         for position in chunk {
             let job = jobs.remove(&position.job).map(|job| notes.show(job));
-            page.jobs.extend(job.filter(|job| filter.names(job.status)));
+            if let Some(job) = job
+                && filter.names(job.status)
+            {
+                page.jobs.push(job);
+            }
             if page.jobs.len() >= filter.limit {
                 page.next = Some(*position);
                 return Ok(());
@@ -134,7 +141,7 @@ pub(crate) async fn count(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, 
     }
     let mut found = 0;
     for (sql, status) in WITH_STATUS.of(&filter.stored_states().collect::<Vec<_>>()) {
-        // Running jobs are few, and some of them are shown as pending.
+        // A running job that hasn't started is shown as pending, so each running job has to be read. There are few.
         let is_running = status == Some(Status::Running);
         let left = if is_running { usize::MAX } else { limit.saturating_sub(found) };
         let jobs: Vec<JobRef> = tx.all(sql, &[&status, &filter.job_type, &left], |row| row.get("seq")).await?;

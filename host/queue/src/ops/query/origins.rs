@@ -9,7 +9,7 @@ const FOLLOW_UPS: Sql = sql!(
     WHERE enqueued_by = $1 ORDER BY seq DESC LIMIT $2"#
 );
 
-/// Anyone can set the tag, so the type is checked too.
+/// Any producer can set the `jobq.schedule` tag, so the job's type has to match the schedule as well.
 const OF_SCHEDULE: Sql = sql!(
     r#"
     SELECT id, type, status FROM "jobs" {sqlite: INDEXED BY "jobs__scheduled_by"}

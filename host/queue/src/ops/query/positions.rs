@@ -12,10 +12,10 @@ use crate::{Filter, JobTime, Order, Position, Status, Timestamp};
 
 const END: Sql = sql!(r#"SELECT coalesce(max(seq), 0) + 1 AS seq FROM "jobs""#);
 
-/// The rows that are scanned before an index is used: a few milliseconds.
+/// This many of the newest rows are scanned before an index is used, which takes a few milliseconds.
 const NEWEST: i64 = 10_000;
 
-/// No status is part of another one's name.
+/// `$3` lists the wanted states. A substring search is enough, because no status's name contains another's.
 const INSERTED: Sql = sql!(
     r#"
     SELECT seq, NULL AS at FROM "jobs" {sqlite: NOT INDEXED}
@@ -23,16 +23,17 @@ const INSERTED: Sql = sql!(
     ORDER BY seq DESC LIMIT $5"#
 );
 
-/// The sums keep PostgreSQL from walking over the rows of other states in the order of their numbers.
+/// Writing `seq + 0` keeps PostgreSQL from using the primary key, which would read the rows of all other states too.
 static INSERTED_BY_STATUS: ByStatus =
     by_status!("SELECT seq, NULL AS at", "AND seq + 0 >= $3 AND seq + 0 < $4 ORDER BY seq + 0 DESC LIMIT $5");
 
-/// Rows are numbered in the order of their creation, give or take a clock change or a long transaction of this length.
+/// `seq` follows `created_at`, except after a clock change or a long transaction. Searches by creation time allow for
+/// this much disagreement.
 const DISORDER: Duration = Duration::from_secs(3600);
 
 const CREATED_FROM: Sql = sql!(r#"SELECT seq, created_at FROM "jobs" WHERE seq >= $1 ORDER BY seq LIMIT 1"#);
 
-/// This order never includes finished jobs.
+/// Ordering by due time lists only waiting jobs, so the query for finished jobs is empty.
 static SCHEDULED: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5",
@@ -48,7 +49,8 @@ const ENDED: Sql = sql!(
 
 const EARLIEST: Timestamp = Timestamp::from_millis(i64::MIN);
 
-/// Returns the next `filter.limit` rows by their stored status. A few of them may be shown with another one.
+/// Returns the next `filter.limit` rows, selected by their stored status. A running job that hasn't started yet may be
+/// shown as pending later.
 pub(super) async fn next(tx: &dyn Tx, filter: &Filter) -> Result<Vec<Position>> {
     let states: Vec<Status> = filter.stored_states().collect();
     let mut found = match filter.order {
@@ -87,27 +89,34 @@ async fn rows_created(tx: &dyn Tx, filter: &Filter) -> Result<(i64, i64)> {
     if filter.by != JobTime::Created || filter.since.or(filter.until).is_none() {
         return Ok((i64::MIN, end));
     }
-    let first_from = async |time: Timestamp| {
-        let mut low = 0;
-        let mut high = end;
-        while low < high {
-            let middle = low + (high - low) / 2;
-            let read = |row: &dyn Row| Ok((row.get::<i64>("seq")?, row.get::<Timestamp>("created_at")?));
-            match tx.first(CREATED_FROM, &[&middle], read).await? {
-                Some((seq, created_at)) if created_at < time => low = seq + 1,
-                _ => high = middle,
-            }
-        }
-        Result::<i64>::Ok(low)
-    };
     let (since, until) = filter.period(tx.now());
-    Ok((first_from(since.before(DISORDER)).await?, first_from(until.after(DISORDER)).await?))
+    let first = first_created_from(tx, since.before(DISORDER), end).await?;
+    let end = first_created_from(tx, until.after(DISORDER), end).await?;
+    Ok((first, end))
+}
+
+/// Finds the number of the first row that was created at or after `time`, by binary search over `0..end`.
+async fn first_created_from(tx: &dyn Tx, time: Timestamp, end: i64) -> Result<i64> {
+    let read = |row: &dyn Row| Ok((row.get::<i64>("seq")?, row.get::<Timestamp>("created_at")?));
+    let mut low = 0;
+    let mut high = end;
+    while low < high {
+        let middle = low + (high - low) / 2;
+        match tx.first(CREATED_FROM, &[&middle], read).await? {
+            Some((seq, created_at)) if created_at < time => low = seq + 1,
+            _ => high = middle,
+        }
+    }
+    Ok(low)
 }
 
 async fn by_end(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<Position>> {
-    let period = matches!(filter.by, JobTime::Ended | JobTime::Latest).then(|| filter.period(tx.now()));
-    let (first, last) = period.unwrap_or((EARLIEST, Timestamp::from_millis(i64::MAX)));
-    let (at, before) = filter.after.map_or((last, i64::MAX), |after| (after.at.unwrap_or(first), after.job.seq()));
+    let (first, last) = match filter.by {
+        JobTime::Ended | JobTime::Latest => filter.period(tx.now()),
+        JobTime::Created | JobTime::Started => (EARLIEST, Timestamp::from_millis(i64::MAX)),
+    };
+    let at = filter.after.map_or(last, |after| after.at.unwrap_or(first));
+    let before = filter.after.map_or(i64::MAX, |after| after.job.seq());
     let mut found = Vec::new();
     for status in states {
         found.extend(read(tx, ENDED, &[status, &filter.job_type, &at, &before, &first, &filter.limit]).await?);
@@ -116,8 +125,8 @@ async fn by_end(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<P
 }
 
 async fn by_schedule(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result<Vec<Position>> {
-    let (at, after) =
-        filter.after.map_or((EARLIEST, i64::MIN), |after| (after.at.unwrap_or(EARLIEST), after.job.seq()));
+    let at = filter.after.and_then(|after| after.at).unwrap_or(EARLIEST);
+    let after = filter.after.map_or(i64::MIN, |after| after.job.seq());
     let mut found = Vec::new();
     for (sql, status) in SCHEDULED.of(states) {
         found.extend(read(tx, sql, &[&status, &filter.job_type, &at, &after, &filter.limit]).await?);

@@ -8,7 +8,7 @@ use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Tim
 /// The maximum number of candidates that are looked up one by one. With more, jobs are read in the requested order.
 const MAX_CANDIDATES: usize = 10_000;
 
-/// Only the case of ASCII letters is ignored, which on PostgreSQL takes the collation.
+/// Error messages are compared ignoring ASCII case only. `COLLATE "C"` makes PostgreSQL's `lower` behave like SQLite's.
 const MATCHING: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1)
@@ -68,21 +68,25 @@ pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mu
         return Ok(());
     }
     let (first, last) = filter.period(tx.now());
-    let by = filter.since.or(filter.until).map(|_| match filter.by {
-        JobTime::Created => "created",
-        JobTime::Started => "started",
-        JobTime::Ended => "ended",
-        JobTime::Latest => "latest",
-    });
+    let by = match filter.by {
+        _ if filter.since.is_none() && filter.until.is_none() => None,
+        JobTime::Created => Some("created"),
+        JobTime::Started => Some("started"),
+        JobTime::Ended => Some("ended"),
+        JobTime::Latest => Some("latest"),
+    };
     let error = filter.error.as_deref().map(str::to_ascii_lowercase);
-    let [key, error, group, id] =
-        [&filter.key, &error, &filter.group, &filter.id].map(|text| text.as_deref().map(AnyText));
+    let error = error.as_deref().map(AnyText);
+    let key = filter.key.as_deref().map(AnyText);
+    let group = filter.group.as_deref().map(AnyText);
+    let id = filter.id.as_deref().map(AnyText);
     let tags = filter.tags.to_json();
     let digest = filter.digest.as_ref().map(DigestPrefix::as_str);
     let jobs = column(positions, |position| position.job);
     let waiting = filter.waiting.map(Waiting::as_str);
     let params: Params<'_> =
         &[&jobs, &key, &error, &tags, &digest, &by, &first, &last, &group, &id, &filter.enqueued_by, &waiting];
+
     let mut matching = rows(tx, MATCHING, params).await?;
     if let Some(search) = &filter.search {
         matching = containing(tx, search, &Vec::from_iter(matching)).await?;
@@ -103,7 +107,7 @@ async fn rows(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<HashSet<JobRe
     Ok(tx.all(sql, params, |row| row.get("seq")).await?.into_iter().collect())
 }
 
-/// A job that may match a filter, with what orders it among others.
+/// A job that may match a filter, with the columns that a list can be ordered by.
 pub(super) struct Candidate {
     pub(super) job: JobRef,
     pub(super) status: Status,
@@ -111,7 +115,8 @@ pub(super) struct Candidate {
     pub(super) scheduled_at: Timestamp,
 }
 
-/// Returns the jobs of the filter's type that it names, or that an index finds for its id, key, origin or tags, unless there are too many.
+/// Narrows a filter down to a few jobs of its type: the jobs that it lists, or that an index finds for its id, key,
+/// origin or tags. Returns `None` if no index applies, or if each finds too many jobs.
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
     let read = |row: &dyn Row| {
@@ -129,7 +134,8 @@ async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>>
     let read = |row: &dyn Row| row.get("seq");
     let limit = MAX_CANDIDATES + 1;
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
-    if let Some(key) = filter.key.as_ref().filter(|_| are_unfinished) {
+    // The index of keys has only unfinished jobs.
+    if are_unfinished && let Some(key) = &filter.key {
         return tx.all(BY_KEY, &[&AnyText(key)], read).await.map(Some);
     }
     if let Some(id) = &filter.id {

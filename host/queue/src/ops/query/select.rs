@@ -5,7 +5,7 @@ use crate::ops::indexes::{ByStatus, by_status};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Filter, Id, JobRef, JobTime, Position, Selected, Status};
 
-/// The period is tested last: without one, SQLite needn't read the row.
+/// The period is the last condition, so that SQLite can answer from the index alone if there is no period.
 static EARLIEST: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND ($3::timestamptz IS NULL OR created_at BETWEEN $3 AND $4) ORDER BY scheduled_at, seq LIMIT $5",
@@ -15,22 +15,31 @@ static EARLIEST: ByStatus = by_status!(
 
 const IDS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE seq = ANY ($1)"#);
 
-/// The jobs that are compared with a filter at once.
+/// How many jobs are compared with a filter in one statement.
 const CHUNK_SIZE: usize = 10_000;
 
 /// Returns the jobs that match a filter, by status. Within a status, those that finished or are due first come first.
 pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     let candidates = search::candidates(tx, filter).await?;
-    // The queries check this kind of period themselves.
-    let has_period = candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some();
-    let (first, last) = has_period.then(|| filter.period(tx.now())).unzip();
-    let rest = if has_period { Filter { since: None, until: None, ..filter.clone() } } else { filter.clone() };
+
+    // `EARLIEST` checks a period of `JobTime::Latest` itself, so `rest` keeps only the remaining conditions.
+    let mut rest = filter.clone();
+    let mut period = None;
+    if candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some() {
+        period = Some(filter.period(tx.now()));
+        rest.since = None;
+        rest.until = None;
+    }
+    let (first, last) = period.unzip();
+
     let mut jobs = Vec::new();
     for status in Status::ALL.into_iter().filter(|status| filter.allows(*status)) {
         let mut found = Vec::new();
         if let Some(candidates) = &candidates {
-            let of_status = candidates.iter().filter(|candidate| candidate.status == status);
-            found.extend(of_status.map(|it| Position { at: it.completed_at.or(Some(it.scheduled_at)), job: it.job }));
+            for candidate in candidates.iter().filter(|candidate| candidate.status == status) {
+                let at = candidate.completed_at.unwrap_or(candidate.scheduled_at);
+                found.push(Position { at: Some(at), job: candidate.job });
+            }
         } else if jobs.len() < filter.limit {
             let limit = if rest.compares_each() { usize::MAX } else { filter.limit - jobs.len() };
             for (sql, status) in EARLIEST.of(&[status]) {
@@ -38,6 +47,7 @@ pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
             }
         }
         found.sort_by_key(|position| (position.at, position.job));
+
         for chunk in found.chunks(CHUNK_SIZE) {
             if jobs.len() < filter.limit {
                 let mut chunk = chunk.to_vec();

@@ -7,7 +7,8 @@ use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
 use crate::policy::wait::CREATOR_REMAINS;
 use crate::sql::{Error, Result, Sql, Tx, sql};
 
-/// A child needs its parent until it has finished. One that may yet be revived needs those that haven't failed it.
+/// Finds the parents that a child still needs. An unfinished child needs all its parents. A child that was cancelled by
+/// a parent may yet be revived, so it needs the parents that it still waits for or that have completed.
 const AWAITED: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND EXISTS (
@@ -35,7 +36,7 @@ const REMAINING: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1)"#);
 #[derive(Default)]
 pub(crate) struct Deletion {
     pub(crate) deleted: Vec<JobRef>,
-    /// Why the others are kept.
+    /// The reasons why some of the selected jobs are kept.
     pub(crate) obstacles: BTreeSet<String>,
 }
 
@@ -45,8 +46,8 @@ impl Deletion {
         self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await
     }
 
-    /// The same for retention, which also keeps a job for as long as retrying its parent would revive it, or the job
-    /// that enqueued it could wait for it.
+    /// Like [`Self::unneeded`], with the stricter rules for retention. A job is also kept while retrying its parent
+    /// would revive it, or while the job that enqueued it could wait for it.
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
         let unneeded = self.unneeded(tx, jobs).await?;
         let unneeded = self.keep(tx, &unneeded, READABLE, CREATOR_REMAINS).await?;
@@ -64,10 +65,12 @@ impl Deletion {
         Ok(())
     }
 
-    /// Returns the jobs that the query doesn't.
+    /// Keeps the jobs that `sql` finds, for `reason`. Returns the rest of `jobs`.
     async fn keep(&mut self, tx: &dyn Tx, jobs: &[JobRef], sql: Sql, reason: &str) -> Result<Vec<JobRef>> {
         let kept: HashSet<JobRef> = tx.all(sql, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
-        self.obstacles.extend((!kept.is_empty()).then(|| reason.to_owned()));
+        if !kept.is_empty() {
+            self.obstacles.insert(reason.to_owned());
+        }
         Ok(jobs.iter().copied().filter(|job| !kept.contains(job)).collect())
     }
 

@@ -21,12 +21,13 @@ const LOCK_OLD: Sql = sql!(
      {postgres: FOR UPDATE SKIP LOCKED}"
 );
 
-/// Locks and returns the next `limit` old jobs with the same status. At the end of a status, moves the cursor to the next.
+/// Locks and returns up to `limit` old jobs after the cursor, all with the same status. When a status has no more, the
+/// cursor moves to the next status.
 pub(crate) async fn next(tx: &dyn Tx, cursor: &mut PruneCursor, limit: usize) -> Result<Vec<(Timestamp, JobRef)>> {
     scan(tx, LOCK_OLD, cursor, limit).await
 }
 
-/// Returns all jobs that are old enough and not needed now.
+/// Returns all jobs that retention would delete now.
 pub(crate) async fn prunable(tx: &dyn Tx, retention: Retention) -> Result<Selected> {
     let mut cursor = PruneCursor::default().resume(retention);
     let mut jobs = Vec::new();

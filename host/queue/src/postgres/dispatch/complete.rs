@@ -29,7 +29,7 @@ const COMPLETE_MANY: Sql = sql!(
 
 /// Does what [`end_attempt::complete`] does, for attempts that have no follow-ups and aren't part of a trial.
 pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
-    // All daemons lock rows in the same order.
+    // Sorting by job makes all daemons lock the rows in the same order, which prevents deadlocks.
     let mut sorted: Vec<(usize, &Receipt, &str)> =
         calls.iter().enumerate().map(|(call, (receipt, result))| (call, receipt, result.as_str())).collect();
     sorted.sort_by_key(|(_, receipt, _)| receipt.lease.job);
@@ -46,9 +46,11 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
         &column(&receipts, |receipt| receipt.peak_memory),
         &column(&receipts, |receipt| receipt.digest),
     ];
+
     // A job can be in the batch twice, with a stale lease and a valid one, so results are matched by call.
     let done = tx.all(COMPLETE_MANY, rows, |row| Ok(sorted[row.get::<usize>("call")? - 1].0)).await?;
     let done: HashSet<usize> = done.into_iter().collect();
+
     let mut written = Vec::with_capacity(calls.len());
     let mut completed = Vec::with_capacity(done.len());
     for (call, (receipt, _)) in calls.iter().enumerate() {
