@@ -43,11 +43,15 @@ impl Grants {
 
     /// Returns whether an HTTP or TCP grant leads to `listener`. Names other than `localhost` aren't resolved.
     pub fn names_listener(&self, listener: SocketAddr) -> bool {
-        let mut peers =
-            self.http.iter().filter_map(HttpGrant::peer).chain(self.tcp.iter().map(|peer| (&peer.host, peer.port)));
-        peers.any(|(host, port)| {
-            host.fixed_addresses().into_iter().flatten().any(|ip| address::reaches((ip, port).into(), listener))
-        })
+        let http_peers = self.http.iter().filter_map(HttpGrant::peer);
+        let tcp_peers = self.tcp.iter().map(|peer| (&peer.host, peer.port));
+        for (host, port) in http_peers.chain(tcp_peers) {
+            let addresses = host.fixed_addresses().unwrap_or_default();
+            if addresses.into_iter().any(|ip| address::reaches(SocketAddr::new(ip, port), listener)) {
+                return true;
+            }
+        }
+        false
     }
 }
 

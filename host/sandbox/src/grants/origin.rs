@@ -94,7 +94,8 @@ impl Host {
     pub(crate) fn fixed_addresses(&self) -> Option<Vec<IpAddr>> {
         match self {
             Self::Address(address) => Some(vec![*address]),
-            Self::Name(_) => self.is_localhost().then(|| vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]),
+            Self::Name(_) if self.is_localhost() => Some(vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]),
+            Self::Name(_) => None,
         }
     }
 
@@ -156,10 +157,7 @@ impl Origin {
 
     /// Host and port as in the `Host` header.
     pub(crate) fn authority(&self) -> String {
-        match self.port {
-            port if port == self.scheme.port() => self.host.to_string(),
-            port => format!("{}:{port}", self.host),
-        }
+        if self.port == self.scheme.port() { self.host.to_string() } else { format!("{}:{}", self.host, self.port) }
     }
 }
 
@@ -182,8 +180,12 @@ fn port_of(scheme: Scheme, written: Option<&str>) -> Result<u16, OriginError> {
 }
 
 pub(crate) fn parse_port(text: &str) -> Result<u16, OriginError> {
-    let digits = text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|port| digits && *port > 0).ok_or(OriginError::Port)
+    // `parse` alone would accept a leading `+`.
+    let is_digits = text.bytes().all(|byte| byte.is_ascii_digit());
+    match text.parse() {
+        Ok(port) if is_digits && port > 0 => Ok(port),
+        _ => Err(OriginError::Port),
+    }
 }
 
 /// A granted origin, every host below a domain, or every public host. Scheme and port must match exactly.
@@ -256,17 +258,17 @@ impl HttpGrant {
 
     /// Whether a request may go to `origin`.
     pub(crate) fn allows(&self, origin: &Origin) -> bool {
-        (self.scheme, self.port) == (origin.scheme, origin.port)
-            && match (&self.hosts, &origin.host) {
-                (Hosts::One(granted), host) => granted == host,
-                (Hosts::Below(domain), Host::Name(name)) => {
-                    name.strip_suffix(domain).is_some_and(|sub| !sub.is_empty())
-                }
-                (Hosts::Below(_), Host::Address(_)) => false,
-                // Other names are checked when they are resolved.
-                (Hosts::Public, Host::Name(name)) => name.rsplit('.').next() != Some("localhost"),
-                (Hosts::Public, Host::Address(address)) => reserved(*address).is_none(),
-            }
+        if self.scheme != origin.scheme || self.port != origin.port {
+            return false;
+        }
+        match (&self.hosts, &origin.host) {
+            (Hosts::One(granted), host) => granted == host,
+            (Hosts::Below(domain), Host::Name(name)) => name.strip_suffix(domain).is_some_and(|sub| !sub.is_empty()),
+            (Hosts::Below(_), Host::Address(_)) => false,
+            // Any name outside `localhost` passes here. Its addresses are checked when the name is resolved.
+            (Hosts::Public, Host::Name(name)) => name.rsplit('.').next() != Some("localhost"),
+            (Hosts::Public, Host::Address(address)) => reserved(*address).is_none(),
+        }
     }
 }
 

@@ -55,12 +55,12 @@ pub struct Secrets(Option<Arc<Known>>);
 struct Known {
     values: BTreeMap<String, Secret>,
     /// The texts to replace, the longest first.
-    forms: Vec<Form>,
+    spellings: Vec<Spelling>,
 }
 
 /// One way a secret may be written, and the name that replaces it.
 #[derive(PartialEq, Eq)]
-struct Form {
+struct Spelling {
     text: String,
     name: String,
 }
@@ -84,7 +84,7 @@ impl Secrets {
     /// The name of a secret that occurs in `text`.
     pub(crate) fn found_in(&self, text: &str) -> Option<&str> {
         let known = self.0.as_ref()?;
-        known.forms.iter().find(|form| text.contains(&form.text)).map(|form| form.name.as_str())
+        known.spellings.iter().find(|spelling| text.contains(&spelling.text)).map(|spelling| spelling.name.as_str())
     }
 
     /// Like [`found_in`](Self::found_in), but yields between slices of a long text, so that the timeout applies.
@@ -104,9 +104,12 @@ impl Secrets {
     ///
     /// The cost depends on `max_len`, not on the length of the text, which a guest controls.
     pub(crate) fn redact_truncated(&self, mut text: String, max_len: usize) -> (String, usize) {
+        // Search past `max_len`, so that a secret which straddles the cut is still recognized.
         let unsearched = text.len() - text.floor_char_boundary(max_len.saturating_add(self.longest()));
         text.truncate(text.len() - unsearched);
         let mut text = self.redact(text);
+
+        // Redacting can shorten the text, which would bring a secret that was cut in half into view.
         let partial = if unsearched > 0 { self.partial_at_end_of(text.as_bytes()) } else { 0 };
         let kept = text.floor_char_boundary(max_len.min(text.len() - partial));
         let cut = unsearched + text.len() - kept;
@@ -117,9 +120,9 @@ impl Secrets {
 
     /// Replaces each secret in `text` with `[secret NAME]`.
     pub(crate) fn redact(&self, mut text: String) -> String {
-        for form in self.0.iter().flat_map(|known| &known.forms) {
-            if text.contains(&form.text) {
-                text = text.replace(&form.text, &format!("[secret {}]", form.name));
+        for spelling in self.0.iter().flat_map(|known| &known.spellings) {
+            if text.contains(&spelling.text) {
+                text = text.replace(&spelling.text, &format!("[secret {}]", spelling.name));
             }
         }
         text
@@ -136,13 +139,13 @@ impl Secrets {
 
     /// How many bytes at the end of `text` could be the beginning of a secret.
     pub(crate) fn partial_at_end_of(&self, text: &[u8]) -> usize {
-        let forms = self.0.iter().flat_map(|known| &known.forms);
-        forms.map(|form| longest_prefix_at_end(form.text.as_bytes(), text)).max().unwrap_or(0)
+        let spellings = self.0.iter().flat_map(|known| &known.spellings);
+        spellings.map(|spelling| longest_prefix_at_end(spelling.text.as_bytes(), text)).max().unwrap_or(0)
     }
 
     /// Bytes of the longest text that is replaced.
     pub(crate) fn longest(&self) -> usize {
-        self.0.iter().flat_map(|known| &known.forms).map(|form| form.text.len()).max().unwrap_or(0)
+        self.0.iter().flat_map(|known| &known.spellings).map(|spelling| spelling.text.len()).max().unwrap_or(0)
     }
 }
 
@@ -152,9 +155,10 @@ impl FromIterator<(String, Secret)> for Secrets {
         if values.is_empty() {
             return Self(None);
         }
-        let mut forms: Vec<Form> = values.iter().flat_map(|(name, value)| forms_of(name, value.reveal())).collect();
-        forms.sort_by_key(|form| std::cmp::Reverse(form.text.len()));
-        Self(Some(Arc::new(Known { values, forms })))
+        let mut spellings: Vec<Spelling> =
+            values.iter().flat_map(|(name, value)| spellings_of(name, value.reveal())).collect();
+        spellings.sort_by_key(|spelling| std::cmp::Reverse(spelling.text.len()));
+        Self(Some(Arc::new(Known { values, spellings })))
     }
 }
 
@@ -168,14 +172,14 @@ fn is_json(text: &str) -> bool {
     serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok()
 }
 
-/// The length of the longest proper prefix of `form` that `text` ends with.
-fn longest_prefix_at_end(form: &[u8], text: &[u8]) -> usize {
-    (1..form.len().min(text.len() + 1)).rev().find(|&len| text.ends_with(&form[..len])).unwrap_or(0)
+/// The length of the longest proper prefix of `spelling` that `text` ends with.
+fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
+    (1..spelling.len().min(text.len() + 1)).rev().find(|&len| text.ends_with(&spelling[..len])).unwrap_or(0)
 }
 
 /// The value itself, each of its lines (stderr is kept by line), and each of these in all its JSON spellings.
 /// The value is also matched when it is percent-encoded.
-fn forms_of(name: &str, value: &str) -> Vec<Form> {
+fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
     for plain in std::iter::once(value).chain(lines) {
@@ -189,14 +193,16 @@ fn forms_of(name: &str, value: &str) -> Vec<Form> {
         // Lower case as the host of a URL.
         texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
     }
+
     for unescaped in UNESCAPED_IN_URLS {
         let upper = in_url(value, unescaped, |byte| format!("%{byte:02X}"));
         let lower = in_url(value, unescaped, |byte| format!("%{byte:02x}"));
         texts.extend([upper.replace("%20", "+"), lower.replace("%20", "+"), upper, lower]);
     }
+
     texts.sort();
     texts.dedup();
-    texts.into_iter().map(|text| Form { text, name: name.to_owned() }).collect()
+    texts.into_iter().map(|text| Spelling { text, name: name.to_owned() }).collect()
 }
 
 fn in_url(text: &str, unescaped: &str, escape: impl Fn(u8) -> String) -> String {

@@ -55,7 +55,7 @@ impl TcpGrant {
 
     /// Returns whether both have the same host and port, ignoring TLS.
     pub fn is_same_peer(&self, other: &Self) -> bool {
-        (&self.host, self.port) == (&other.host, other.port)
+        self.host == other.host && self.port == other.port
     }
 
     /// The same for an address of the host.

@@ -50,6 +50,7 @@ impl Disks {
         if capacity == 0 {
             return Ok(None);
         }
+
         let device = dir.metadata()?.dev();
         let new = Arc::new(Disk { dir, capacity, estimate: Mutex::default() });
         let disk = {
@@ -59,6 +60,7 @@ impl Disks {
             *known = Arc::downgrade(&disk);
             disk
         };
+
         disk.measure()?;
         Ok(Some(disk))
     }
@@ -96,6 +98,7 @@ impl Disk {
         let is_stale = estimate.started % MEASURE_EVERY + bytes >= MEASURE_EVERY;
         estimate.started += bytes;
         drop(estimate);
+
         if is_stale {
             let disk = Arc::clone(self);
             // If it fails, the previous estimate stays.

@@ -33,6 +33,7 @@ impl FilePools {
         if let Some((_, threads)) = pools.get(job_type) {
             return Ok(threads.clone());
         }
+
         let runtime = Builder::new_current_thread()
             .max_blocking_threads(MAX_THREADS)
             .thread_keep_alive(KEEP_ALIVE)
@@ -47,7 +48,9 @@ impl FilePools {
 
 impl Drop for FilePools {
     fn drop(&mut self) {
-        self.0.get_mut().drain().for_each(|(_, (runtime, _))| runtime.shutdown_background());
+        for (_, (runtime, _)) in self.0.get_mut().drain() {
+            runtime.shutdown_background();
+        }
     }
 }
 

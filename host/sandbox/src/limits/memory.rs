@@ -33,7 +33,7 @@ pub(crate) struct HostMemoryExceeded {
 pub(crate) struct Memory {
     limit: usize,
     max_table_elements: usize,
-    held: usize,
+    used: usize,
     /// The part of `held` that is host memory.
     in_host: usize,
     peak: usize,
@@ -45,7 +45,7 @@ pub(crate) struct Memory {
 /// The first growth that was refused.
 #[derive(Clone, Copy, Debug)]
 enum Refused {
-    Bytes { held: usize, wanted: usize },
+    Bytes { used: usize, wanted: usize },
     Table { elements: usize },
 }
 
@@ -53,18 +53,21 @@ impl Memory {
     pub(crate) fn new(limits: &Limits) -> Self {
         let limit = limits.memory;
         let max_table_elements = limits.max_table_elements;
-        Self { limit, max_table_elements, held: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
+        Self { limit, max_table_elements, used: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
     }
 
     /// Updates the amount of host memory that is held for the guest.
     pub(crate) fn set_host_bytes(&mut self, bytes: usize) -> Result<(), HostMemoryExceeded> {
-        let guest = self.held - self.in_host;
+        let guest = self.used - self.in_host;
         self.in_host = bytes.saturating_sub(HOST_ALLOWANCE);
-        self.held = guest + self.in_host;
-        self.peak = self.peak.max(self.held);
-        if self.held > self.limit {
-            let [guest, host, limit] = [guest, bytes, self.limit].map(|bytes| ByteSize::b(bytes as u64));
-            return Err(HostMemoryExceeded { guest, host, limit });
+        self.used = guest + self.in_host;
+        self.peak = self.peak.max(self.used);
+        if self.used > self.limit {
+            return Err(HostMemoryExceeded {
+                guest: ByteSize::b(guest as u64),
+                host: ByteSize::b(bytes as u64),
+                limit: ByteSize::b(self.limit as u64),
+            });
         }
         Ok(())
     }
@@ -77,9 +80,11 @@ impl Memory {
     /// Returns why a limit refused an allocation, if one did. `table` is the job type's TOML table.
     pub(crate) fn refusal(&self, table: &str) -> Option<String> {
         Some(match self.refused? {
-            Refused::Bytes { held, wanted } => {
-                let [limit, held, wanted] = [self.limit, held, wanted].map(|bytes| ByteSize::b(bytes as u64));
-                format!("it held {held} of its memory limit of {limit} and asked for {wanted} more (`memory`)")
+            Refused::Bytes { used, wanted } => {
+                let limit = ByteSize::b(self.limit as u64);
+                let used = ByteSize::b(used as u64);
+                let wanted = ByteSize::b(wanted as u64);
+                format!("it held {used} of its memory limit of {limit} and asked for {wanted} more (`memory`)")
             }
             Refused::Table { elements } => format!(
                 "it asked for a table of {elements} elements, more than the limit of {}; {}",
@@ -101,12 +106,12 @@ impl Memory {
     }
 
     fn grow(&mut self, by: usize) -> bool {
-        let total = self.held.saturating_add(by);
+        let total = self.used.saturating_add(by);
         if total > self.limit {
-            self.refused.get_or_insert(Refused::Bytes { held: self.held, wanted: by });
+            self.refused.get_or_insert(Refused::Bytes { used: self.used, wanted: by });
             return false;
         }
-        self.held = total;
+        self.used = total;
         self.peak = self.peak.max(total);
         true
     }
@@ -152,9 +157,11 @@ impl ResourceLimiter for Memory {
 
 /// Returns a hint on how to allow a table of size `elements`. `place` is where the setting belongs.
 pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
-    match Limits::MAX_TABLE_ELEMENTS {
-        max if elements > max => format!("`max_table_elements` can be at most {max}"),
-        _ => format!("add `max_table_elements = {elements}` under {place}"),
+    let max = Limits::MAX_TABLE_ELEMENTS;
+    if elements > max {
+        format!("`max_table_elements` can be at most {max}")
+    } else {
+        format!("add `max_table_elements = {elements}` under {place}")
     }
 }
 

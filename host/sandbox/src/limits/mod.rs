@@ -106,10 +106,16 @@ impl Default for Limits {
 /// so this raises the soft limit as far as the system allows and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let Some(now) = current else { return usize::MAX };
-    let raised = maximum.unwrap_or(MAX_FDS).min(MAX_FDS).max(now);
-    let available = setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }).map_or(now, |()| raised);
+    let Some(soft_limit) = current else { return usize::MAX };
+    let raised = maximum.unwrap_or(MAX_FDS).min(MAX_FDS).max(soft_limit);
+    let available = match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {
+        Ok(()) => raised,
+        Err(_) => soft_limit,
+    };
+
     let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);
-    // Path lookups hold descriptors too, but only briefly, so they don't reduce the default.
-    share.saturating_sub(MAX_LOOKUP_DESCRIPTORS).max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
+    // Path lookups use descriptors too, but only briefly. Room is left for them only if the guest still gets the
+    // default number of handles.
+    let without_lookups = share.saturating_sub(MAX_LOOKUP_DESCRIPTORS);
+    without_lookups.max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
 }

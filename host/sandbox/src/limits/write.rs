@@ -68,13 +68,20 @@ impl WriteBudget {
     fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
+
         let _entered = self.threads.enter();
         let disks = self.disks.lock();
-        let space = disks.iter().filter(|_| data > 0).map(|disk| {
-            let reserve = self.reserve.bytes(disk.capacity);
-            disk.take(data.max(BLOCK), reserve).ok_or(WriteRefused::DiskReserve(ByteSize::b(reserve)))
-        });
-        Ok(Charge { budget: Arc::clone(self), bytes, _space: space.collect::<Result<_, _>>()? })
+        let mut space = Vec::new();
+        if data > 0 {
+            for disk in disks.iter() {
+                let reserve = self.reserve.bytes(disk.capacity);
+                let Some(allotted) = disk.take(data.max(BLOCK), reserve) else {
+                    return Err(WriteRefused::DiskReserve(ByteSize::b(reserve)));
+                };
+                space.push(allotted);
+            }
+        }
+        Ok(Charge { budget: Arc::clone(self), bytes, _space: space })
     }
 }
 
@@ -104,8 +111,14 @@ impl FileMeter {
     /// Charges for writing `len` bytes at `offset`, or at the end if it is `None`.
     pub(crate) fn write(&self, offset: Option<u64>, len: u64) -> Result<Charge, WriteRefused> {
         let size = self.size.load(Relaxed);
-        let offset = offset.filter(|_| len > 0).unwrap_or(size);
+        let offset = match offset {
+            Some(offset) if len > 0 => offset,
+            // An empty write doesn't extend the file, whatever its offset.
+            _ => size,
+        };
         self.extend_to(offset.saturating_add(len));
+
+        // Bytes that land inside the file may fill a hole that has already been charged.
         let hole = offset.saturating_sub(size);
         let inside = size.saturating_sub(offset).min(len);
         let filled = inside.min(self.prepaid.fetch_add(hole, Relaxed));

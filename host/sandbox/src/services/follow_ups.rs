@@ -95,6 +95,7 @@ impl FollowUpGate {
         if !self.granted.contains(&job.job_type) {
             return Err(FollowUpError::Denied(self.not_granted(job.job_type)));
         }
+
         let texts = || [&job.payload, &job.options].into_iter().chain(&job.unique_key);
         let bytes = job.job_type.len() + texts().map(String::len).sum::<usize>();
         if self.jobs == MAX_JOBS {
@@ -110,6 +111,7 @@ impl FollowUpGate {
             let limit = bytesize::ByteSize::b(MAX_OPTIONS as u64);
             return Err(FollowUpError::Invalid(format!("the options of a follow-up job are limited to {limit}")));
         }
+
         for text in texts() {
             let Some(name) = self.secrets.found_in_long(text).await else { continue };
             return Err(FollowUpError::Denied(format!(
@@ -118,6 +120,7 @@ impl FollowUpGate {
                 job.job_type
             )));
         }
+
         let id = self.accepted.enqueue(job, owner).await?;
         self.jobs += 1;
         self.bytes += bytes;

@@ -110,7 +110,10 @@ impl StepGate {
     fn check_new(&self, name: &str) -> Result<(), StepError> {
         StepLimits::check_name(name)?;
         self.check_text("name", name.as_bytes())?;
-        if self.begun.contains(name) { Err(StepError::Duplicate) } else { Ok(()) }
+        if self.begun.contains(name) {
+            return Err(StepError::Duplicate);
+        }
+        Ok(())
     }
 
     /// Steps are stored, and secrets must not be.

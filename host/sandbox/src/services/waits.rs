@@ -70,9 +70,11 @@ impl Waited {
             Self::Done(value) => value,
             Self::Suspend(delay) => return Ok(Waited::Suspend(delay)),
         };
-        serde_json::from_slice(&value).ok().and_then(select).map(Waited::Done).ok_or_else(|| {
-            StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}"))
-        })
+        let Some(outcome) = serde_json::from_slice(&value).ok().and_then(select) else {
+            let message = format!("an earlier attempt used this name for a step that isn't {expected}");
+            return Err(StepError::Invalid(message));
+        };
+        Ok(Waited::Done(outcome))
     }
 }
 
