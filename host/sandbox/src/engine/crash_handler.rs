@@ -39,13 +39,18 @@ fn install(signal: c_int) -> Option<Handler> {
     // SAFETY: An all-zero `sigaction` is valid and has an empty mask. `handle` has the signature that SA_SIGINFO
     // requires, and so does any previous handler with that flag, other than the two special values.
     unsafe {
-        let (mut action, mut previous): (libc::sigaction, libc::sigaction) = mem::zeroed();
+        let mut action: libc::sigaction = mem::zeroed();
+        let mut previous: libc::sigaction = mem::zeroed();
         action.sa_sigaction = handle as Handler as usize;
         action.sa_flags = libc::SA_SIGINFO | libc::SA_ONSTACK | libc::SA_NODEFER;
         libc::sigaction(signal, &action, &mut previous);
+
         let is_function = ![libc::SIG_DFL, libc::SIG_IGN].contains(&previous.sa_sigaction);
-        (is_function && previous.sa_flags & libc::SA_SIGINFO != 0)
-            .then(|| mem::transmute::<usize, Handler>(previous.sa_sigaction))
+        if is_function && previous.sa_flags & libc::SA_SIGINFO != 0 {
+            Some(mem::transmute::<usize, Handler>(previous.sa_sigaction))
+        } else {
+            None
+        }
     }
 }
 
@@ -57,7 +62,9 @@ extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_
     unsafe {
         // The previous handler may abort, and the alternate stack may be too small for a second signal.
         libc::signal(libc::SIGABRT, libc::SIG_DFL);
-        if let Some((_, Some(previous))) = PREVIOUS.get().and_then(|all| all.iter().find(|(of, _)| *of == signal)) {
+        if let Some(handlers) = PREVIOUS.get()
+            && let Some((_, Some(previous))) = handlers.iter().find(|(handled, _)| *handled == signal)
+        {
             previous(signal, info, context);
         }
         libc::signal(signal, libc::SIG_DFL);

@@ -235,18 +235,22 @@ enum Reservation {
 }
 
 fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeSettings), EngineError> {
-    let mut last = None;
+    let mut last_error = None;
     for reservation in [Reservation::Full, Reservation::Minimal, Reservation::OnDemand] {
-        let is_full = matches!(reservation, Reservation::Full);
-        let memory_reservation = (!is_full).then_some(options.max_memory as u64);
+        let memory_reservation = match reservation {
+            Reservation::Full => None,
+            Reservation::Minimal | Reservation::OnDemand => Some(options.max_memory as u64),
+        };
         let counts_fuel = metering == Metering::Fuel;
         let has_extensions = options.wasm_extensions;
         let code = CodeSettings { counts_fuel, has_extensions, memory_reservation };
+
         let mut config = code.config();
         config.allocation_strategy(match reservation {
             Reservation::OnDemand => InstanceAllocationStrategy::OnDemand,
             Reservation::Full | Reservation::Minimal => InstanceAllocationStrategy::Pooling(pooling(options)),
         });
+
         match Engine::new(&config) {
             Ok(engine) => return Ok((engine, code)),
             Err(error) => {
@@ -255,11 +259,11 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
                     "cannot reserve address space for handlers ({reservation:?}): {error:#}; they will run slower. \
                      Raise the virtual memory limit (`ulimit -v`, RLIMIT_AS) or lower `worker.concurrency`"
                 );
-                last = Some(error);
+                last_error = Some(error);
             }
         }
     }
-    Err(last.map_or_else(|| EngineError::Setup("no configuration".into()), setup))
+    Err(last_error.map_or_else(|| EngineError::Setup("no configuration".into()), setup))
 }
 
 /// Every total is the number of slots times the maximum per component, so that a guest with a slot has all it needs.

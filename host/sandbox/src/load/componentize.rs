@@ -50,39 +50,39 @@ fn convert<'a>(
     if !wasm.starts_with(b"\0asm") {
         return Err(not_wasm(wasm));
     }
-    let Outline { form, imports } = outline(wasm)?;
-    match form {
-        Form::Component => Ok(Cow::Borrowed(wasm)),
-        Form::World(adapter) => adapt(adapter).map_err(|error| {
-            // A world's imports have names such as `wasi:io/poll`. Listing any others is clearer than the encoder's
-            // error.
-            let others = imports.iter().filter(|import| !import.module.contains([':', '$']));
-            MissingImports::of_module(others).map_or(error, LoadError::MissingImports)
+    let Outline { kind, imports } = outline(wasm)?;
+    match kind {
+        FileKind::Component => Ok(Cow::Borrowed(wasm)),
+        FileKind::World(adapter) => adapt(adapter).map_err(|error| {
+            // A world's imports have names such as `wasi:io/poll`. If the module has other imports that the host
+            // doesn't provide, listing them is clearer than the encoder's error.
+            let outside_world = imports.iter().filter(|import| !import.module.contains([':', '$']));
+            MissingImports::of_module(outside_world).map_or(error, LoadError::MissingImports)
         }),
-        Form::Program | Form::Neither => match (MissingImports::of_module(&imports), form) {
-            (Some(missing), _) => Err(LoadError::MissingImports(missing)),
-            (None, Form::Program) => Ok(core_program::carry(wasm).into()),
-            (None, _) => Err(LoadError::CoreModule),
-        },
+        FileKind::Program | FileKind::Library if let Some(missing) = MissingImports::of_module(&imports) => {
+            Err(LoadError::MissingImports(missing))
+        }
+        FileKind::Program => Ok(core_program::carry(wasm).into()),
+        FileKind::Library => Err(LoadError::CoreModule),
     }
 }
 
 /// What parsing the file shows about it.
 struct Outline<'a> {
-    form: Form,
+    kind: FileKind,
     /// The imports of a core module.
     imports: Vec<Import<'a>>,
 }
 
 /// The kinds of WebAssembly files.
-enum Form {
+enum FileKind {
     Component,
     /// A core module with the `component-type` section of wit-bindgen, and the adapter it needs.
     World(&'static [u8]),
     /// A core module with a main function.
     Program,
     /// A core module with neither.
-    Neither,
+    Library,
 }
 
 /// Parses the whole file once, so that a truncated file is detected before anything is compiled.
@@ -111,14 +111,15 @@ fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
             _ => {}
         }
     }
-    let form = match (is_component, has_world, has_start) {
-        (true, ..) => Form::Component,
-        (false, true, false) => Form::World(WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER),
-        (false, true, true) => Form::World(WASI_SNAPSHOT_PREVIEW1_COMMAND_ADAPTER),
-        (false, false, true) => Form::Program,
-        (false, false, false) => Form::Neither,
+
+    let kind = match (is_component, has_world, has_start) {
+        (true, ..) => FileKind::Component,
+        (false, true, false) => FileKind::World(WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER),
+        (false, true, true) => FileKind::World(WASI_SNAPSHOT_PREVIEW1_COMMAND_ADAPTER),
+        (false, false, true) => FileKind::Program,
+        (false, false, false) => FileKind::Library,
     };
-    Ok(Outline { form, imports })
+    Ok(Outline { kind, imports })
 }
 
 /// Makes a component of a module that says which world it is for.

@@ -39,15 +39,19 @@ pub(crate) fn carry(module: &[u8]) -> Vec<u8> {
     let mut component = Vec::with_capacity(PREAMBLE.len() + module.len() + EXPORT.len() + 6);
     component.extend(PREAMBLE);
     component.push(CORE_MODULE);
+
+    // The section's length, as unsigned LEB128.
     let mut len = module.len();
     while len > 0x7f {
         component.push((len & 0x7f) as u8 | 0x80);
         len >>= 7;
     }
     component.push(len as u8);
+
     let start = component.len();
     component.extend(module);
     component.extend(EXPORT);
+
     let mut names = BTreeMap::new();
     for import in imports(module) {
         let repetition = names.entry((import.module, import.name)).or_insert(0_usize);
@@ -115,6 +119,7 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
         Some(ExternType::Func(start)) if takes_and_returns_nothing(&start) => {}
         _ => return Err(LoadError::WrongStart),
     }
+
     let mut linker = Cow::Borrowed(linker);
     for import in module.imports().filter(is_repeated) {
         let module = import.module();
@@ -122,9 +127,13 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
         // A failure is reported below.
         _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
     }
+
     let linked = linker.instantiate_pre(module).map_err(|error| wrong_import(&error))?;
     let has_memory = matches!(module.get_export("memory"), Some(ExternType::Memory(_)));
-    if module.imports().len() > 0 && !has_memory { Err(LoadError::HiddenMemory) } else { Ok(linked) }
+    if module.imports().len() > 0 && !has_memory {
+        return Err(LoadError::HiddenMemory);
+    }
+    Ok(linked)
 }
 
 fn takes_and_returns_nothing(function: &FuncType) -> bool {

@@ -219,19 +219,21 @@ impl LoadError {
 fn over_limit(text: &str, before_minimum: &str) -> Option<(u64, u64)> {
     let number = |before: &str| {
         let digits = text.split_once(before)?.1.split_whitespace().next()?;
-        digits.strip_prefix("0x").map_or(digits.parse(), |hex| u64::from_str_radix(hex, 16)).ok()
+        match digits.strip_prefix("0x") {
+            Some(hex) => u64::from_str_radix(hex, 16).ok(),
+            None => digits.parse().ok(),
+        }
     };
     number(before_minimum).zip(number("exceeds the limit of "))
 }
 
 fn exported(exports: &[String]) -> String {
-    match exports {
-        [] => "it exports nothing".into(),
-        some => {
-            let names: Vec<_> = some.iter().take(10).map(|name| &name[..name.floor_char_boundary(200)]).collect();
-            format!("it exports `{}`{}", names.join("`, `"), if names.len() < some.len() { " and more" } else { "" })
-        }
+    if exports.is_empty() {
+        return "it exports nothing".into();
     }
+    let names: Vec<_> = exports.iter().take(10).map(|name| &name[..name.floor_char_boundary(200)]).collect();
+    let more = if names.len() < exports.len() { " and more" } else { "" };
+    format!("it exports `{}`{more}", names.join("`, `"))
 }
 
 #[cfg(test)]

@@ -32,11 +32,18 @@ impl Instances {
                 self.0.push(Definition { is_component, ..Definition::default() });
             }
             Payload::End(_) => {
-                if let (Some(ended), Some(parent)) = (self.0.pop(), self.0.last_mut()) {
-                    parent.components.extend(ended.is_component.then_some(Some(ended.nested + 1)));
+                if let Some(ended) = self.0.pop()
+                    && ended.is_component
+                    && let Some(parent) = self.0.last_mut()
+                {
+                    parent.components.push(Some(ended.nested + 1));
                 }
             }
-            _ => return self.0.last_mut().map_or(Ok(()), |current| current.add(payload)),
+            _ => {
+                if let Some(current) = self.0.last_mut() {
+                    current.add(payload)?;
+                }
+            }
         }
         Ok(())
     }
@@ -54,30 +61,33 @@ impl Definition {
             }
             Payload::ComponentImportSection(imports) => {
                 for import in imports.clone() {
-                    self.add_foreign(matches!(import?.ty, ComponentTypeRef::Component(_)));
+                    if matches!(import?.ty, ComponentTypeRef::Component(_)) {
+                        self.components.push(None);
+                    }
                 }
             }
             Payload::ComponentExportSection(exports) => {
                 for export in exports.clone() {
-                    self.add_foreign(export?.kind == ComponentExternalKind::Component);
+                    if export?.kind == ComponentExternalKind::Component {
+                        self.components.push(None);
+                    }
                 }
             }
             Payload::ComponentAliasSection(aliases) => {
                 for alias in aliases.clone() {
-                    self.add_foreign(matches!(
+                    let is_component = matches!(
                         alias?,
                         ComponentAlias::InstanceExport { kind: ComponentExternalKind::Component, .. }
                             | ComponentAlias::Outer { kind: ComponentOuterAliasKind::Component, .. }
-                    ));
+                    );
+                    if is_component {
+                        self.components.push(None);
+                    }
                 }
             }
             _ => {}
         }
         Ok(())
-    }
-
-    fn add_foreign(&mut self, is_component: bool) {
-        self.components.extend(is_component.then_some(None));
     }
 
     fn instantiate(&mut self, index: u32) -> Result<()> {

@@ -99,20 +99,24 @@ impl Nested {
 fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     let bytes = body.as_bytes();
     let mut reader = body.get_operators_reader()?;
+    if bytes.len() <= MAX_UNCHECKED {
+        return Ok(bytes.to_vec());
+    }
     let mut flow = Flow::default();
     let mut output = Vec::with_capacity(bytes.len());
     let mut copied = 0;
-    while bytes.len() > MAX_UNCHECKED && !reader.eof() {
+    while !reader.eof() {
         let position = reader.original_position() - body.range().start;
         let operator = reader.read()?;
         // A catch in the same function restarts the count, so the path to a throw must end in a check.
         let throws = matches!(operator, Operator::Throw { .. } | Operator::ThrowRef);
-        if flow.unchecked.take_if(|count| throws || *count >= MAX_UNCHECKED).is_some() {
+        if flow.unchecked.is_some_and(|count| throws || count >= MAX_UNCHECKED) {
+            flow.unchecked = None;
             output.extend(&bytes[copied..position]);
             output.extend(EMPTY_LOOP);
             copied = position;
         }
-        flow.step(&operator)?;
+        flow.visit(&operator)?;
     }
     output.extend(&bytes[copied..]);
     Ok(output)
@@ -140,7 +144,7 @@ struct Block {
 }
 
 impl Flow {
-    fn step(&mut self, operator: &Operator<'_>) -> Result<()> {
+    fn visit(&mut self, operator: &Operator<'_>) -> Result<()> {
         self.unchecked = self.unchecked.map(|count| count + 1);
         match *operator {
             Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. } => {

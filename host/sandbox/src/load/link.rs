@@ -43,26 +43,33 @@ impl Sandbox {
             Some(program) => Some(program.resources_required()),
             None => component.resources_required(),
         };
+
         let pages = required.as_ref().and_then(|required| required.max_initial_memory_size).unwrap_or(0);
         let minimum_memory = pages.saturating_mul(PAGE);
         let limit = self.options().max_memory as u64;
         if minimum_memory > limit {
             return Err(LoadError::Memory { minimum: minimum_memory, limit });
         }
+
         let minimum_table = required.and_then(|required| required.max_initial_table_size).unwrap_or(0);
         let limit = self.options().max_table_elements as u64;
         if minimum_table > limit {
             return Err(LoadError::Table { minimum: minimum_table, limit });
         }
+
         let (entry, imports) = match program {
             Some(program) => {
                 // Create the placeholders on the loader's thread, so that no attempt has to.
                 self.placeholders();
-                let imports = (program.imports().len() > 0).then(|| PREVIEW1.to_owned());
-                (Entry::CoreProgram(core_program::link(&pool.preview1, &program)?), imports.into_iter().collect())
+                let mut imports = Vec::new();
+                if program.imports().len() > 0 {
+                    imports.push(PREVIEW1.to_owned());
+                }
+                (Entry::CoreProgram(core_program::link(&pool.preview1, &program)?), imports)
             }
             None => link_component(&pool.linker, component)?,
         };
+
         let engine = pool.engine.clone();
         let slots = Arc::clone(&pool.slots);
         let debug_info = DebugInfo::of(wasm).map(Arc::new);
@@ -85,32 +92,37 @@ fn link_component(linker: &Linker<Host>, component: &Component) -> Result<(Entry
 
 fn entry(linked: InstancePre<Host>, exports: Vec<String>) -> Result<Entry, LoadError> {
     let find = |prefix: &str| exports.iter().find(|name| name.starts_with(prefix));
-    let (name, entry) = if let Some(name) = find("jobq:handler/handler@") {
-        (
-            name,
-            check_type::<(Job,), (Result<String, JobError>,)>(&linked, name, "handle")
-                .and_then(|()| JobHandlerPre::new(linked).map(Entry::Handler)),
-        )
-    } else if let Some(name) = find("wasi:http/incoming-handler@0.2.") {
-        // Checked before `run`, because some toolchains give an HTTP handler an empty main function.
-        (
-            name,
-            check_type::<(Resource<IncomingRequest>, Resource<ResponseOutparam>), ()>(&linked, name, "handle")
-                .and_then(|()| ProxyPre::new(linked).map(Entry::Http)),
-        )
-    } else if let Some(name) = find("wasi:cli/run@0.2.") {
-        (
-            name,
-            check_type::<(), (Result<(), ()>,)>(&linked, name, "run")
-                .and_then(|()| CommandPre::new(linked).map(Entry::Program)),
-        )
-    } else {
-        return Err(LoadError::OtherWorld { exports });
-    };
-    entry.map_err(|error| LoadError::WrongType {
+    let wrong_type = |name: &str, error: wasmtime::Error| LoadError::WrongType {
         what: format!("its export `{name}`"),
         reason: error.root_cause().to_string(),
-    })
+    };
+
+    if let Some(name) = find("jobq:handler/handler@") {
+        return handler_entry(linked, name).map_err(|error| wrong_type(name, error));
+    }
+    // An HTTP handler takes precedence over `run`, because some toolchains give it an empty main function.
+    if let Some(name) = find("wasi:http/incoming-handler@0.2.") {
+        return http_entry(linked, name).map_err(|error| wrong_type(name, error));
+    }
+    if let Some(name) = find("wasi:cli/run@0.2.") {
+        return program_entry(linked, name).map_err(|error| wrong_type(name, error));
+    }
+    Err(LoadError::OtherWorld { exports })
+}
+
+fn handler_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {
+    check_type::<(Job,), (Result<String, JobError>,)>(&linked, interface, "handle")?;
+    JobHandlerPre::new(linked).map(Entry::Handler)
+}
+
+fn http_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {
+    check_type::<(Resource<IncomingRequest>, Resource<ResponseOutparam>), ()>(&linked, interface, "handle")?;
+    ProxyPre::new(linked).map(Entry::Http)
+}
+
+fn program_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result<Entry> {
+    check_type::<(), (Result<(), ()>,)>(&linked, interface, "run")?;
+    CommandPre::new(linked).map(Entry::Program)
 }
 
 /// Checks the type of an export now; wasmtime checks it only when it is called.

@@ -86,12 +86,17 @@ impl MissingImports {
     pub(super) fn of_module<'a>(imports: impl IntoIterator<Item = &'a Import<'a>>) -> Option<Self> {
         let is_provided = |import: &&Import<'_>| import.module == PREVIEW1 && bounds::is_listed(PREVIEW1, import.name);
         let missing: Vec<_> = imports.into_iter().filter(|import| !is_provided(import)).collect();
+        if missing.is_empty() {
+            return None;
+        }
+
         let host = OTHER_HOSTS.iter().find(|host| missing.iter().any(|import| (host.provides)(import)));
+        let cause = host.map_or(CUSTOM_HOST, |host| host.cause).to_owned();
         let mut names = BTreeMap::<_, BTreeSet<_>>::new();
         for import in missing {
             names.entry(shown(import.module)).or_default().insert(shown(import.name));
         }
-        (!names.is_empty()).then(|| Self { names, cause: host.map_or(CUSTOM_HOST, |host| host.cause).to_owned() })
+        Some(Self { names, cause })
     }
 
     /// Returns the functions and resources that a component imports and [`bounds`] doesn't list.
@@ -102,7 +107,9 @@ impl MissingImports {
         // An interface may re-export a resource of an earlier one, which then needs no implementation.
         let mut is_new = |resource| {
             let is_new = !resources.contains(&resource);
-            resources.extend((is_new && resources.len() < MAX_RESOURCES).then_some(resource));
+            if is_new && resources.len() < MAX_RESOURCES {
+                resources.push(resource);
+            }
             is_new
         };
         for (import, item) in component.component_type().imports(engine) {
@@ -120,6 +127,10 @@ impl MissingImports {
                 names.insert(shown(import), BTreeSet::new());
             }
         }
+        if names.is_empty() {
+            return None;
+        }
+
         let cause = if names.keys().any(|name| is_newer_contract(name)) {
             format!("This jobq provides `jobq:handler@{CONTRACT}`; update jobq, or build the handler for this version")
         } else {
@@ -130,18 +141,23 @@ impl MissingImports {
                 logging::NAMES[0]
             )
         };
-        (!names.is_empty()).then_some(Self { names, cause })
+        Some(Self { names, cause })
     }
 }
 
 impl fmt::Display for MissingImports {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let group =
-            |(module, names): (&String, &BTreeSet<String>)| match Vec::from_iter(names.iter().map(String::as_str)) {
-                names if names.is_empty() => format!("`{module}`"),
-                names => format!("`{}` of `{module}`", names.join("`, `")),
-            };
-        let list = self.names.iter().map(group).collect::<Vec<_>>().join("; ");
+        let mut groups = Vec::new();
+        for (module, names) in &self.names {
+            if names.is_empty() {
+                groups.push(format!("`{module}`"));
+            } else {
+                let names: Vec<_> = names.iter().map(String::as_str).collect();
+                groups.push(format!("`{}` of `{module}`", names.join("`, `")));
+            }
+        }
+
+        let list = groups.join("; ");
         let (start, rest) = list.split_at(list.floor_char_boundary(MAX_TEXT));
         let more = if rest.is_empty() { "" } else { "… and more" };
         write!(f, "it imports {start}{more}, which this host does not provide. {}", self.cause)

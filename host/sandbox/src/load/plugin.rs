@@ -145,7 +145,8 @@ impl Plugin {
             Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),
             Entry::Program(program) => {
                 let instance = program.instantiate_async(&mut *store).await?;
-                Ok(GuestReturn::Exit(i32::from(instance.wasi_cli_run().call_run(store).await?.is_err())))
+                let returned = instance.wasi_cli_run().call_run(store).await?;
+                Ok(GuestReturn::Exit(if returned.is_ok() { 0 } else { 1 }))
             }
             Entry::CoreProgram(program) => {
                 let instance = program.instantiate_async(&mut *store).await?;

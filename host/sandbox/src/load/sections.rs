@@ -12,7 +12,9 @@ pub(super) fn sections(wasm: &[u8]) -> impl Iterator<Item = Result<Payload<'_>, 
     let mut definitions = 0;
     Parser::new(0).parse_all(wasm).map(move |payload| {
         let payload = payload.map_err(unreadable)?;
-        definitions += usize::from(matches!(payload, Payload::Version { .. }));
+        if matches!(payload, Payload::Version { .. }) {
+            definitions += 1;
+        }
         if definitions > MAX_DEFINITIONS {
             return Err(LoadError::TooLarge(format!("it has more than {MAX_DEFINITIONS} modules and components")));
         }

@@ -28,8 +28,11 @@ pub(super) fn rewrite(component: &[u8], depth: usize) -> Result<Vec<u8>> {
                 rewriter.modules.push(rest.split_off(..unchecked_range.len()));
             }
             Payload::ComponentSection { unchecked_range, .. } => {
-                let nested = rest.split_off(..unchecked_range.len()).filter(|_| depth < MAX_DEPTH);
-                let data = &rewrite(nested.ok_or(UNSUPPORTED)?, depth + 1)?;
+                if depth >= MAX_DEPTH {
+                    return Err(UNSUPPORTED);
+                }
+                let nested = rest.split_off(..unchecked_range.len()).ok_or(UNSUPPORTED)?;
+                let data = &rewrite(nested, depth + 1)?;
                 rewriter.write(&RawSection { id: ComponentSectionId::Component.into(), data });
             }
             Payload::End(_) => break,
@@ -56,7 +59,7 @@ struct Rewriter<'a> {
     items: PerKind<Vec<Item<'a>>>,
     /// Whether a module is exported or given to another component, which would break because modules are renumbered.
     passes_modules: bool,
-    deferred: Vec<Instantiation<'a>>,
+    unwritten: Vec<Instantiation<'a>>,
     /// For each module instance that is no longer deferred, the index of the instance that contains it in the output.
     merged_into: Vec<u32>,
     /// The output's index of each export that has been aliased.
@@ -89,7 +92,9 @@ impl<'a> Rewriter<'a> {
 
     fn add_instance(&mut self, instance: Instance<'a>) -> Result<()> {
         let instance = match instance {
-            Instance::Instantiate { module_index, args } => CoreInstance::Module(self.defer(module_index, &args)?),
+            Instance::Instantiate { module_index, args } => {
+                CoreInstance::Module(self.add_instantiation(module_index, &args)?)
+            }
             Instance::FromExports(exports) => {
                 let items = exports.iter().map(|export| (export.name, self.items[export.kind][export.index as usize]));
                 CoreInstance::Inline(items.collect())
@@ -100,10 +105,10 @@ impl<'a> Rewriter<'a> {
     }
 
     /// Records an instantiation and returns the number of its instance.
-    fn defer(&mut self, module: u32, arguments: &[InstantiationArg<'a>]) -> Result<usize> {
+    fn add_instantiation(&mut self, module: u32, arguments: &[InstantiationArg<'a>]) -> Result<usize> {
         let module = self.modules.get_mut(module as usize).and_then(Option::take).ok_or(UNSUPPORTED)?;
         let arguments: HashMap<_, _> = arguments.iter().map(|argument| (argument.name, argument.index)).collect();
-        let number = self.merged_into.len() + self.deferred.len();
+        let number = self.merged_into.len() + self.unwritten.len();
         let mut imports = Vec::new();
         let mut has_start = false;
         for payload in Parser::new(0).parse_all(module) {
@@ -119,7 +124,7 @@ impl<'a> Rewriter<'a> {
                 _ => {}
             }
         }
-        self.deferred.push(Instantiation { number, module, imports });
+        self.unwritten.push(Instantiation { number, module, imports });
         // A start function runs last, after all segments of the merged module have been applied.
         if has_start {
             self.flush()?;
@@ -159,16 +164,18 @@ impl<'a> Rewriter<'a> {
 
     /// Writes the deferred instantiations as one module and its instance.
     fn flush(&mut self) -> Result<()> {
-        let group = std::mem::take(&mut self.deferred);
+        let group = std::mem::take(&mut self.unwritten);
         if group.is_empty() {
             return Ok(());
         }
+
         let (merged, imports) = module::merge(&group)?;
         let mut arguments = Vec::new();
         for (position, import) in imports.iter().enumerate() {
             let kind = import.kind();
             arguments.push((position.to_string(), self.export_kind(kind)?, self.output_index(kind, import.item)?));
         }
+
         // Each module comes with two instances: its arguments, and its own.
         let module = next_index(&mut self.module_count);
         let arguments_index = 2 * module;

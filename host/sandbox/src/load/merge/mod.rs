@@ -34,10 +34,10 @@ pub(super) fn merge(wasm: &[u8], features: WasmFeatures) -> Option<Vec<u8>> {
     if !has_section("dylink.0") || has_section(".debug_line") {
         return None;
     }
-    // A merged module can exceed a limit that its parts don't.
-    component::rewrite(wasm, 0)
-        .ok()
-        .filter(|merged| Validator::new_with_features(features).validate_all(merged).is_ok())
+    let merged = component::rewrite(wasm, 0).ok()?;
+    // A merged module can exceed a validation limit that its parts don't, such as the number of tables.
+    Validator::new_with_features(features).validate_all(&merged).ok()?;
+    Some(merged)
 }
 
 /// A core function, table, memory, global or tag.

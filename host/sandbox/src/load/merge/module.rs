@@ -89,12 +89,19 @@ impl<'a> Merged<'a> {
         self.indices.first_type = self.type_count;
         self.indices.first_element = self.elements.len();
         self.indices.first_data = self.data.len();
+
         for &import in &instantiation.imports {
-            let index = self.exported.get(&import.item).copied().map_or_else(|| self.import(import), Ok)?;
+            let index = match self.exported.get(&import.item) {
+                Some(&index) => index,
+                None => self.import(import)?,
+            };
             self.indices.items[import.kind()].push(index);
         }
-        let mut payloads = Parser::new(0).parse_all(instantiation.module);
-        payloads.try_for_each(|payload| self.add_section(instantiation.number, payload?))
+
+        for payload in Parser::new(0).parse_all(instantiation.module) {
+            self.add_section(instantiation.number, payload?)?;
+        }
+        Ok(())
     }
 
     fn import(&mut self, import: Import<'a>) -> Result<u32> {
@@ -181,11 +188,14 @@ impl<'a> Merged<'a> {
     }
 
     fn finish(self) -> Module {
-        let mut module = Module::new();
-        let mut names = NameSection::new();
         let mut function_names = NameMap::new();
-        self.function_names.iter().for_each(|(&index, name)| function_names.append(index, name));
+        for (&index, name) in &self.function_names {
+            function_names.append(index, name);
+        }
+        let mut names = NameSection::new();
         names.functions(&function_names);
+
+        let mut module = Module::new();
         module.section(&self.types).section(&self.imports).section(&self.functions);
         module.section(&self.tables).section(&self.memories);
         // Even an empty tag section is invalid if exceptions are disabled.
