@@ -8,7 +8,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
 /// A guest counts as CPU-bound once it has been running at this many ticks.
-const LONG: u32 = 2;
+const CPU_BOUND_TICKS: u32 = 2;
 
 /// Where a line came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,7 +104,7 @@ impl AttemptHandle {
 
     /// Whether the guest has computed for about 10 ms, waits not included, or has a memory limit above 256 MiB.
     pub fn is_cpu_bound(&self) -> bool {
-        self.ticks.load(Ordering::Relaxed) >= LONG
+        self.ticks.load(Ordering::Relaxed) >= CPU_BOUND_TICKS
     }
 
     /// Records that the guest was computing at a tick.
@@ -113,7 +113,7 @@ impl AttemptHandle {
     }
 
     pub(crate) fn mark_cpu_bound(&self) {
-        self.ticks.fetch_max(LONG, Ordering::Relaxed);
+        self.ticks.fetch_max(CPU_BOUND_TICKS, Ordering::Relaxed);
     }
 
     pub(crate) fn is_stopped(&self) -> bool {
@@ -144,9 +144,10 @@ mod tests {
         };
         emit("a");
         handle.report(1, String::new());
-        let taken = (handle.take_lines(), handle.take_progress());
+        let lines = handle.take_lines();
+        let progress = handle.take_progress();
         emit("b");
-        handle.put_back(taken.0, taken.1);
+        handle.put_back(lines, progress);
         let messages: Vec<String> = handle.take_lines().into_iter().map(|line| line.message).collect();
         assert_eq!(messages, ["a", "b"]);
         handle.report(2, String::new());

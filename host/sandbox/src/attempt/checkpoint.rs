@@ -39,7 +39,16 @@ enum Next {
 
 /// Returns an error if the attempt must end.
 fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
-    host.halt.map_or_else(|| check(host), Err).map_err(|halt| host.halt.insert(halt).error())
+    if let Some(halt) = host.halt {
+        return Err(halt.error());
+    }
+    match check(host) {
+        Ok(next) => Ok(next),
+        Err(halt) => {
+            host.halt = Some(halt);
+            Err(halt.error())
+        }
+    }
 }
 
 fn check(host: &mut Host) -> Result<Next, Halt> {
@@ -51,6 +60,7 @@ fn check(host: &mut Host) -> Result<Next, Halt> {
     if !has_ticked {
         return Ok(Next::Continue);
     }
+
     let handle = host.output.handle();
     handle.tick();
     if handle.is_stopped() {

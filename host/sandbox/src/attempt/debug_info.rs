@@ -103,16 +103,21 @@ impl DebugInfo {
             return Vec::new();
         }
         let in_code = |address: &Address| {
-            let start = self.functions.get(address.function as usize)?.filter(|_| address.module == self.module)?;
+            if address.module != self.module {
+                return None;
+            }
+            let start = (*self.functions.get(address.function as usize)?)?;
             Some((start + address.offset?) as u64)
         };
         let mut found = addresses.iter().filter_map(in_code).map(|address| (address, None)).collect();
         // Whatever precedes a malformed table is still useful.
         _ = self.scan(&mut found);
-        addresses
-            .iter()
-            .map(|address| found.get(&in_code(address)?)?.clone().filter(|location| !location.is_empty()))
-            .collect()
+
+        let location_of = |address: &Address| {
+            let location = found.get(&in_code(address)?)?.clone();
+            location.filter(|location| !location.is_empty())
+        };
+        addresses.iter().map(location_of).collect()
     }
 
     /// Fills in the location of each address in `found`. It is empty if the row has no line.
@@ -126,12 +131,14 @@ impl DebugInfo {
             let mut rows = program.rows();
             let mut previous = None::<LineRow>;
             while let Some((header, row)) = rows.next_row()? {
-                if let Some(start) = previous.filter(|start| start.address() < row.address()) {
+                if let Some(start) = previous
+                    && start.address() < row.address()
+                {
                     for (_, location) in found.range_mut(start.address()..row.address()) {
                         location.get_or_insert_with(|| describe(&dwarf, header, &start).unwrap_or_default());
                     }
                 }
-                previous = (!row.end_sequence()).then_some(*row);
+                previous = if row.end_sequence() { None } else { Some(*row) };
             }
         }
         Ok(())

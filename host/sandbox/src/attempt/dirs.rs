@@ -23,6 +23,7 @@ pub(super) async fn open_granted(
     let failed =
         |error: io::Error| GuestOutcome::failed(format!("cannot open the directories granted by `dirs`: {error}"));
     files.use_threads_of(job_type).map_err(failed)?;
+
     let granted = dirs.to_vec();
     let shared = Arc::clone(&files.shared);
     let opening = files.threads.run(move || {
@@ -33,13 +34,16 @@ pub(super) async fn open_granted(
             };
             let permissions = if dir.write { FsPerms::ReadWrite } else { FsPerms::ReadOnly };
             wasi.preopened_dir(&dir.host, &dir.guest, permissions).map_err(failed)?;
-            if dir.write {
-                disks.extend(shared.disks.open(&dir.host).map_err(|error| failed(error.into()))?);
+            if dir.write
+                && let Some(disk) = shared.disks.open(&dir.host).map_err(|error| failed(error.into()))?
+            {
+                disks.push(disk);
             }
         }
         Ok((wasi, disks, Builtin::beside(&granted)))
     });
     let (wasi, disks, builtin) = opening.await.map_err(failed).flatten()?;
+
     files.builtin = builtin;
     if dirs.iter().any(|dir| dir.write) {
         files.allow_writes(limits, disks);

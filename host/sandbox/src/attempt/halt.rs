@@ -30,7 +30,9 @@ impl Halt {
     /// Replaces the result of a guest that ended by itself before the error reached it. The call that failed didn't do
     /// its work, so that result can't be trusted.
     pub(super) fn overrule<T>(self, result: wasmtime::Result<T>) -> wasmtime::Error {
-        let is_halt = |error: &wasmtime::Error| error.is::<Interrupt>() || error.is::<HostMemoryExceeded>();
-        result.err().filter(is_halt).unwrap_or_else(|| self.error())
+        match result {
+            Err(error) if error.is::<Interrupt>() || error.is::<HostMemoryExceeded>() => error,
+            _ => self.error(),
+        }
     }
 }

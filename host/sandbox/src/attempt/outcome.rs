@@ -175,10 +175,10 @@ impl EndedAttempt<'_> {
         if result.len() <= self.limits.max_result {
             result = self.output.secrets().redact_result(result);
         }
-        match result.len() {
-            len if len > self.limits.max_result => self.result_too_large(len as u64),
-            _ => GuestOutcome::Completed(result),
+        if result.len() > self.limits.max_result {
+            return self.result_too_large(result.len() as u64);
         }
+        GuestOutcome::Completed(result)
     }
 
     fn handler_failed(&self, error: JobError) -> GuestOutcome {
@@ -212,13 +212,20 @@ impl EndedAttempt<'_> {
     fn responded_with_error(&self, response: &Response) -> GuestOutcome {
         let secrets = self.output.secrets();
         let mut message = format!("the handler responded with {}", response.status.as_u16());
-        message.extend(response.status.canonical_reason().map(|reason| format!(" {reason}")));
+        if let Some(reason) = response.status.canonical_reason() {
+            message.push_str(&format!(" {reason}"));
+        }
+
+        let mut end = response.body.len();
         // A truncated body may end partway through a secret.
-        let end = response.body.len()
-            - if response.len > response.body.len() as u64 { secrets.partial_at_end_of(&response.body) } else { 0 };
-        let (body, _) =
-            secrets.redact_truncated(String::from_utf8_lossy(&response.body[..end]).into_owned(), SHOWN_BODY);
-        message.extend((!body.trim().is_empty()).then(|| format!(": {}", body.trim())));
+        if response.len > response.body.len() as u64 {
+            end -= secrets.partial_at_end_of(&response.body);
+        }
+        let body = String::from_utf8_lossy(&response.body[..end]).into_owned();
+        let (body, _) = secrets.redact_truncated(body, SHOWN_BODY);
+        if !body.trim().is_empty() {
+            message.push_str(&format!(": {}", body.trim()));
+        }
         if response.is_transient_failure() {
             GuestOutcome::Failed { message, after: response.retry_after }
         } else {
@@ -245,11 +252,18 @@ impl EndedAttempt<'_> {
         if let Some(outcome) = self.host_refusal() {
             return outcome;
         }
+
         let mut message = format!("the program exited with status {status}");
         for (label, tail) in [(": ", self.output.stderr_tail()), ("\nstdout: ", self.output.stdout_tail())] {
-            message.extend((!tail.is_empty()).then(|| format!("{label}{tail}")));
+            if !tail.is_empty() {
+                message.push_str(label);
+                message.push_str(&tail);
+            }
         }
-        message.extend(self.refusal().map(|refusal| format!("\n(an allocation was refused: {refusal})")));
+        if let Some(refusal) = self.refusal() {
+            message.push_str(&format!("\n(an allocation was refused: {refusal})"));
+        }
+
         // As in POSIX, only the lowest byte counts, so `exit(-1)` is 255.
         if self.command.fatal_exit_codes.contains(&(status as u8)) {
             GuestOutcome::Fatal(message)
@@ -288,26 +302,39 @@ impl EndedAttempt<'_> {
         if host_shortage::stopped_guest(error) {
             return GuestOutcome::HostShortage(format!("the host ran out of resources for the handler: {error:#}"));
         }
+
         let trap = error.downcast_ref::<Trap>();
         if trap == Some(&Trap::OutOfFuel) {
             return self.out_of_fuel();
         }
         if trap == Some(&Trap::AllocationTooLarge) || error.is::<GcHeapOutOfMemory<()>>() {
-            let limit = ByteSize::b(self.limits.memory as u64);
-            let frames = self.frames;
-            return self.host_refusal().unwrap_or_else(|| {
-                GuestOutcome::OutOfMemory(format!(
-                    "it had no room for an exception or a garbage-collected object within its memory limit of {limit} \
-                     (`memory`); the collector needs two to four times the size of the live objects{frames}"
-                ))
-            });
+            return self.host_refusal().unwrap_or_else(|| self.gc_heap_full());
         }
+
         // Guests react to a refused allocation with an abort, an exception, or a null pointer dereference.
         let may_be_allocation = matches!(trap, None | Some(Trap::UnreachableCodeReached | Trap::MemoryOutOfBounds));
-        let out_of_memory = |refusal| GuestOutcome::OutOfMemory(format!("{refusal}\n{}", self.trap_message(error)));
-        (self.refusal().map(out_of_memory).or_else(|| self.host_refusal()).filter(|_| may_be_allocation))
-            .or_else(|| self.bad_return(error))
-            .unwrap_or_else(|| GuestOutcome::Trapped(self.trap_message(error)))
+        if may_be_allocation {
+            if let Some(refusal) = self.refusal() {
+                return GuestOutcome::OutOfMemory(format!("{refusal}\n{}", self.trap_message(error)));
+            }
+            if let Some(outcome) = self.host_refusal() {
+                return outcome;
+            }
+        }
+
+        if let Some(outcome) = self.bad_return(error) {
+            return outcome;
+        }
+        GuestOutcome::Trapped(self.trap_message(error))
+    }
+
+    fn gc_heap_full(&self) -> GuestOutcome {
+        let limit = ByteSize::b(self.limits.memory as u64);
+        let frames = self.frames;
+        GuestOutcome::OutOfMemory(format!(
+            "it had no room for an exception or a garbage-collected object within its memory limit of {limit} \
+             (`memory`); the collector needs two to four times the size of the live objects{frames}"
+        ))
     }
 
     /// Returns the outcome if the guest reached a limit on host resources.
@@ -385,10 +412,8 @@ impl EndedAttempt<'_> {
 
     /// Prepends the tail of stderr, if any, to `message`.
     fn after_stderr(&self, message: String) -> String {
-        match self.output.stderr_tail() {
-            tail if tail.is_empty() => message,
-            tail => format!("{tail}\n{message}"),
-        }
+        let tail = self.output.stderr_tail();
+        if tail.is_empty() { message } else { format!("{tail}\n{message}") }
     }
 
     /// A return value that can't be read. The guest wasn't running any more, so there are no frames.
@@ -399,13 +424,12 @@ impl EndedAttempt<'_> {
         if let Some(&error) = error.downcast_ref::<Utf8Error>() {
             return Some(not_utf8("the return value of the handler", error));
         }
-        let too_large = error.root_cause().to_string().contains(TOO_MUCH_DATA);
-        too_large.then(|| {
-            let limit = ByteSize::b(self.limits.max_result as u64);
-            GuestOutcome::failed(format!(
-                "the return value of the handler is far larger than `max_result` allows ({limit})"
-            ))
-        })
+        if !error.root_cause().to_string().contains(TOO_MUCH_DATA) {
+            return None;
+        }
+        let limit = ByteSize::b(self.limits.max_result as u64);
+        let message = format!("the return value of the handler is far larger than `max_result` allows ({limit})");
+        Some(GuestOutcome::failed(message))
     }
 
     fn result_too_large(&self, len: u64) -> GuestOutcome {

@@ -59,6 +59,7 @@ pub(crate) async fn send(
     let request = store.data_mut().http().new_incoming_request(Scheme::Http, request(call)?)?;
     let response_out = store.data_mut().http().new_response_outparam(sender)?;
     let max_body = store.data().limits.max_result;
+
     let mut response = Err(NoResponse::NotSet);
     {
         let mut handling = pin!(instance.wasi_http_incoming_handler().call_handle(store, request, response_out));
@@ -69,6 +70,7 @@ pub(crate) async fn send(
             () = &mut reading => handling.await?,
             returned = &mut handling => {
                 returned?;
+                // Read what the handler has written, but don't wait for a body that it never finished.
                 tokio::select! {
                     biased;
                     () = reading => {}
@@ -89,7 +91,9 @@ fn request(call: Call) -> http::Result<Request<impl http_body::Body<Data = Bytes
         .header("jobq-job-type", call.job_type)
         .header("jobq-attempt", call.attempt)
         .header("jobq-max-attempts", call.max_attempts);
-    if let Some(trace_parent) = call.trace_parent.and_then(|value| http::HeaderValue::try_from(value).ok()) {
+    if let Some(trace_parent) = call.trace_parent
+        && let Ok(trace_parent) = http::HeaderValue::try_from(trace_parent)
+    {
         request = request.header("traceparent", trace_parent);
     }
     request.body(Full::from(call.payload).map_err(|never| match never {}))
@@ -103,11 +107,15 @@ async fn read(
 ) {
     let (head, mut body) = match receiver.await {
         Ok(Ok(response)) => response.into_parts(),
-        Ok(Err(code)) => return *seen = Err(NoResponse::Error(code)),
+        Ok(Err(code)) => {
+            *seen = Err(NoResponse::Error(code));
+            return;
+        }
         Err(_) => return,
     };
     let retry_after = head.headers.get(RETRY_AFTER).and_then(|value| delay(value.to_str().ok()?, SystemTime::now()));
     *seen = Ok(Response { status: head.status, retry_after, body: Vec::new(), len: 0, is_complete: false });
+
     let Ok(response) = seen else { return };
     while let Some(frame) = body.frame().await {
         let Ok(frame) = frame else { return };

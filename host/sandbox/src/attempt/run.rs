@@ -66,10 +66,11 @@ impl Sandbox {
             handle.mark_cpu_bound();
             tokio::task::yield_now().await;
         }
-        let Some(_slot) = slot(plugin, &handle).await else {
+        let Some(_slot) = wait_for_slot(plugin, &handle).await else {
             return AttemptReport::not_started(GuestOutcome::Stopped);
         };
         let _ticking = self.ticker.wake();
+
         let start = Instant::now();
         let deadline = start + limits.timeout.min(MAX_TIMEOUT);
         let output = Arc::new(Output::new(plugin.kind(), limits, grants.secrets.clone(), handle));
@@ -77,34 +78,45 @@ impl Sandbox {
             Ok(prepared) => prepared,
             Err(outcome) => return AttemptReport::not_started(outcome),
         };
-        let mut store = store(plugin, host, limits);
+
+        let mut store = new_store(plugin, host, limits);
         let command = Arc::clone(&call.command);
         let result = {
             let run = pin!(plugin.enter(&mut store, call));
-            until(deadline + GRACE, output.handle(), run).await.unwrap_or_else(|interrupt| Err(interrupt.into()))
+            match until(deadline + GRACE, output.handle(), run).await {
+                Ok(result) => result,
+                Err(interrupt) => Err(interrupt.into()),
+            }
         };
         let mut result = match store.data().halt {
             Some(halt) => Err(halt.overrule(result)),
             None => result.or_else(|error| error.downcast::<EarlyReturn>().map(GuestReturn::from)),
         };
+
         if result.is_ok()
             && let Some(uploads) = store.data().http.finish_uploads()
             && let Err(interrupt) = until(deadline, output.handle(), Box::pin(uploads)).await
         {
             result = Err(interrupt.into());
         }
+
         let duration = start.elapsed();
         let frames = match &result {
             Ok(_) => String::new(),
             Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
         let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);
-        if let (Some(stdout), GuestOutcome::Completed(_)) = (stdout, &report.outcome) {
-            report.outcome = Box::pin(publish(stdout, deadline + GRACE, &output))
-                .await
-                .map_or_else(|outcome| outcome, GuestOutcome::Completed);
+
+        if let Some(stdout) = stdout
+            && matches!(report.outcome, GuestOutcome::Completed(_))
+        {
+            report.outcome = match Box::pin(publish(stdout, deadline + GRACE, &output)).await {
+                Ok(result) => GuestOutcome::Completed(result),
+                Err(outcome) => outcome,
+            };
             report.duration = start.elapsed();
         }
+
         if let Some(removal) = store.data_mut().files.remove_tmp() {
             drop(store);
             _ = tokio::time::timeout(TMP_REMOVAL, removal).await;
@@ -126,6 +138,7 @@ impl Sandbox {
     ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
         let mut wasi = wasi::builder(plugin.kind(), call, grants, output);
         let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants)?;
+
         let mut files = FileGate::new(Arc::clone(&self.files));
         let mut stdout = None;
         if !grants.dirs.is_empty() {
@@ -135,13 +148,17 @@ impl Sandbox {
                     let file = StdoutFile::create(destination, &files, Arc::clone(output)).await?;
                     wasi.stdout(stdout.insert(file).stream());
                 }
-                Ok(wasi)
+                Ok::<_, GuestOutcome>(wasi)
             });
-            wasi = until(deadline, output.handle(), opening).await.unwrap_or_else(|interrupt| {
-                Err(interrupt.while_waiting_for_files("opening the directories granted by `dirs`"))
-            })?;
+            wasi = match until(deadline, output.handle(), opening).await {
+                Ok(opened) => opened?,
+                Err(interrupt) => {
+                    return Err(interrupt.while_waiting_for_files("opening the directories granted by `dirs`"));
+                }
+            };
         }
-        let placeholders = plugin.is_core_module().then(|| self.placeholders()).flatten();
+
+        let placeholders = if plugin.is_core_module() { self.placeholders() } else { None };
         let mut wasi = match placeholders {
             Some(placeholders) => placeholders
                 .build(&mut wasi, &grants.dirs, files.builtin)
@@ -149,16 +166,18 @@ impl Sandbox {
             None => wasi.build_p1(),
         };
         wasi.ctx().table.set_max_capacity(self.max_handles(limits));
-        let gate = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
+
+        let follow_ups = FollowUpGate::new(call.job_type.clone(), grants, services.follow_ups);
         let steps = StepGate::new(services.steps, grants.secrets.clone());
-        let enqueued_at = call.enqueued_at;
-        let scheduled_at = call.scheduled_at;
-        let times = Times { enqueued_at, scheduled_at, started_at: SystemTime::now() };
+        let times =
+            Times { enqueued_at: call.enqueued_at, scheduled_at: call.scheduled_at, started_at: SystemTime::now() };
         let network = Arc::clone(&self.network);
         let ticks = self.ticker.subscribe();
+        let output = Arc::clone(output);
         let mut host =
-            Host::new(wasi, files, network, limits, grants, Arc::clone(output), gate, steps, times, deadline, ticks);
+            Host::new(wasi, files, network, limits, grants, output, follow_ups, steps, times, deadline, ticks);
         host.http.continue_trace(call.trace_parent.as_deref());
+
         if plugin.is_core_module() {
             let builtin = placeholders.map(|_| host.files.builtin);
             host.builtin_dirs = BuiltinDirs::assign(&grants.dirs, builtin, &mut host.denials);
@@ -182,13 +201,14 @@ async fn publish(stdout: StdoutFile, deadline: Instant, output: &Output) -> Resu
     if output.handle().is_cancelled() {
         return Err(GuestOutcome::Stopped);
     }
+
     let deadline = deadline.max(Instant::now() + RENAME);
     let result = until(deadline, output.handle(), stdout.publish()).await.map_err(interrupted)??;
     Ok(output.secrets().redact_result(result))
 }
 
 /// Waits for a free slot; `None` if the attempt is stopped first.
-async fn slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option<tokio::sync::SemaphorePermit<'a>> {
+async fn wait_for_slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option<tokio::sync::SemaphorePermit<'a>> {
     tokio::select! {
         biased;
         () = handle.wait_for_stop() => None,
@@ -207,7 +227,7 @@ async fn until<T>(deadline: Instant, handle: &AttemptHandle, work: impl Future<O
     }
 }
 
-fn store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
+fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
     let mut store = Store::new(plugin.engine(), host);
     store.limiter(|host| &mut host.memory);
     store.set_hostcall_fuel(max_copy(plugin, limits));
@@ -228,9 +248,9 @@ fn max_copy(plugin: &Plugin, limits: &Limits) -> usize {
     if plugin.is_core_module() {
         return limits.memory;
     }
-    let largest = [follow_ups::MAX_BYTES, limits.max_result, max_request(limits).saturating_mul(2)];
-    // The items of a list may overlap in guest memory, so a copy can be far larger than its source.
-    largest.into_iter().fold(0, usize::max).min(limits.memory.saturating_mul(2)).saturating_add(EXTRA_COPY)
+    let largest_value = follow_ups::MAX_BYTES.max(limits.max_result).max(max_request(limits).saturating_mul(2));
+    // The items of a list may overlap in guest memory, so a copy could be far larger than the guest's memory.
+    largest_value.min(limits.memory.saturating_mul(2)).saturating_add(EXTRA_COPY)
 }
 
 fn report(
@@ -247,19 +267,21 @@ fn report(
     let output = &host.output;
     let is_fuel_known = !result.as_ref().is_err_and(Interrupt::hit_computation);
     let fuel = if is_fuel_known { fuel_used(store, limits) } else { None };
+
     let kind = plugin.kind();
-    let job_type = host.gate.job_type();
+    let job_type = host.follow_ups.job_type();
     let max_copy = store.hostcall_fuel();
     let outcome =
         EndedAttempt { kind, job_type, command, limits, handles, max_copy, memory: &host.memory, output, frames }
             .outcome(result);
+
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);
     if matches!(outcome, GuestOutcome::TimedOut(_)) {
         host.http.log_open_requests();
         host.sockets.log_open_connections();
     }
-    host.denials.log(host.gate.job_type(), failed, output);
+    host.denials.log(host.follow_ups.job_type(), failed, output);
     AttemptReport { outcome, duration, fuel, peak_memory: host.memory.peak() }
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct Host {
     pub(crate) denials: Denials,
     pub(crate) memory: Memory,
     pub(crate) output: Arc<Output>,
-    pub(crate) gate: FollowUpGate,
+    pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
@@ -76,18 +76,18 @@ impl Host {
         limits: &Limits,
         grants: &Grants,
         output: Arc<Output>,
-        gate: FollowUpGate,
+        follow_ups: FollowUpGate,
         steps: StepGate,
         times: Times,
         deadline: Instant,
         ticks: Ticks,
     ) -> Self {
-        let sockets = SocketGate::new(Arc::clone(&network), grants, limits, gate.job_type(), Arc::clone(&output));
+        let sockets = SocketGate::new(Arc::clone(&network), grants, limits, follow_ups.job_type(), Arc::clone(&output));
         Self {
             wasi,
             http_ctx: HttpGate::context(),
             sockets,
-            http: HttpGate::new(network, grants, limits, deadline, gate.job_type(), Arc::clone(&output)),
+            http: HttpGate::new(network, grants, limits, deadline, follow_ups.job_type(), Arc::clone(&output)),
             files,
             dirs: grants.dirs.clone(),
             tmp: None,
@@ -96,7 +96,7 @@ impl Host {
             denials: Denials::new(grants.secrets.clone()),
             memory: Memory::new(limits),
             output,
-            gate,
+            follow_ups,
             steps,
             times,
             limits: limits.clone(),
@@ -110,8 +110,10 @@ impl Host {
 
     /// Counts what the host now holds for the guest against its memory limit.
     pub(super) fn measure_memory(&mut self) -> Result<(), HostMemoryExceeded> {
-        (self.unmeasured_calls, self.measured_handles) = (0, self.wasi.ctx().table.iter_mut().count());
-        self.memory.set_host_bytes(host_memory::estimate(self.wasi.ctx().table, self.http.open_requests()))
+        self.unmeasured_calls = 0;
+        self.measured_handles = self.wasi.ctx().table.iter_mut().count();
+        let bytes = host_memory::estimate(self.wasi.ctx().table, self.http.open_requests());
+        self.memory.set_host_bytes(bytes)
     }
 
     pub(crate) fn files(&mut self) -> Files<'_> {
@@ -120,7 +122,15 @@ impl Host {
         let gate = &mut self.files;
         let denials = &mut self.denials;
         let tmp = &mut self.tmp;
-        Files { inner, gate, dirs: &self.dirs, denials, tmp, job_type: self.gate.job_type(), limits: &self.limits }
+        Files {
+            inner,
+            gate,
+            dirs: &self.dirs,
+            denials,
+            tmp,
+            job_type: self.follow_ups.job_type(),
+            limits: &self.limits,
+        }
     }
 
     pub(crate) fn sockets(&mut self) -> Sockets<'_> {

@@ -36,9 +36,11 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
         Some(debug_info) => with_timeout(locations(addresses(backtrace), Arc::clone(debug_info)), handle).await,
         None => Vec::new(),
     };
+
     let locations = locations.into_iter().chain(std::iter::repeat(None));
     let names = backtrace.frames().iter().map(name);
     let frames: Vec<Frame> = names.zip(locations).map(|(name, location)| Frame { name, location }).collect();
+
     let machinery = frames.iter().take_while(|frame| frame.is_machinery()).count();
     let shown = if machinery < frames.len() { &frames[machinery..] } else { &frames[..] };
     lines(shown)
@@ -46,12 +48,15 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
 
 /// One line per frame. Repeated frames of a recursion become one line with a count.
 fn lines(frames: &[Frame]) -> String {
-    let same = frames.chunk_by(|one, next| one == next).take(MAX_FRAMES);
-    let lines = same.map(|frames| match frames {
-        [frame, rest @ ..] if rest.len() > 1 => format!("{}, and {} more times", frame.line(), rest.len()),
-        frames => frames.iter().map(Frame::line).collect(),
-    });
-    lines.collect()
+    let mut text = String::new();
+    for run in frames.chunk_by(|one, next| one == next).take(MAX_FRAMES) {
+        if run.len() > 2 {
+            text.push_str(&format!("{}, and {} more times", run[0].line(), run.len() - 1));
+        } else {
+            text.extend(run.iter().map(Frame::line));
+        }
+    }
+    text
 }
 
 /// The frames without those of unnamed functions, which add nothing to the trace that a language prints itself.
@@ -151,7 +156,10 @@ fn on_one_line(text: &str) -> String {
 /// Removes the hashes that linkers leave in Rust names: `std[28cb60d72c1bce67]::process::abort`.
 fn without_hashes(name: &str) -> String {
     let is_hash = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let name = name.rsplit_once("::h").filter(|(_, hash)| is_hash(hash)).map_or(name, |(name, _)| name);
+    let name = match name.rsplit_once("::h") {
+        Some((path, hash)) if is_hash(hash) => path,
+        _ => name,
+    };
     let mut parts = name.split('[');
     let mut readable = parts.next().unwrap_or_default().to_owned();
     for part in parts {

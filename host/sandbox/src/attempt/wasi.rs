@@ -27,12 +27,18 @@ pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants, output: &Arc<Out
     wasi.allow_tcp(false).allow_udp(false);
     wasi.stdout(Sink { output: Arc::clone(output), source: Source::Stdout });
     wasi.stderr(Sink { output: Arc::clone(output), source: Source::Stderr });
-    if let Some(trace_parent) = call.trace_parent.as_ref().filter(|_| !grants.env.contains_key(TRACE_VARIABLE)) {
+
+    if let Some(trace_parent) = &call.trace_parent
+        && !grants.env.contains_key(TRACE_VARIABLE)
+    {
         wasi.env(TRACE_VARIABLE, trace_parent);
     }
     let is_program = kind == Kind::Program;
-    for (name, value) in grants.variables().filter(|(name, _)| !(is_program && JOB_VARIABLES.contains(name))) {
-        wasi.env(name, value);
+    for (name, value) in grants.variables() {
+        let is_set_by_host = is_program && JOB_VARIABLES.contains(&name);
+        if !is_set_by_host {
+            wasi.env(name, value);
+        }
     }
     if is_program {
         let attempt = call.attempt.to_string();
@@ -60,6 +66,7 @@ pub(super) fn add_command(
             None => Ok(None),
         };
     }
+
     let invocation = call.command.expand(&call.job_type, std::mem::take(&mut call.payload), &grants.dirs);
     let Invocation { args, stdin, stdout } = invocation.map_err(|error| GuestOutcome::Fatal(error.to_string()))?;
     wasi.args(&args).stdin(MemoryInputPipe::new(stdin));

@@ -5,12 +5,15 @@ use std::sync::LazyLock;
 
 /// The listed functions, as `(interface, resource, function)`. The resource is empty for a free function.
 static LISTED: LazyLock<BTreeSet<(&str, &str, &str)>> = LazyLock::new(|| {
-    let entries = include_str!("bounds.txt").lines().filter(|line| !line.starts_with('#'));
-    let entries = entries.filter_map(|line| line.split_once(" = ")).flat_map(|(owner, functions)| {
+    let mut listed = BTreeSet::new();
+    for line in include_str!("bounds.txt").lines().filter(|line| !line.starts_with('#')) {
+        let Some((owner, functions)) = line.split_once(" = ") else { continue };
         let (interface, resource) = owner.split_once(' ').unwrap_or((owner, ""));
-        functions.split(' ').map(move |function| (interface, resource, function))
-    });
-    entries.collect()
+        for function in functions.split(' ') {
+            listed.insert((interface, resource, function));
+        }
+    }
+    listed
 });
 
 /// Takes names as a guest imports them, such as `wasi:io/poll@0.2.6` and `[method]pollable.ready`.

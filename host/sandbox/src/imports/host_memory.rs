@@ -31,7 +31,8 @@ const OPEN_REQUEST: usize = 512 << 10;
 
 /// Returns the bytes held for the handles in `table` and for `open_requests`. Buffers are assumed to be full.
 pub(crate) fn estimate(table: &mut ResourceTable, open_requests: usize) -> usize {
-    table.iter_mut().map(|resource| HANDLE + buffers(resource)).sum::<usize>() + open_requests * OPEN_REQUEST
+    let handles: usize = table.iter_mut().map(|resource| HANDLE + buffers(resource)).sum();
+    handles + open_requests * OPEN_REQUEST
 }
 
 fn buffers(resource: &dyn Any) -> usize {
@@ -46,9 +47,11 @@ fn buffers(resource: &dyn Any) -> usize {
     } else if let Some(fields) = resource.downcast_ref::<FieldMap>() {
         headers(fields)
     } else if let Some(request) = resource.downcast_ref::<HostOutgoingRequest>() {
-        request_line(request) + headers(&request.headers) + request.body.as_ref().map_or(0, |_| BODY)
+        let body = if request.body.is_some() { BODY } else { 0 };
+        request_line(request) + headers(&request.headers) + body
     } else if let Some(response) = resource.downcast_ref::<HostOutgoingResponse>() {
-        headers(&response.headers) + response.body.as_ref().map_or(0, |_| BODY)
+        let body = if response.body.is_some() { BODY } else { 0 };
+        headers(&response.headers) + body
     } else if let Some(response) = resource.downcast_ref::<HostIncomingResponse>() {
         headers(&response.headers)
     } else if let Some(response) = resource.downcast_ref::<HostFutureIncomingResponse>() {

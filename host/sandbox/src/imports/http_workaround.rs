@@ -40,17 +40,17 @@ fn handle(
     if let Some(handle) = options_handle {
         http.table.delete(Resource::<RequestOptions>::new_own(handle))?;
     }
+
     let refused = store.data_mut().http.take_refused();
-    match sent {
-        Ok(response) => match refused {
-            Some(error) => {
-                store.data_mut().http().table.delete(response)?;
-                Ok((Err(code(error.failure)),))
-            }
-            None => Ok((Ok(response),)),
-        },
-        Err(error) => Ok((Err(error.downcast()?),)),
+    let response = match sent {
+        Ok(response) => response,
+        Err(error) => return Ok((Err(error.downcast()?),)),
+    };
+    if let Some(error) = refused {
+        store.data_mut().http().table.delete(response)?;
+        return Ok((Err(code(error.failure)),));
     }
+    Ok((Ok(response),))
 }
 
 /// The code for a request that is refused before it is sent.

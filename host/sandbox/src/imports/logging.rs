@@ -28,7 +28,10 @@ enum Level {
 }
 
 pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
-    NAMES.into_iter().try_for_each(|name| linker.instance(name)?.func_wrap("log", log))
+    for name in NAMES {
+        linker.instance(name)?.func_wrap("log", log)?;
+    }
+    Ok(())
 }
 
 fn log(store: StoreContextMut<'_, Host>, (level, context, message): (Level, String, String)) -> wasmtime::Result<()> {

@@ -30,6 +30,7 @@ use crate::bindings::jobq::handler::types;
 pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     let mut linker = Linker::new(engine);
     wasmtime_wasi::p2::add_to_linker_async(&mut linker)?;
+
     // These replace some of the functions above, with our grants and a record of what is denied.
     linker.allow_shadowing(true);
     preopens::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
@@ -38,6 +39,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     sockets::add_to_linker(&mut linker, Host::sockets)?;
     wasmtime_wasi_http::p2::add_only_http_to_linker_async(&mut linker)?;
     http_workaround::add_to_linker(&mut linker)?;
+
     linker.allow_shadowing(false);
     config::add_to_linker(&mut linker)?;
     logging::add_to_linker(&mut linker)?;

@@ -19,11 +19,12 @@ impl OpenConnections {
     /// Adds a connection to `target`, if there are fewer than `max`.
     pub(super) fn add(self: &Arc<Self>, target: &impl Display, max: usize) -> Option<OpenConnection> {
         let mut open = self.0.lock();
-        (open.len() < max).then(|| {
-            let target = target.to_string();
-            open.push(target.clone());
-            OpenConnection { all: Arc::clone(self), target }
-        })
+        if open.len() >= max {
+            return None;
+        }
+        let target = target.to_string();
+        open.push(target.clone());
+        Some(OpenConnection { all: Arc::clone(self), target })
     }
 
     pub(super) fn count(&self) -> usize {
@@ -35,7 +36,7 @@ impl OpenConnections {
         let mut names: Vec<String> = self.0.lock().iter().cloned().chain(waiting).collect();
         names.sort();
         names.dedup();
-        (!names.is_empty()).then(|| names.join(", "))
+        if names.is_empty() { None } else { Some(names.join(", ")) }
     }
 }
 

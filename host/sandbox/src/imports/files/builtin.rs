@@ -26,6 +26,12 @@ impl Builtin {
     /// `/tmp` is last because some runtimes use the first directory as their working directory. Output that went there
     /// by accident would be lost silently.
     pub(crate) fn paths(self) -> impl Iterator<Item = &'static str> {
-        self.root.then_some("/").into_iter().chain(self.tmp.then_some(tmp::TMP))
+        let paths: &[&str] = match (self.root, self.tmp) {
+            (true, true) => &["/", tmp::TMP],
+            (true, false) => &["/"],
+            (false, true) => &[tmp::TMP],
+            (false, false) => &[],
+        };
+        paths.iter().copied()
     }
 }

@@ -52,12 +52,12 @@ type Fd = Resource<Descriptor>;
 
 impl Files<'_> {
     /// Fails with `error` if `fd` is the root.
-    fn not_root(&self, fd: &Fd, error: ErrorCode) -> FsResult<()> {
+    fn check_not_root(&self, fd: &Fd, error: ErrorCode) -> FsResult<()> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
 
     /// Fails if `fd` is the root or `/tmp`. wasmtime-wasi refuses other directories itself.
-    fn file(&self, fd: &Fd) -> FsResult<()> {
+    fn check_not_virtual(&self, fd: &Fd) -> FsResult<()> {
         if is_virtual(fd) { Err(ErrorCode::IsDirectory.into()) } else { Ok(()) }
     }
 
@@ -85,7 +85,7 @@ impl Files<'_> {
 
     /// Returns the directory in which to look up `path`. Fails, and records a denial, if `path` is too long or too
     /// deep, or if `fd` is the root, which is never granted.
-    async fn granted(&mut self, fd: Fd, path: &str) -> FsResult<Fd> {
+    async fn dir_for(&mut self, fd: Fd, path: &str) -> FsResult<Fd> {
         self.check_size(path, MAX_DEPTH)?;
         if is_root(&fd) {
             self.denials.deny_path(path);
@@ -95,7 +95,7 @@ impl Files<'_> {
     }
 
     /// Records a change that wasn't permitted.
-    fn noted<T>(&mut self, fd: u32, path: &str, result: FsResult<T>) -> FsResult<T> {
+    fn record_if_denied<T>(&mut self, fd: u32, path: &str, result: FsResult<T>) -> FsResult<T> {
         let refused = |error: &FsError| matches!(error.downcast_ref(), Some(ErrorCode::NotPermitted));
         if result.as_ref().is_err_and(refused) {
             self.denials.deny_change(fd, path);
@@ -123,7 +123,7 @@ impl Files<'_> {
 
     /// Opens a stream that writes at `offset`, or appends if it is `None`.
     fn writer(&mut self, fd: Fd, offset: Option<Filesize>) -> FsResult<Resource<DynOutputStream>> {
-        self.file(&fd)?;
+        self.check_not_virtual(&fd)?;
         let meter = self.gate.meter(fd.rep());
         let stream = match offset {
             Some(offset) => self.inner.write_via_stream(fd, offset),
@@ -137,8 +137,13 @@ impl Files<'_> {
 }
 
 /// Refunds the charge for a directory entry that wasn't created.
-fn settle<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
-    result.inspect_err(|_| charge.into_iter().for_each(Charge::refund))
+fn refund_on_error<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
+    if result.is_err()
+        && let Some(charge) = charge
+    {
+        charge.refund();
+    }
+    result
 }
 
 fn is_root(fd: &Fd) -> bool {
@@ -174,13 +179,13 @@ impl Host for Files<'_> {
 
 impl HostDescriptor for Files<'_> {
     async fn advise(&mut self, fd: Fd, offset: Filesize, len: Filesize, advice: Advice) -> FsResult<()> {
-        self.not_root(&fd, ErrorCode::BadDescriptor)?;
+        self.check_not_root(&fd, ErrorCode::BadDescriptor)?;
         let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.advise(fd, offset, len, advice)).await
     }
 
     async fn sync_data(&mut self, fd: Fd) -> FsResult<()> {
-        self.not_root(&fd, ErrorCode::NotPermitted)?;
+        self.check_not_root(&fd, ErrorCode::NotPermitted)?;
         let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.sync_data(fd)).await
     }
@@ -201,48 +206,52 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn set_size(&mut self, fd: Fd, size: Filesize) -> FsResult<()> {
-        self.file(&fd)?;
-        self.gate.meter(fd.rep()).map(|meter| meter.resize(size)).transpose().map_err(FsError::trap)?;
+        self.check_not_virtual(&fd)?;
+        if let Some(meter) = self.gate.meter(fd.rep()) {
+            meter.resize(size).map_err(FsError::trap)?;
+        }
         self.gate.threads.scope(self.inner.set_size(fd, size)).await
     }
 
     async fn set_times(&mut self, fd: Fd, accessed: NewTimestamp, modified: NewTimestamp) -> FsResult<()> {
-        self.not_root(&fd, ErrorCode::NotPermitted)?;
+        self.check_not_root(&fd, ErrorCode::NotPermitted)?;
         let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.set_times(fd, accessed, modified)).await
     }
 
     async fn read(&mut self, fd: Fd, len: Filesize, offset: Filesize) -> FsResult<(Vec<u8>, bool)> {
-        self.file(&fd)?;
+        self.check_not_virtual(&fd)?;
         self.gate.threads.scope(self.inner.read(fd, len, offset)).await
     }
 
     async fn write(&mut self, fd: Fd, bytes: Vec<u8>, offset: Filesize) -> FsResult<Filesize> {
-        self.file(&fd)?;
-        let charge = self.gate.meter(fd.rep()).map(|meter| meter.write(Some(offset), bytes.len() as u64));
-        let _charge = charge.transpose().map_err(FsError::trap)?;
+        self.check_not_virtual(&fd)?;
+        let _charge = match self.gate.meter(fd.rep()) {
+            Some(meter) => Some(meter.write(Some(offset), bytes.len() as u64).map_err(FsError::trap)?),
+            None => None,
+        };
         self.gate.threads.scope(self.inner.write(fd, bytes, offset)).await
     }
 
     async fn read_directory(&mut self, fd: Fd) -> FsResult<Resource<DirectoryEntryStream>> {
-        let fd = self.granted(fd, ".").await?;
+        let fd = self.dir_for(fd, ".").await?;
         let stream = self.gate.threads.scope(self.inner.read_directory(fd)).await?;
         let listing = Listing::from(self.inner.table.delete(stream)?);
         Ok(Resource::new_own(self.inner.table.push(listing)?.rep()))
     }
 
     async fn sync(&mut self, fd: Fd) -> FsResult<()> {
-        self.not_root(&fd, ErrorCode::NotPermitted)?;
+        self.check_not_root(&fd, ErrorCode::NotPermitted)?;
         let fd = self.real(fd).await?;
         self.gate.threads.scope(self.inner.sync(fd)).await
     }
 
     async fn create_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         let rep = fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let created = self.gate.threads.scope(self.inner.create_directory_at(fd, path.clone())).await;
-        self.noted(rep, &path, settle(charge, created))
+        self.record_if_denied(rep, &path, refund_on_error(charge, created))
     }
 
     async fn stat(&mut self, fd: Fd) -> FsResult<DescriptorStat> {
@@ -261,7 +270,7 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn stat_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<DescriptorStat> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         self.gate.threads.scope(self.inner.stat_at(fd, flags, path)).await
     }
 
@@ -273,19 +282,19 @@ impl HostDescriptor for Files<'_> {
         accessed: NewTimestamp,
         modified: NewTimestamp,
     ) -> FsResult<()> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         let rep = fd.rep();
         let set = self.gate.threads.scope(self.inner.set_times_at(fd, flags, path.clone(), accessed, modified)).await;
-        self.noted(rep, &path, set)
+        self.record_if_denied(rep, &path, set)
     }
 
     async fn link_at(&mut self, fd: Fd, flags: PathFlags, old: String, new_fd: Fd, new: String) -> FsResult<()> {
-        let fd = self.granted(fd, &old).await?;
-        let new_fd = self.granted(new_fd, &new).await?;
+        let fd = self.dir_for(fd, &old).await?;
+        let new_fd = self.dir_for(new_fd, &new).await?;
         let rep = new_fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let linked = self.gate.threads.scope(self.inner.link_at(fd, flags, old, new_fd, new.clone())).await;
-        self.noted(rep, &new, settle(charge, linked))
+        self.record_if_denied(rep, &new, refund_on_error(charge, linked))
     }
 
     async fn open_at(
@@ -296,61 +305,65 @@ impl HostDescriptor for Files<'_> {
         how: OpenFlags,
         flags: DescriptorFlags,
     ) -> FsResult<Fd> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         let changes = how.intersects(OpenFlags::CREATE | OpenFlags::TRUNCATE)
             || flags.intersects(DescriptorFlags::WRITE | DescriptorFlags::MUTATE_DIRECTORY);
         let rep = fd.rep();
         let size = self.size_before_open(rep, path_flags, &path).await?;
         let creates = size.is_none() && how.contains(OpenFlags::CREATE);
         let charge = if creates { self.gate.create().map_err(FsError::trap)? } else { None };
+
         let opened = self.gate.threads.scope(self.inner.open_at(fd, path_flags, path.clone(), how, flags)).await;
-        let size = size.filter(|_| !how.contains(OpenFlags::TRUNCATE)).unwrap_or(0);
-        let opened = settle(charge, opened).inspect(|file| self.gate.opened(file.rep(), size));
-        if changes { self.noted(rep, &path, opened) } else { opened }
+        let opened = refund_on_error(charge, opened);
+        if let Ok(file) = &opened {
+            let size = if how.contains(OpenFlags::TRUNCATE) { 0 } else { size.unwrap_or(0) };
+            self.gate.opened(file.rep(), size);
+        }
+        if changes { self.record_if_denied(rep, &path, opened) } else { opened }
     }
 
     async fn readlink_at(&mut self, fd: Fd, path: String) -> FsResult<String> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         self.gate.threads.scope(self.inner.readlink_at(fd, path)).await
     }
 
     async fn remove_directory_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         let rep = fd.rep();
         let removed = self.gate.threads.scope(self.inner.remove_directory_at(fd, path.clone())).await;
-        self.noted(rep, &path, removed)
+        self.record_if_denied(rep, &path, removed)
     }
 
     async fn rename_at(&mut self, fd: Fd, old: String, new_fd: Fd, new: String) -> FsResult<()> {
-        let fd = self.granted(fd, &old).await?;
-        let new_fd = self.granted(new_fd, &new).await?;
+        let fd = self.dir_for(fd, &old).await?;
+        let new_fd = self.dir_for(new_fd, &new).await?;
         let rep = fd.rep();
         let new_rep = new_fd.rep();
         // Charge for a new entry: the destination directory may grow, and the source directory doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
         let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
-        let renamed = self.noted(rep, &old, settle(charge, renamed));
-        self.noted(new_rep, &new, renamed)
+        let renamed = self.record_if_denied(rep, &old, refund_on_error(charge, renamed));
+        self.record_if_denied(new_rep, &new, renamed)
     }
 
     async fn symlink_at(&mut self, fd: Fd, target: String, path: String) -> FsResult<()> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         self.check_size(&target, MAX_LINK_DEPTH)?;
         let rep = fd.rep();
         let charge = self.gate.create().map_err(FsError::trap)?;
         let linked = self.gate.threads.scope(self.inner.symlink_at(fd, target, path.clone())).await;
-        self.noted(rep, &path, settle(charge, linked))
+        self.record_if_denied(rep, &path, refund_on_error(charge, linked))
     }
 
     async fn unlink_file_at(&mut self, fd: Fd, path: String) -> FsResult<()> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         let rep = fd.rep();
         let unlinked = self.gate.threads.scope(self.inner.unlink_file_at(fd, path.clone())).await;
-        self.noted(rep, &path, unlinked)
+        self.record_if_denied(rep, &path, unlinked)
     }
 
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
-        self.file(&fd)?;
+        self.check_not_virtual(&fd)?;
         let stream = self.inner.read_via_stream(fd, offset)?;
         let reader = FileReader { inner: self.inner.table.delete(stream)?, threads: self.gate.threads.clone() };
         Ok(self.inner.table.push::<DynInputStream>(Box::new(reader))?)
@@ -382,7 +395,7 @@ impl HostDescriptor for Files<'_> {
     }
 
     async fn metadata_hash_at(&mut self, fd: Fd, flags: PathFlags, path: String) -> FsResult<MetadataHashValue> {
-        let fd = self.granted(fd, &path).await?;
+        let fd = self.dir_for(fd, &path).await?;
         self.gate.threads.scope(self.inner.metadata_hash_at(fd, flags, path)).await
     }
 
@@ -401,7 +414,8 @@ impl HostDirectoryEntryStream for Files<'_> {
         &mut self,
         stream: Resource<DirectoryEntryStream>,
     ) -> FsResult<Option<DirectoryEntry>> {
-        self.inner.table.get_mut(&Resource::<Listing>::new_borrow(stream.rep()))?.entries.next().transpose()
+        let listing = self.inner.table.get_mut(&Resource::<Listing>::new_borrow(stream.rep()))?;
+        listing.entries.next().transpose()
     }
 
     fn drop(&mut self, stream: Resource<DirectoryEntryStream>) -> wasmtime::Result<()> {

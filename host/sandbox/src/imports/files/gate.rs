@@ -70,7 +70,9 @@ impl FileGate {
     pub(crate) fn allow_writes(&mut self, limits: &Limits, disks: impl IntoIterator<Item = Arc<Disk>>) {
         let new = || Arc::new(WriteBudget::new(limits.max_write as u64, limits.disk_reserve, self.threads.clone()));
         let budget = self.budget.get_or_insert_with(new);
-        disks.into_iter().for_each(|disk| budget.add_disk(disk));
+        for disk in disks {
+            budget.add_disk(disk);
+        }
     }
 
     /// Creates the attempt's `/tmp`. Call it once, when the guest first uses it.
@@ -79,7 +81,9 @@ impl FileGate {
         let shared = Arc::clone(&self.shared);
         let create = move || {
             let tmp = shared.tmp_dirs.create()?;
-            io::Result::Ok((tmp.open()?, shared.disks.open(&tmp.path)?, tmp))
+            let dir = tmp.open()?;
+            let disk = shared.disks.open(&tmp.path)?;
+            io::Result::Ok((dir, disk, tmp))
         };
         let (dir, disk, tmp) = self.threads.run(create).await??;
         self.tmp = Some(tmp);
@@ -89,7 +93,8 @@ impl FileGate {
 
     /// Starts removing the attempt's `/tmp`, if it was created.
     pub(crate) fn remove_tmp(&mut self) -> Option<JoinHandle<()>> {
-        self.tmp.take().map(|tmp| self.threads.spawn(move || drop(tmp)))
+        let tmp = self.tmp.take()?;
+        Some(self.threads.spawn(move || drop(tmp)))
     }
 
     /// Charges for a new file, directory or link.
@@ -103,7 +108,9 @@ impl FileGate {
     }
 
     pub(crate) fn opened(&mut self, fd: u32, size: u64) {
-        self.meters.extend(self.new_meter(size).map(|meter| (fd, Arc::new(meter))));
+        if let Some(meter) = self.new_meter(size) {
+            self.meters.insert(fd, Arc::new(meter));
+        }
     }
 
     pub(crate) fn meter(&self, fd: u32) -> Option<Arc<FileMeter>> {

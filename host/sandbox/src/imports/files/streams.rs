@@ -64,6 +64,7 @@ impl OutputStream for FileWriter {
         if bytes.len() > self.inner.check_write()? {
             return Err(StreamError::trap("the guest wrote more than `check-write` permitted"));
         }
+
         let len = bytes.len() as u64;
         self.charge = Some(self.meter.write(self.offset, len).map_err(|refused| StreamError::Trap(refused.into()))?);
         self.offset = self.offset.map(|offset| offset.saturating_add(len));

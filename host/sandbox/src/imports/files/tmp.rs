@@ -3,7 +3,7 @@
 //! An attempt holds a lock on its directory. The kernel releases the lock when the process dies, so an unlocked
 //! directory is stale and any process may remove it.
 
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -42,7 +42,10 @@ impl TmpDirs {
     pub(crate) fn create(&self) -> io::Result<TmpDir> {
         let mut created = Err(io::ErrorKind::NotFound.into());
         for parent in self.parents() {
-            created = created.or_else(|_| TmpDir::create(&parent));
+            created = TmpDir::create(&parent);
+            if created.is_ok() {
+                break;
+            }
         }
         created
     }
@@ -66,7 +69,11 @@ impl TmpDir {
             match Self::lock(path.clone()) {
                 // Another process swept it before it was locked.
                 Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::NotFound) => {}
-                locked => return locked.inspect_err(|_| _ = fs::remove_dir(path)),
+                Err(error) => {
+                    _ = fs::remove_dir(path);
+                    return Err(error);
+                }
+                Ok(dir) => return Ok(dir),
             }
         }
     }
@@ -95,14 +102,7 @@ impl TmpDir {
         while let Some(name) = pending.pop() {
             let dir = File::from(open_subdir(top, &name)?);
             for child in clear(&dir)? {
-                pending.push(loop {
-                    moved += 1;
-                    let free = CString::new(moved.to_string())?;
-                    if statat(top, &free, AtFlags::SYMLINK_NOFOLLOW).is_err() {
-                        renameat(&dir, &child, top, &free)?;
-                        break free;
-                    }
-                });
+                pending.push(move_to_top(&dir, &child, top, &mut moved)?);
             }
             unlinkat(top, &name, AtFlags::REMOVEDIR)?;
         }
@@ -119,6 +119,17 @@ impl Drop for TmpDir {
     }
 }
 
+/// Moves the directory `name` from `dir` into `top`, and returns its new name: the first unused number after `counter`.
+fn move_to_top(dir: &File, name: &CStr, top: &File, counter: &mut u64) -> io::Result<CString> {
+    loop {
+        *counter += 1;
+        let new_name = CString::new(counter.to_string())?;
+        if statat(top, &new_name, AtFlags::SYMLINK_NOFOLLOW).is_err() {
+            renameat(dir, name, top, &new_name)?;
+            return Ok(new_name);
+        }
+    }
+}
 /// Removes everything in `dir` except subdirectories, and returns their names. Never follows a symbolic link.
 fn clear(dir: &File) -> io::Result<Vec<CString>> {
     let mut subdirs = Vec::new();
@@ -161,8 +172,9 @@ mod tests {
     fn a_sweep_removes_only_abandoned_directories() {
         let parent = tempfile::tempdir().unwrap();
         let in_use = TmpDir::create(parent.path()).unwrap();
-        let [abandoned, link, other] =
-            ["jobq-attempt-a.tmp", "jobq-attempt-b.tmp", "c"].map(|name| parent.path().join(name));
+        let abandoned = parent.path().join("jobq-attempt-a.tmp");
+        let link = parent.path().join("jobq-attempt-b.tmp");
+        let other = parent.path().join("c");
         fs::create_dir_all(abandoned.join("nested")).unwrap();
         fs::create_dir_all(other.join("nested")).unwrap();
         std::os::unix::fs::symlink(&other, link).unwrap();

@@ -26,7 +26,7 @@ struct Received {
     any: bool,
     /// Bytes received since the response body was last drained. `None` while there is no body to buffer.
     unread: Option<usize>,
-    paused: Option<Waker>,
+    reader: Option<Waker>,
 }
 
 impl ReadGate {
@@ -51,15 +51,17 @@ impl ReadGate {
     fn resume(&self, unread: Option<usize>) {
         let mut received = self.0.lock();
         received.unread = unread;
-        received.paused.take().into_iter().for_each(Waker::wake);
+        if let Some(reader) = received.reader.take() {
+            reader.wake();
+        }
     }
 
     fn poll_room(&self, cx: &Context<'_>) -> Poll<()> {
         let mut received = self.0.lock();
-        if received.unread < Some(MAX_UNREAD) {
+        if received.unread.is_none_or(|unread| unread < MAX_UNREAD) {
             return Poll::Ready(());
         }
-        received.paused = Some(cx.waker().clone());
+        received.reader = Some(cx.waker().clone());
         Poll::Pending
     }
 

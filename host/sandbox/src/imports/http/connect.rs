@@ -27,7 +27,7 @@ pub(super) async fn connect(
     network: &Network,
     end: Instant,
 ) -> Result<Opened, SendError> {
-    let proxy = network.options.proxy.as_ref().filter(|_| !origin.host.is_this_machine());
+    let proxy = if origin.host.is_this_machine() { None } else { network.options.proxy.as_ref() };
     let (tcp, address) = match proxy {
         Some(proxy) => (to_proxy(proxy, origin, policy, network, end).await?, None),
         None => direct(origin, policy, network, end).await?,
@@ -92,7 +92,8 @@ async fn to_proxy(
 }
 
 async fn open(addresses: &[IpAddr], port: u16, target: impl Display, end: Instant) -> Result<TcpStream, SendError> {
-    let tcp = timeout_at(end, first(addresses, port)).await.map_err(|_| SendError::connect_timeout(&target))?;
+    let tcp =
+        timeout_at(end, connect_to_any(addresses, port)).await.map_err(|_| SendError::connect_timeout(&target))?;
     let tcp = tcp.map_err(|error| SendError::connect(&target, &error))?;
     _ = tcp.set_nodelay(true);
     Ok(tcp)
@@ -117,15 +118,17 @@ async fn permitted(
     end: Instant,
 ) -> Result<Vec<IpAddr>, SendError> {
     let found = resolved(name, policy, network, end).await?;
-    let (good, bad): (Vec<_>, Vec<_>) = found.into_iter().partition(|address| policy.permits(origin, *address));
-    match (&good[..], bad.first()) {
-        ([], Some(address)) => Err(policy.refuse_reserved(origin, *address)),
-        _ => Ok(interleaved(good)),
+    let (allowed, refused): (Vec<_>, Vec<_>) = found.into_iter().partition(|address| policy.permits(origin, *address));
+    if allowed.is_empty()
+        && let Some(address) = refused.first()
+    {
+        return Err(policy.refuse_reserved(origin, *address));
     }
+    Ok(interleaved(allowed))
 }
 
 /// The first connection that succeeds. The other attempts are aborted.
-async fn first(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
+async fn connect_to_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
     let mut waiting = addresses.iter();
     let mut tries = JoinSet::new();
     let mut last = io::Error::from(io::ErrorKind::NotFound);
@@ -155,13 +158,16 @@ async fn secure(
     network: &Network,
     end: Instant,
 ) -> Result<(TlsStream<TcpStream>, bool), SendError> {
-    let stream = network.secure(Protocol::Http, &origin.host, tcp, end).await.map_err(|reason| {
-        let error = SendError::new(failure(&reason), reason.about(origin));
-        if !matches!(reason, TlsFailure::Name | TlsFailure::Timeout) {
-            policy.log(&error);
+    let stream = match network.secure(Protocol::Http, &origin.host, tcp, end).await {
+        Ok(stream) => stream,
+        Err(reason) => {
+            let error = SendError::new(failure(&reason), reason.about(origin));
+            if !matches!(reason, TlsFailure::Name | TlsFailure::Timeout) {
+                policy.log(&error);
+            }
+            return Err(error);
         }
-        error
-    })?;
+    };
     let http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
     Ok((stream, http2))
 }

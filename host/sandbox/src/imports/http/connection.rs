@@ -75,6 +75,7 @@ impl Connection {
         let tasks = Tasks(CancellationToken::new());
         let _tasks = tasks.0.clone().drop_guard();
         let io = TokioIo::new(GatedStream { stream, gate: gate.clone() });
+
         // A failure reaches the guest through the response or its body.
         let sender = if http2 {
             let mut builder = http2::Builder::new(tasks.clone());
@@ -108,12 +109,18 @@ impl Connection {
             Sender::Http1(sender) => sender.try_send_request(request).await,
             Sender::Http2(sender) => sender.try_send_request(request).await,
         };
-        sent.inspect(|_| self.gate.drained()).map_err(|mut error| {
-            let unsent = error.take_message();
-            // Over HTTP/2, control frames are received too.
-            let received = !self.is_http2() && self.gate.has_received();
-            Box::new(NoResponse { error: error.into_error(), unsent, received })
-        })
+        match sent {
+            Ok(response) => {
+                self.gate.drained();
+                Ok(response)
+            }
+            Err(mut error) => {
+                let unsent = error.take_message();
+                // Over HTTP/2, received bytes may be control frames, so they don't show that a response has begun.
+                let received = !self.is_http2() && self.gate.has_received();
+                Err(Box::new(NoResponse { error: error.into_error(), unsent, received }))
+            }
+        }
     }
 
     /// HTTP/1.1 wants only the path in the request line, and the checked origin in `Host`. HTTP/2 and proxies want a
@@ -127,9 +134,10 @@ impl Connection {
         *request.uri_mut() = uri.unwrap_or_default();
         *request.version_mut() = if self.is_http2() { Version::HTTP_2 } else { Version::HTTP_11 };
         request.headers_mut().remove(HOST);
-        if !self.is_http2() {
-            let host = HeaderValue::try_from(origin.authority());
-            request.headers_mut().extend(host.ok().map(|host| (HOST, host)));
+        if !self.is_http2()
+            && let Ok(host) = HeaderValue::try_from(origin.authority())
+        {
+            request.headers_mut().insert(HOST, host);
         }
         request
     }

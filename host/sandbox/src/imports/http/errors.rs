@@ -99,6 +99,7 @@ impl SendError {
         if cause::<WasiError>(error).is_some() {
             return Self::new(Failure::Malformed, format!("the body of a request to {origin} ended early"));
         }
+
         let kind = cause::<io::Error>(error).map(io::Error::kind);
         if error.is_parse_too_large() {
             return Self::response_fields_too_large(origin);

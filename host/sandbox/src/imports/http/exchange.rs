@@ -13,7 +13,7 @@ use super::connection::{Connection, NoResponse};
 use super::errors::SendError;
 use super::fields;
 use super::policy::HttpPolicy;
-use super::pool::{Key, Lease};
+use super::pool::{Checkout, Key};
 use super::request_body::RequestBody;
 use super::response_body::ResponseBody;
 use crate::grants::origin::Origin;
@@ -57,10 +57,10 @@ pub(super) async fn exchange(
     slot: OpenConnection,
 ) -> Result<Response<ResponseBody>, SendError> {
     let timeouts = Timeouts::new(options, policy.deadline);
-    let (response, lease) = await_response(request, &origin, &timeouts, &policy, &network).await?;
+    let (response, checkout) = await_response(request, &origin, &timeouts, &policy, &network).await?;
     fields::check(response.headers()).map_err(|_| SendError::response_fields_too_large(&origin))?;
     let (head, incoming) = response.into_parts();
-    let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (lease, slot))?;
+    let body = ResponseBody::new(incoming, head.status, origin, policy, timeouts.between_bytes, (checkout, slot))?;
     Ok(Response::from_parts(head, body))
 }
 
@@ -71,36 +71,40 @@ async fn await_response(
     timeouts: &Timeouts,
     policy: &HttpPolicy,
     network: &Network,
-) -> Result<(Response<Incoming>, Lease), SendError> {
+) -> Result<(Response<Incoming>, Checkout), SendError> {
     let key = Key { job_type: Arc::clone(&policy.job_type), origin: origin.clone() };
     let permitted = |address| policy.permits(origin, address) && !network.is_own_api((address, origin.port).into());
-    if let Some(mut lease) = network.pool.take(&key, permitted).await {
+    if let Some(mut checkout) = network.pool.take(&key, permitted).await {
         let copy = copy_of(&request);
-        match head(&mut lease, request, origin, timeouts.first_byte).await? {
-            Ok(response) => return Ok((response, lease)),
-            Err(no_response) => request = again(*no_response, copy, origin)?,
+        match send_with_timeout(&mut checkout, request, origin, timeouts.first_byte).await? {
+            Ok(response) => return Ok((response, checkout)),
+            Err(no_response) => request = request_to_retry(*no_response, copy, origin)?,
         }
     }
+
     let opened = connect(origin, policy, network, timeouts.connected).await?;
     let connection = Connection::open(opened).await.map_err(|error| SendError::hyper(&error, origin))?;
-    let mut lease = network.pool.lease(key, connection);
-    let response = head(&mut lease, request, origin, timeouts.first_byte).await?;
-    Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, lease))
+    let mut checkout = network.pool.check_out(key, connection);
+    let response = send_with_timeout(&mut checkout, request, origin, timeouts.first_byte).await?;
+    Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, checkout))
 }
 
 /// Waits for the head of the response.
-async fn head(
-    lease: &mut Lease,
+async fn send_with_timeout(
+    checkout: &mut Checkout,
     request: Request<RequestBody>,
     origin: &Origin,
     first_byte: Duration,
 ) -> Result<Result<Response<Incoming>, Box<NoResponse>>, SendError> {
-    timeout_at(Instant::now() + first_byte, lease.send(request)).await.map_err(|_| SendError::silence(origin))
+    timeout_at(Instant::now() + first_byte, checkout.send(request)).await.map_err(|_| SendError::silence(origin))
 }
 
 /// The request for a second try, if repeating it is harmless.
 fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
-    let body = request.body().again().filter(|_| request.method().is_idempotent())?;
+    if !request.method().is_idempotent() {
+        return None;
+    }
+    let body = request.body().try_clone()?;
     let mut copy = Request::new(body);
     *copy.method_mut() = request.method().clone();
     *copy.uri_mut() = request.uri().clone();
@@ -110,12 +114,21 @@ fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
 
 /// Returns the request to retry on a new connection. Servers close idle connections at any time, and a request can race
 /// with that.
-fn again(
+fn request_to_retry(
     no_response: NoResponse,
     copy: Option<Request<RequestBody>>,
     origin: &Origin,
 ) -> Result<Request<RequestBody>, SendError> {
     let NoResponse { error, unsent, received } = no_response;
-    let own_fault = error.is_user();
-    unsent.or(copy.filter(|_| !received && !own_fault)).ok_or_else(|| SendError::hyper(&error, origin))
+    if let Some(request) = unsent {
+        return Ok(request);
+    }
+    // An error that hyper blames on its user, such as a broken request body, would only happen again.
+    if !received
+        && !error.is_user()
+        && let Some(copy) = copy
+    {
+        return Ok(copy);
+    }
+    Err(SendError::hyper(&error, origin))
 }

@@ -16,7 +16,12 @@ pub(crate) struct TooLarge;
 
 /// Checks fields, given the length of each one's name plus value.
 pub(crate) fn check_lengths(lengths: impl Iterator<Item = usize>) -> Result<(), TooLarge> {
-    let (lines, bytes) = lengths.fold((0, 0), |(lines, bytes), len| (lines + 1, bytes + len));
+    let mut lines = 0;
+    let mut bytes = 0;
+    for len in lengths {
+        lines += 1;
+        bytes += len;
+    }
     if lines > MAX_LINES || bytes > MAX_BYTES { Err(TooLarge) } else { Ok(()) }
 }
 

@@ -137,7 +137,10 @@ impl HttpGate {
     /// Returns a future that waits for uploads still in progress after an early 2xx response, if there are any. Call it
     /// after the guest has returned.
     pub(crate) fn finish_uploads(&self) -> Option<impl Future<Output = ()> + use<>> {
-        let policy = (!self.policy.uploads.is_empty()).then(|| Arc::clone(&self.policy))?;
+        if self.policy.uploads.is_empty() {
+            return None;
+        }
+        let policy = Arc::clone(&self.policy);
         Some(async move {
             policy.guest_returned.cancel();
             policy.uploads.close();
@@ -200,12 +203,15 @@ impl HttpGate {
             self.policy.log(&text);
             return Err(SendError::new(Failure::RequestFieldsTooLarge, text));
         }
+
         let origin = Origin::of(request.uri()).ok();
         let policy = Arc::clone(&self.policy);
         let sending = self.start(request.map(|body| RequestBody::streamed(body, &policy)), options)?;
         Ok(Box::pin(async move {
             let response = sending.await?;
-            origin.map_or(Ok(()), |origin| redirect_guard::check(&response, &origin, &policy))?;
+            if let Some(origin) = origin {
+                redirect_guard::check(&response, &origin, &policy)?;
+            }
             Ok(response)
         }))
     }
@@ -214,6 +220,7 @@ impl HttpGate {
         if let Some(trace_parent) = &self.trace_parent {
             request.headers_mut().entry(TRACE_PARENT).or_insert_with(|| trace_parent.clone());
         }
+
         let origin = self.admit(&request)?;
         self.add_secret_headers(&mut request, &origin)?;
         let Some(slot) = self.policy.open.add(&origin, MAX_OPEN) else {
@@ -222,6 +229,7 @@ impl HttpGate {
             );
             return Err(self.policy.deny(Failure::TooManyOpen, &origin, &reason));
         };
+
         let policy = Arc::clone(&self.policy);
         let network = Arc::clone(&self.network);
         Ok(Box::pin(exchange(request, origin, options, policy, network, slot)))
@@ -236,12 +244,14 @@ impl HttpGate {
         if let Some(addresses) = origin.host.fixed_addresses() {
             connect::check_not_own_api(&origin, &addresses, &self.policy, &self.network)?;
         }
+
         if request.method().as_str().len() > MAX_METHOD {
             return Err(SendError::new(Failure::Method, format!("the method is longer than {MAX_METHOD} bytes")));
         }
         if request.method().as_str().eq_ignore_ascii_case("CONNECT") {
             return Err(SendError::new(Failure::Method, "the method CONNECT opens tunnels, which are not supported"));
         }
+
         self.sent += 1;
         if self.sent > MAX_REQUESTS {
             let reason = format!("one attempt may send at most {MAX_REQUESTS}");

@@ -70,18 +70,21 @@ impl HttpPolicy {
     ///
     /// Anyone may control a name that only `*` allows, so its address must be public, even if that address is granted.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
-        reserved(address).is_none() || (self.names(origin) && self.allows(&at(origin, address)))
+        reserved(address).is_none() || (self.is_granted_by_name(origin) && self.allows(&at(origin, address)))
     }
 
-    fn names(&self, origin: &Origin) -> bool {
+    fn is_granted_by_name(&self, origin: &Origin) -> bool {
         self.granted.iter().any(|grant| !grant.is_any_public_host() && grant.allows(origin))
     }
 
     /// Logs the line of the settings that would allow `origin`.
     pub(super) fn refuse(&self, origin: &Origin) -> SendError {
-        // With `*`, the URL probably comes from a customer, so suggesting a grant would be dangerous.
+        // With `*`, the URL probably comes from a customer, so suggesting a grant for a private address would be
+        // dangerous.
         let private = origin.host.fixed_addresses().into_iter().flatten().find_map(reserved);
-        if let Some(what) = private.filter(|_| self.granted.iter().any(HttpGrant::is_any_public_host)) {
+        if let Some(what) = private
+            && self.granted.iter().any(HttpGrant::is_any_public_host)
+        {
             return self.deny(Failure::Denied, origin, &format!("it is {what}, and `*` grants only public hosts"));
         }
         self.deny(Failure::Denied, origin, &format!("it needs {}", self.setting_with(origin)))
@@ -93,7 +96,7 @@ impl HttpPolicy {
         let address = at(origin, address);
         let host = &address.host;
         let line = self.setting_with(&address);
-        let reason = if self.names(origin) {
+        let reason = if self.is_granted_by_name(origin) {
             format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
         } else {
             // The guest chooses these names, so the address would tell it about the internal network.

@@ -57,18 +57,18 @@ impl Kept {
 
 impl Pool {
     /// A connection that was used before, if there is one and its address is still permitted.
-    pub(super) async fn take(self: &Arc<Self>, key: &Key, permitted: impl Fn(IpAddr) -> bool) -> Option<Lease> {
+    pub(super) async fn take(self: &Arc<Self>, key: &Key, permitted: impl Fn(IpAddr) -> bool) -> Option<Checkout> {
         loop {
             let mut connection = self.pop(key)?;
             if connection.address.is_none_or(&permitted) && connection.is_ready().await {
-                return Some(self.lease(key.clone(), connection));
+                return Some(self.check_out(key.clone(), connection));
             }
         }
     }
 
-    /// Wraps a connection in a lease, so that it can be returned to the pool after use.
-    pub(super) fn lease(self: &Arc<Self>, key: Key, connection: Connection) -> Lease {
-        Lease { pool: Arc::clone(self), connection, key, upload: Upload::default() }
+    /// Wraps a connection in a checkout, so that it can be returned to the pool after use.
+    pub(super) fn check_out(self: &Arc<Self>, key: Key, connection: Connection) -> Checkout {
+        Checkout { pool: Arc::clone(self), connection, key, upload: Upload::default() }
     }
 
     /// The connection that was idle for the shortest time.
@@ -124,14 +124,14 @@ impl Pool {
 }
 
 /// A connection in use. It closes unless it is checked in.
-pub(super) struct Lease {
+pub(super) struct Checkout {
     pool: Arc<Pool>,
     connection: Connection,
     key: Key,
     pub(super) upload: Upload,
 }
 
-impl Lease {
+impl Checkout {
     pub(super) async fn send(&mut self, request: Request<RequestBody>) -> Result<Response<Incoming>, Box<NoResponse>> {
         self.upload = request.body().upload();
         self.connection.send(request, &self.key.origin).await

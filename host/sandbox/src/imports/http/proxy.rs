@@ -17,6 +17,7 @@ pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Orig
     let target = format!("{}:{}", origin.host, origin.port);
     let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n\r\n");
     tcp.write_all(request.as_bytes()).await.map_err(|error| failed(&error))?;
+
     let mut head = Vec::new();
     // Byte by byte, because what follows belongs to the tunnel.
     while !head.ends_with(b"\r\n\r\n") {
@@ -25,6 +26,7 @@ pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Orig
         }
         head.push(tcp.read_u8().await.map_err(|_| failed(&"it closed the connection"))?);
     }
+
     let head = String::from_utf8_lossy(&head);
     let line = head.lines().next().unwrap_or_default();
     match line.strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..)) {

@@ -35,9 +35,14 @@ fn target(base: &Origin, location: &[u8]) -> Option<Origin> {
     if before_query.iter().any(|byte| b"\\\t".contains(byte)) {
         return None;
     }
-    let url = Url::parse(&base.to_string()).ok()?.join(&String::from_utf8_lossy(location)).ok()?;
-    let has_user = !url.username().is_empty() || url.password().is_some();
-    Origin::of(&url.origin().ascii_serialization().parse::<Uri>().ok().filter(|_| !has_user)?).ok()
+
+    let base = Url::parse(&base.to_string()).ok()?;
+    let url = base.join(&String::from_utf8_lossy(location)).ok()?;
+    if !url.username().is_empty() || url.password().is_some() {
+        return None;
+    }
+    let uri: Uri = url.origin().ascii_serialization().parse().ok()?;
+    Origin::of(&uri).ok()
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ impl Streamed {
             Poll::Pending if has_returned && has_budget_remaining() => true,
             Poll::Pending => return Poll::Pending,
         };
-        Poll::Ready(is_abandoned.then_some(Err(Error::HttpProtocolError)))
+        if is_abandoned { Poll::Ready(Some(Err(Error::HttpProtocolError))) } else { Poll::Ready(None) }
     }
 
     fn admit(&mut self, frame: Frame<Bytes>) -> Result<Frame<Bytes>, Error> {
@@ -104,10 +104,11 @@ impl RequestBody {
     }
 
     /// The same body for a second try; `None` if it is streamed. Call it before the body is sent.
-    pub(super) fn again(&self) -> Option<Self> {
+    pub(super) fn try_clone(&self) -> Option<Self> {
         match &self.content {
             Content::Whole(bytes) => Some(Self::whole(bytes.clone())),
-            Content::Streamed(Streamed { body, .. }) => body.is_end_stream().then(|| Self::whole(Bytes::new())),
+            Content::Streamed(Streamed { body, .. }) if body.is_end_stream() => Some(Self::whole(Bytes::new())),
+            Content::Streamed(_) => None,
         }
     }
 

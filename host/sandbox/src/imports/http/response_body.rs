@@ -18,7 +18,7 @@ use super::backpressure::ReadGate;
 use super::errors::SendError;
 use super::fields;
 use super::policy::HttpPolicy;
-use super::pool::Lease;
+use super::pool::Checkout;
 use crate::grants::origin::Origin;
 use crate::imports::open_connections::OpenConnection;
 
@@ -31,10 +31,10 @@ pub(crate) struct ResponseBody {
     policy: Arc<HttpPolicy>,
     gate: ReadGate,
     left: u64,
-    pause: Duration,
+    max_silence: Duration,
     /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
     waiting: Option<Pin<Box<Sleep>>>,
-    used: Option<(Lease, OpenConnection)>,
+    connection: Option<(Checkout, OpenConnection)>,
     /// Finishes sending the request, if the server responded with 2xx before receiving all of it.
     upload: Option<JoinHandle<()>>,
 }
@@ -45,13 +45,23 @@ impl ResponseBody {
         status: StatusCode,
         origin: Origin,
         policy: Arc<HttpPolicy>,
-        pause: Duration,
-        used: (Lease, OpenConnection),
+        max_silence: Duration,
+        connection: (Checkout, OpenConnection),
     ) -> Result<Self, SendError> {
-        let gate = used.0.gate();
+        let gate = connection.0.gate();
         let left = policy.max_response as u64;
-        let mut body =
-            Self { incoming, status, origin, policy, gate, left, pause, waiting: None, used: Some(used), upload: None };
+        let mut body = Self {
+            incoming,
+            status,
+            origin,
+            policy,
+            gate,
+            left,
+            max_silence,
+            waiting: None,
+            connection: Some(connection),
+            upload: None,
+        };
         if body.incoming.size_hint().lower() > left {
             return Err(body.too_large());
         }
@@ -75,23 +85,25 @@ impl ResponseBody {
     }
 
     fn too_large(&mut self) -> SendError {
-        self.used = None;
+        self.connection = None;
         let error = SendError::response_too_large(&self.origin, self.policy.max_response as u64);
         self.policy.log(&error);
         error
     }
 
     fn end(&mut self) {
-        let Some((lease, slot)) = self.used.take() else { return };
+        let Some((checkout, slot)) = self.connection.take() else { return };
         self.gate.end_response();
-        if lease.upload.is_complete() || !self.status.is_success() {
-            return lease.check_in();
+        if checkout.upload.is_complete() || !self.status.is_success() {
+            checkout.check_in();
+            return;
         }
+
         // Closing the connection now would truncate a request that the guest believes was delivered.
         let attempt_ended = self.policy.attempt_ended.clone();
         self.upload = Some(self.policy.uploads.spawn(async move {
-            attempt_ended.run_until_cancelled(lease.upload.ended()).await;
-            lease.check_in();
+            attempt_ended.run_until_cancelled(checkout.upload.ended()).await;
+            checkout.check_in();
             drop(slot);
         }));
     }
@@ -104,12 +116,13 @@ impl Body for ResponseBody {
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, SendError>>> {
         let Poll::Ready(frame) = Pin::new(&mut self.incoming).poll_frame(cx) else {
             self.gate.drained();
-            let pause = self.pause;
-            ready!(self.waiting.get_or_insert_with(|| Box::pin(sleep(pause))).as_mut().poll(cx));
-            self.used = None;
+            let max_silence = self.max_silence;
+            ready!(self.waiting.get_or_insert_with(|| Box::pin(sleep(max_silence))).as_mut().poll(cx));
+            self.connection = None;
             return Poll::Ready(Some(Err(SendError::silence(&self.origin))));
         };
         self.waiting = None;
+
         let Some(frame) = frame else {
             self.end();
             return Poll::Ready(None);
@@ -117,17 +130,19 @@ impl Body for ResponseBody {
         let frame = match frame {
             Ok(frame) => frame,
             Err(error) => {
-                self.used = None;
+                self.connection = None;
                 return Poll::Ready(Some(Err(SendError::hyper(&error, &self.origin))));
             }
         };
+
         if frame.trailers_ref().is_some_and(|trailers| fields::check(trailers).is_err()) {
-            self.used = None;
+            self.connection = None;
             return Poll::Ready(Some(Err(SendError::response_fields_too_large(&self.origin))));
         }
         let len = frame.data_ref().map_or(0, |data| data.len() as u64);
         let Some(left) = self.left.checked_sub(len) else { return Poll::Ready(Some(Err(self.too_large()))) };
         self.left = left;
+
         if self.incoming.is_end_stream() {
             self.end();
         }

@@ -94,7 +94,7 @@ impl Host {
     async fn follow_up(&mut self, job: NewJob, options: String, owner: Owner) -> Result<String, EnqueueError> {
         let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
         let job = FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options };
-        let enqueued = self.gate.enqueue(job, owner).await;
+        let enqueued = self.follow_ups.enqueue(job, owner).await;
         if let Err(FollowUpError::Denied(reason)) = &enqueued {
             self.denials.deny_follow_up(reason);
         }

@@ -70,7 +70,13 @@ pub(in crate::imports) fn interleaved(addresses: Vec<IpAddr>) -> Vec<IpAddr> {
     let first_is_v6 = addresses.first().is_some_and(IpAddr::is_ipv6);
     let (first, second): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|address| address.is_ipv6() == first_is_v6);
     let mut second = second.into_iter();
-    let mut both: Vec<_> = first.into_iter().flat_map(|address| [Some(address), second.next()]).flatten().collect();
+    let mut both = Vec::new();
+    for address in first {
+        both.push(address);
+        if let Some(other) = second.next() {
+            both.push(other);
+        }
+    }
     both.extend(second);
     both.truncate(MAX_ADDRESSES);
     both

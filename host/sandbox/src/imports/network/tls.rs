@@ -55,6 +55,7 @@ pub(super) async fn load(more: Vec<Vec<u8>>) -> Result<TlsConfigs, String> {
         let mut roots = roots()?;
         roots.add_parsable_certificates(more.into_iter().map(CertificateDer::from));
         let other = builder.map_err(|error| error.to_string())?.with_root_certificates(roots).with_no_client_auth();
+
         let mut http = other.clone();
         http.alpn_protocols = vec![HTTP2.to_vec(), b"http/1.1".to_vec()];
         Ok(TlsConfigs { http: Arc::new(http), other: Arc::new(other) })

@@ -69,7 +69,11 @@ impl BuiltinDirs {
             denials.add_dir(descriptor, &dir.guest, dirs);
         }
         for (guest, descriptor) in builtin.into_iter().flat_map(Builtin::paths).zip(descriptors) {
-            *(if guest == TMP { &mut assigned.unused_tmp } else { &mut assigned.root }) = Some(descriptor);
+            if guest == TMP {
+                assigned.unused_tmp = Some(descriptor);
+            } else {
+                assigned.root = Some(descriptor);
+            }
         }
         assigned
     }
@@ -86,7 +90,12 @@ impl BuiltinDirs {
     /// Records that descriptor `from` was renumbered to `to`, or closed if `to` is `None`.
     pub(super) fn renumbered(&mut self, from: u32, to: Option<u32>) {
         for fd in [&mut self.root, &mut self.unused_tmp] {
-            *fd = if *fd == Some(from) { to } else { fd.filter(|fd| Some(*fd) != to) };
+            if *fd == Some(from) {
+                *fd = to;
+            } else if *fd == to {
+                // Renumbering closes the descriptor that it replaces.
+                *fd = None;
+            }
         }
     }
 }

@@ -131,6 +131,7 @@ impl<'a> FileCall<'a> {
             Effect::Renumber { from, to } => occupy_target(host.preview1(), from, to).await?,
             _ => {}
         }
+
         for path in self.paths {
             check_size(host, memory, path.text, MAX_DEPTH)?;
             if host.builtin_dirs.is_root(path.dir) {
@@ -141,6 +142,7 @@ impl<'a> FileCall<'a> {
                 self.size = size_before_open(host, memory, *path, follow).await?;
             }
         }
+
         self.charge = self.charge(host, memory)?;
         let max_copy = if self.paths.is_empty() { host.limits.memory } else { MAX_PATH };
         host.preview1().set_hostcall_fuel(max_copy);
@@ -155,7 +157,10 @@ impl<'a> FileCall<'a> {
             Effect::Read { buffers, count } => return first_buffer_len(memory, buffers, count).map(|_| None),
             Effect::Write { fd, buffers, count, offset } => {
                 let len = first_buffer_len(memory, buffers, count)?;
-                let Some(meter) = host.files.meter(fd).filter(|_| len > 0) else { return Ok(None) };
+                if len == 0 {
+                    return Ok(None);
+                }
+                let Some(meter) = host.files.meter(fd) else { return Ok(None) };
                 let offset = offset.or_else(|| host.preview1().fd_tell(memory, fd.into()).ok());
                 meter.write(offset, len.into()).map(Some)
             }
@@ -166,20 +171,30 @@ impl<'a> FileCall<'a> {
 
     pub(super) fn end(self, host: &mut Host, memory: &mut GuestMemory<'_>, errno: i32) -> wasmtime::Result<()> {
         if errno == Errno::Perm as i32 && self.effect.needs_write_access() {
-            self.paths.iter().for_each(|path| host.denials.deny_change(path.dir, &read_lossy(memory, path.text)));
+            for path in self.paths {
+                host.denials.deny_change(path.dir, &read_lossy(memory, path.text));
+            }
         }
+        if errno != 0 {
+            if matches!(self.effect, Effect::Create | Effect::Symlink { .. } | Effect::Open { .. })
+                && let Some(charge) = self.charge
+            {
+                charge.refund();
+            }
+            return Ok(());
+        }
+
         match self.effect {
-            Effect::Create | Effect::Symlink { .. } | Effect::Open { .. } if errno != 0 => {
-                self.charge.into_iter().for_each(Charge::refund)
-            }
-            _ if errno != 0 => {}
             Effect::Open { how, out, .. } => {
-                let size = self.size.filter(|_| !how.contains(Oflags::TRUNC));
-                host.files.opened(memory.read(out)?, size.unwrap_or(0));
+                let size = if how.contains(Oflags::TRUNC) { 0 } else { self.size.unwrap_or(0) };
+                host.files.opened(memory.read(out)?, size);
             }
-            // In append mode the position jumps to the end of the file, which isn't a hole.
+            // In append mode, a write moves the position to the end of the file. The meter must learn the new size,
+            // or it would charge that jump as a hole on the next write.
             Effect::Write { fd, offset: None, .. } => {
-                if let Some(meter) = host.files.meter(fd).filter(|_| self.charge.is_some()) {
+                if self.charge.is_some()
+                    && let Some(meter) = host.files.meter(fd)
+                {
                     meter.extend_to(host.preview1().fd_tell(memory, fd.into()).unwrap_or(0));
                 }
             }

@@ -15,16 +15,23 @@ pub(super) async fn prepare(host: &mut Host, fd: u32) -> wasmtime::Result<()> {
     if !host.builtin_dirs.take_unused_tmp(fd) {
         return Ok(());
     }
-    let tmp = host.files.create_tmp(host.gate.job_type(), &host.limits).await?;
+    let tmp = host.files.create_tmp(host.follow_ups.job_type(), &host.limits).await?;
+
     // This makes wasmtime-wasi put the program's directories into the table, if it hasn't yet.
     host.preview1().fd_prestat_get(&mut GuestMemory::Unshared(&mut []), fd.into())?;
+
     let mut filesystem = host.preview1().filesystem();
     for (handle, guest) in filesystem.get_directories()? {
-        let (Descriptor::Dir(empty), TMP) = (filesystem.table.delete(handle)?, guest.as_str()) else { continue };
+        let descriptor = filesystem.table.delete(handle)?;
+        if guest != TMP {
+            continue;
+        }
+        let Descriptor::Dir(placeholder) = descriptor else { continue };
         for resource in filesystem.table.iter_mut() {
-            match resource.downcast_mut() {
-                Some(Descriptor::Dir(dir)) if Arc::ptr_eq(&dir.dir, &empty.dir) => *dir = tmp.clone(),
-                _ => {}
+            if let Some(Descriptor::Dir(dir)) = resource.downcast_mut()
+                && Arc::ptr_eq(&dir.dir, &placeholder.dir)
+            {
+                *dir = tmp.clone();
             }
         }
     }

@@ -53,10 +53,12 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     let mut linker = Linker::new(engine);
     add_to_linker_async(&mut linker, Host::preview1)?;
     linker.allow_shadowing(true);
+
     // wasmtime-wasi traps for a status over 125, such as that of `exit(-1)`.
     linker.func_wrap(PREVIEW1, "proc_exit", |status: i32| -> wasmtime::Result<()> { Err(I32Exit(status).into()) })?;
     linker.func_wrap(PREVIEW1, "random_get", |mut caller: Caller<'_, Host>, buffer: u32, len: u32| {
-        parts(&mut caller)?.0.copy_from_slice(&random::bytes(len.into())?, GuestPtr::new((buffer, len)))?;
+        let (mut memory, _) = parts(&mut caller)?;
+        memory.copy_from_slice(&random::bytes(len.into())?, GuestPtr::new((buffer, len)))?;
         wasmtime::Result::Ok(0)
     })?;
     linker.func_wrap_async(
@@ -65,12 +67,14 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
         |mut caller: Caller<'_, Host>, arguments: (u32, u32, u32, u32)| {
             Box::new(async move {
                 let (mut memory, host) = parts(&mut caller)?;
-                poll::poll_oneoff(host, &mut memory, arguments)
-                    .await
-                    .map_or_else(|error| Ok(error.downcast()? as i32), |()| wasmtime::Result::Ok(0))
+                match poll::poll_oneoff(host, &mut memory, arguments).await {
+                    Ok(()) => wasmtime::Result::Ok(0),
+                    Err(error) => Ok(error.downcast()? as i32),
+                }
             })
         },
     )?;
+
     wrap! { linker;
         fd_advise(fd: u32, offset: u64, len: u64, advice: u32) => Effect::None;
         fd_close(fd: u32) => Effect::Close { fd };

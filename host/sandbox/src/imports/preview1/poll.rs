@@ -20,11 +20,13 @@ pub(super) async fn poll_oneoff(
     if count > MAX_SUBSCRIPTIONS {
         return Err(Errno::Inval.into());
     }
+
     let subscriptions = GuestPtr::<Subscription>::new(subscriptions);
     let events = GuestPtr::<Event>::new(events);
     let threads = host.files.threads.clone();
     let wasi = host.preview1();
     wasi.set_hostcall_fuel(usize::MAX);
+
     let mut ready = 0;
     for index in 0..count {
         let subscription = subscriptions.add(index)?;

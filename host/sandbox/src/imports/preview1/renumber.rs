@@ -19,20 +19,22 @@ pub(super) async fn occupy_target(wasi: &mut WasiP1Ctx, from: u32, to: u32) -> R
         return Ok(());
     }
     wasi.fd_fdstat_get(memory, from.into()).await?;
+
     // Closed descriptors are reused before new ones are assigned, so the loop terminates.
     let mut others = Vec::new();
     loop {
         wasi.set_hostcall_fuel(usize::MAX);
         let follow = Lookupflags::empty();
         let rights = Rights::empty();
-        match wasi
+        let fd = wasi
             .path_open(memory, FIRST_DIR.into(), follow, path, Oflags::DIRECTORY, rights, rights, Fdflags::empty())
-            .await?
-        {
-            fd if fd == to.into() => break,
-            other => others.push(other),
+            .await?;
+        if fd == to.into() {
+            break;
         }
+        others.push(fd);
     }
+
     for other in others {
         wasi.fd_close(memory, other).await?;
     }

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
-use super::connection::{Connection, Transport};
+use super::connection::Connection;
 use super::gate::Shared;
 use crate::grants::tcp::TcpGrant;
 use crate::imports::network::{Protocol, TlsFailure};
@@ -27,14 +27,18 @@ pub(super) async fn connect(
     let end = Instant::now() + TIMEOUT;
     let tcp = timeout_at(end, TcpStream::connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
     _ = tcp.set_nodelay(true);
-    let stream: Box<dyn Transport> = if peer.tls {
-        let secured = shared.network.secure(Protocol::Other, &peer.host, tcp, end).await;
-        Box::new(secured.map_err(|failure| {
+    if !peer.tls {
+        return Ok(Connection::new(Box::new(tcp), shared, open));
+    }
+
+    match shared.network.secure(Protocol::Other, &peer.host, tcp, end).await {
+        Ok(stream) => Ok(Connection::new(Box::new(stream), shared, open)),
+        Err(failure) => {
             shared.warnings.add(failure.about(&peer));
-            if matches!(failure, TlsFailure::Timeout) { ErrorCode::Timeout } else { ErrorCode::ConnectionAborted }
-        })?)
-    } else {
-        Box::new(tcp)
-    };
-    Ok(Connection::new(stream, shared, open))
+            match failure {
+                TlsFailure::Timeout => Err(ErrorCode::Timeout),
+                _ => Err(ErrorCode::ConnectionAborted),
+            }
+        }
+    }
 }

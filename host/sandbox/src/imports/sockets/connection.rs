@@ -94,14 +94,15 @@ impl Connection {
 
     /// Discards what is received from now on.
     pub(super) fn stop_receiving(&mut self) {
-        (self.receiving, self.received) = (Direction::Closed, Bytes::new());
+        self.receiving = Direction::Closed;
+        self.received = Bytes::new();
     }
 
     /// Tells the peer that nothing follows what has been written.
     pub(super) fn stop_sending(&mut self) {
         if matches!(self.sending, Direction::Open) {
             self.sending = Direction::Closing;
-            _ = self.poll_sent(&mut now());
+            _ = self.poll_sent(&mut no_wait());
         }
     }
 
@@ -116,7 +117,7 @@ impl Connection {
         let mut buffer = ReadBuf::new(&mut bytes);
         match ready!(Pin::new(&mut self.stream).poll_read(context, &mut buffer)) {
             Ok(()) if buffer.filled().is_empty() => self.receiving = Direction::Closed,
-            Ok(()) if !self.shared.count(buffer.filled().len()) => {
+            Ok(()) if !self.shared.count_transfer(buffer.filled().len()) => {
                 self.receiving = Direction::Failed(transfer_limit_error())
             }
             Ok(()) => self.received = Bytes::copy_from_slice(buffer.filled()),
@@ -159,22 +160,22 @@ impl Connection {
         if !self.unsent.is_empty() || bytes.len() > MAX_WRITE {
             return Err(StreamError::trap("the guest wrote more than `check-write` permitted"));
         }
-        if !self.shared.count(bytes.len()) {
+        if !self.shared.count_transfer(bytes.len()) {
             self.sending = Direction::Failed(transfer_limit_error());
             return Err(self.sending.error());
         }
         self.unsent = bytes;
-        _ = self.poll_sent(&mut now());
-        self.is_sending()
+        _ = self.poll_sent(&mut no_wait());
+        self.check_sending()
     }
 
-    fn is_sending(&mut self) -> StreamResult<()> {
+    fn check_sending(&mut self) -> StreamResult<()> {
         if matches!(self.sending, Direction::Open) { Ok(()) } else { Err(self.sending.error()) }
     }
 }
 
 /// For calls that don't wait. Whoever waits polls again.
-fn now() -> Context<'static> {
+fn no_wait() -> Context<'static> {
     Context::from_waker(Waker::noop())
 }
 
@@ -199,7 +200,7 @@ impl Pollable for Reader {
 impl InputStream for Reader {
     fn read(&mut self, size: usize) -> StreamResult<Bytes> {
         let mut connection = self.0.lock();
-        if connection.poll_received(&mut now()).is_pending() {
+        if connection.poll_received(&mut no_wait()).is_pending() {
             return Ok(Bytes::new());
         }
         if connection.received.is_empty() {
@@ -225,15 +226,15 @@ impl OutputStream for Writer {
 
     fn flush(&mut self) -> StreamResult<()> {
         // Everything is sent as soon as the peer takes it.
-        self.0.lock().is_sending()
+        self.0.lock().check_sending()
     }
 
     fn check_write(&mut self) -> StreamResult<usize> {
         let mut connection = self.0.lock();
-        if connection.poll_sent(&mut now()).is_pending() {
+        if connection.poll_sent(&mut no_wait()).is_pending() {
             return Ok(0);
         }
-        connection.is_sending().map(|()| MAX_WRITE)
+        connection.check_sending().map(|()| MAX_WRITE)
     }
 
     /// Called when the guest drops the stream.

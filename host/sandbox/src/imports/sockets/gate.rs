@@ -75,6 +75,7 @@ impl SocketGate {
         if self.shared.network.is_own_api(address) {
             return Err(self.deny(&format!("denied a connection to {peer}: {OWN_ADDRESS}")));
         }
+
         let too_many = |limit: String| {
             self.shared.warnings.add(format!("denied a connection to {peer}: one attempt may {limit}"));
             ErrorCode::NewSocketLimit
@@ -82,8 +83,9 @@ impl SocketGate {
         if self.opened == MAX_CONNECTIONS {
             return Err(too_many(format!("open at most {MAX_CONNECTIONS}")));
         }
-        let open = self.open.add(&peer, MAX_OPEN);
-        let open = open.ok_or_else(|| too_many(format!("have {MAX_OPEN} open at once")))?;
+        let Some(open) = self.open.add(&peer, MAX_OPEN) else {
+            return Err(too_many(format!("have {MAX_OPEN} open at once")));
+        };
         self.opened += 1;
         Ok((peer, open))
     }
@@ -91,7 +93,7 @@ impl SocketGate {
 
 impl Shared {
     /// Counts bytes that were received or are about to be sent; `false` once there are too many.
-    pub(super) fn count(&self, bytes: usize) -> bool {
+    pub(super) fn count_transfer(&self, bytes: usize) -> bool {
         let before = self.transferred.fetch_add(bytes, Ordering::Relaxed);
         let fits = before.saturating_add(bytes) <= self.max_transfer;
         if !fits {

@@ -35,18 +35,22 @@ impl TcpPolicy {
     /// Remembers where a granted name leads, and returns the addresses that the guest may know.
     pub(super) fn add(&mut self, name: &Host, addresses: Vec<IpAddr>) -> Result<Vec<IpAddr>, String> {
         let grants = || self.granted.iter().filter(|grant| grant.host == *name);
-        let (good, bad): (Vec<_>, Vec<_>) =
+        let (permitted, refused): (Vec<_>, Vec<_>) =
             addresses.into_iter().partition(|address| grants().any(|grant| self.permits(grant, *address)));
-        if let ([], Some(address), Some(grant)) = (&good[..], bad.first(), grants().next()) {
+        if permitted.is_empty()
+            && let Some(address) = refused.first()
+            && let Some(grant) = grants().next()
+        {
             return Err(self.reserved(grant, *address));
         }
-        for address in &good {
+
+        for address in &permitted {
             let entry = (name.clone(), *address);
             self.found.retain(|known| *known != entry);
             self.found.push(entry);
         }
         self.found.drain(..self.found.len().saturating_sub(MAX_FOUND));
-        Ok(good)
+        Ok(permitted)
     }
 
     /// The grant for a connection to `address`. If granted names share an address, the one that was looked up last
@@ -60,6 +64,7 @@ impl TcpPolicy {
         if let Some(grant) = of_name.or_else(|| granted(&Host::Address(ip))) {
             return Ok(grant.clone());
         }
+
         if let Some(grant) = names().find_map(granted) {
             return Err(self.reserved(grant, ip));
         }

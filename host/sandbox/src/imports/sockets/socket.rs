@@ -148,6 +148,7 @@ impl HostTcpSocket for Sockets<'_> {
             State::Connecting(_) | State::Ended(_) => return Err(ErrorCode::ConcurrencyConflict.into()),
             State::Connected(_) | State::Failed => return Err(ErrorCode::InvalidState.into()),
         }
+
         let (peer, open) = self.gate.admit(address)?;
         let connecting = connect(peer, address, Arc::clone(&self.gate.shared), open);
         self.socket(&this)?.state = State::Connecting(Box::pin(connecting));
@@ -183,11 +184,13 @@ impl HostTcpSocket for Sockets<'_> {
     }
 
     fn local_address(&mut self, this: This) -> SocketResult<IpSocketAddress> {
-        Ok(self.socket(&this)?.connection()?.lock().tcp().local_addr()?.into())
+        let connection = self.socket(&this)?.connection()?.lock();
+        Ok(connection.tcp().local_addr()?.into())
     }
 
     fn remote_address(&mut self, this: This) -> SocketResult<IpSocketAddress> {
-        Ok(self.socket(&this)?.connection()?.lock().tcp().peer_addr()?.into())
+        let connection = self.socket(&this)?.connection()?.lock();
+        Ok(connection.tcp().peer_addr()?.into())
     }
 
     fn is_listening(&mut self, _: This) -> wasmtime::Result<bool> {

@@ -7,7 +7,7 @@ use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 
 /// The number of bytes to decode before yielding to other tasks.
-const STEP: usize = 64 << 10;
+const CHUNK: usize = 64 << 10;
 
 /// Bytes of the input that the brotli decoder buffers.
 const BUFFER: usize = 4 << 10;
@@ -26,19 +26,24 @@ pub(super) enum DecodeError {
 /// Decodes gzip and brotli and removes the headers about it. Other encodings stay, as do empty bodies.
 pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut encodings = headers.get_all(CONTENT_ENCODING).iter();
-    let (Some(encoding), None) = (encodings.next(), encodings.next()) else { return Ok(body.into()) };
+    let Some(encoding) = encodings.next() else { return Ok(body.into()) };
+    if encodings.next().is_some() {
+        return Ok(body.into());
+    }
     let encoding = encoding.to_str().unwrap_or_default().trim().to_ascii_lowercase();
     if body.is_empty() {
         return Ok(Vec::new());
     }
+
     let (name, mut decoder): (_, Box<dyn Read + Send>) = match encoding.as_str() {
         "gzip" | "x-gzip" => ("gzip", Box::new(flate2::read::MultiGzDecoder::new(Paced::new(body)))),
         "br" if body[0] == LARGE_WINDOW => return Err(DecodeError::Malformed("brotli")),
         "br" => ("brotli", Box::new(brotli_decompressor::Decompressor::new(Paced::new(body), BUFFER))),
         _ => return Ok(body.into()),
     };
+
     let mut decoded = Vec::new();
-    let mut buffer = vec![0; STEP];
+    let mut buffer = vec![0; CHUNK];
     loop {
         match decoder.read(&mut buffer) {
             Ok(0) => break,
@@ -49,6 +54,7 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
         }
         tokio::task::yield_now().await;
     }
+
     headers.remove(CONTENT_ENCODING);
     headers.remove(CONTENT_LENGTH);
     Ok(decoded)
@@ -57,23 +63,23 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
 /// Interrupts a decoder after each piece of input. Otherwise, input that decodes to nothing would be one long call.
 struct Paced {
     rest: Bytes,
-    is_paused: bool,
+    must_yield: bool,
 }
 
 impl Paced {
     fn new(rest: Bytes) -> Self {
-        Self { rest, is_paused: false }
+        Self { rest, must_yield: false }
     }
 }
 
 impl Read for Paced {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if std::mem::take(&mut self.is_paused) {
+        if std::mem::take(&mut self.must_yield) {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         let piece = self.rest.split_to(buffer.len().min(BUFFER).min(self.rest.len()));
         buffer[..piece.len()].copy_from_slice(&piece);
-        self.is_paused = !self.rest.is_empty();
+        self.must_yield = !self.rest.is_empty();
         Ok(piece.len())
     }
 }

@@ -39,8 +39,8 @@ impl HttpHost for Host {
 }
 
 fn end(request: &Request, latest: Instant) -> Instant {
-    let own = request.timeout_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
-    own.map_or(latest, |own| own.min(latest))
+    let Some(timeout_ms) = request.timeout_ms else { return latest };
+    latest.min(Instant::now() + Duration::from_millis(timeout_ms.into()))
 }
 
 async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpError> {
@@ -50,8 +50,8 @@ async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpErr
     loop {
         let response = gate.send(request.request())?.await?;
         let status = response.status();
-        let to = redirect::target(&request.url, status, response.headers()).filter(|_| allowed > 0);
-        let Some(to) = to else { return whole(gate, response, &request).await };
+        let to = if allowed > 0 { redirect::target(&request.url, status, response.headers()) } else { None };
+        let Some(to) = to else { return read_response(gate, response, &request).await };
         drain(response.into_body()).await;
         let from = origin(&request.url);
         if followed == allowed {
@@ -72,7 +72,7 @@ async fn drain(body: ResponseBody) {
     }
 }
 
-async fn whole(
+async fn read_response(
     gate: &HttpGate,
     response: http::Response<ResponseBody>,
     request: &Prepared,
@@ -82,6 +82,7 @@ async fn whole(
     let mut headers = head.headers;
     let body = body.read_to_end().await?;
     let body = if request.decodes { decoded(gate, &mut headers, body, request).await? } else { body.into() };
+
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let headers = headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
     Ok(Response { status: StatusCode::as_u16(&status), headers, body, url: request.url.to_string() })

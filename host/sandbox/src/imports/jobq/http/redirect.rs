@@ -39,13 +39,18 @@ pub(super) fn follow(
     if becomes_get {
         request.method = Method::GET;
         request.body = None;
-        OF_BODY.iter().for_each(|name| _ = request.headers.remove(name));
+        for name in &OF_BODY {
+            request.headers.remove(name);
+        }
     }
+
     if !is_same_origin(&request.url, &to) {
         request.is_cross_origin = true;
         let secret: Vec<HeaderName> =
             request.headers.iter().filter(|(_, value)| is_secret(value)).map(|(name, _)| name.clone()).collect();
-        CREDENTIALS.iter().chain(&secret).for_each(|name| _ = request.headers.remove(name));
+        for name in CREDENTIALS.iter().chain(&secret) {
+            request.headers.remove(name);
+        }
     }
     request.url = to;
     request

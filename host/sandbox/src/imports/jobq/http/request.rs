@@ -34,6 +34,7 @@ impl Prepared {
         })?;
         let url = url::parse(&url).map_err(HttpError::Invalid)?;
         let mut headers = checked(headers).map_err(HttpError::Invalid)?;
+
         if let Some(host) = headers.remove(HOST)
             && !is_host_of(&host, &url)
         {
@@ -49,6 +50,7 @@ impl Prepared {
         if length > max {
             return Err(HttpError::TooLarge(max as u64));
         }
+
         let decodes = !headers.contains_key(ACCEPT_ENCODING);
         if decodes {
             headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"));
@@ -65,9 +67,9 @@ impl Prepared {
         if self.is_cross_origin {
             request.extensions_mut().insert(CrossOrigin);
         }
-        // Servers may refuse these methods without a length.
-        let has_meaning = [Method::POST, Method::PUT, Method::PATCH].contains(&self.method);
-        if self.body.is_some() || has_meaning {
+        // Servers may refuse these methods without a `content-length`, even if there is no body.
+        let expects_body = [Method::POST, Method::PUT, Method::PATCH].contains(&self.method);
+        if self.body.is_some() || expects_body {
             let length = request.body().len();
             request.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(length));
         }

@@ -31,6 +31,7 @@ pub(super) fn parse(text: &str) -> Result<Uri, String> {
     if !scheme.eq_ignore_ascii_case("http") && !scheme.eq_ignore_ascii_case("https") {
         return Err("the scheme of the URL must be https or http".into());
     }
+
     let rest = rest.split('#').next().unwrap_or_default();
     let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
     if authority.is_empty() {
@@ -52,6 +53,7 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     if location.starts_with("//") {
         return parse(&format!("{scheme}:{location}"));
     }
+
     let end = location.find(['?', '#']).unwrap_or(location.len());
     let (path, suffix) = location.split_at(end);
     let path = match path {
@@ -60,13 +62,17 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     };
     // An empty reference, and one with only a fragment, keep the query.
     let keeps_query = location.is_empty() || location.starts_with('#');
-    let query = base.query().filter(|_| keeps_query).map(|query| format!("?{query}")).unwrap_or_default();
+    let query = match base.query() {
+        Some(query) if keeps_query => format!("?{query}"),
+        _ => String::new(),
+    };
     parse(&format!("{scheme}://{authority}{path}{query}{suffix}"))
 }
 
 /// Joins two paths and resolves `.` and `..`. Everything else is escaped meanwhile, so that [`Url`] leaves it as it is.
 fn join_paths(base: &str, path: &str) -> Result<String, ParseError> {
-    let [base, path] = [base, path].map(|path| utf8_percent_encode(path, OPAQUE).to_string());
+    let base = utf8_percent_encode(base, OPAQUE).to_string();
+    let path = utf8_percent_encode(path, OPAQUE).to_string();
     let joined = Url::parse(&format!("http://host{base}"))?.join(&path)?;
     Ok(percent_decode_str(joined.path()).decode_utf8_lossy().into_owned())
 }
