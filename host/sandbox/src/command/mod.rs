@@ -52,13 +52,17 @@ pub(crate) enum ExpandError {
 impl Command {
     /// Returns the name of a setting that only programs use, if any is set.
     pub fn program_setting(&self) -> Option<&'static str> {
-        let settings = [
-            ("args", !self.args.is_empty()),
-            ("stdin", self.stdin.is_some()),
-            ("stdout", self.stdout.is_some()),
-            ("fatal_exit_codes", !self.fatal_exit_codes.is_empty()),
-        ];
-        settings.into_iter().find_map(|(name, is_set)| is_set.then_some(name))
+        if !self.args.is_empty() {
+            Some("args")
+        } else if self.stdin.is_some() {
+            Some("stdin")
+        } else if self.stdout.is_some() {
+            Some("stdout")
+        } else if !self.fatal_exit_codes.is_empty() {
+            Some("fatal_exit_codes")
+        } else {
+            None
+        }
     }
 
     /// Returns the index of an argument such as `--{payload.x}`, in which the payload would choose an option.
@@ -76,10 +80,15 @@ impl Command {
         let mut args = vec![self.name.as_deref().unwrap_or(job_type).to_owned()];
         let options_end = self.options_end();
         for (index, template) in self.args.iter().enumerate() {
-            let arg = argument(template, &payload, dirs, index < options_end);
+            let may_be_option = index < options_end;
+            let arg = argument(template, &payload, dirs, may_be_option);
             args.push(arg.map_err(|error| ExpandError::Field("args", error))?);
         }
-        let stdout = self.stdout.as_ref().map(|template| destination(template, &payload, dirs)).transpose()?;
+
+        let stdout = match &self.stdout {
+            Some(template) => Some(destination(template, &payload, dirs)?),
+            None => None,
+        };
         let stdin = match &self.stdin {
             Some(template) => template.expand(&payload).map_err(|error| ExpandError::Field("stdin", error))?.text,
             None => payload,
@@ -90,15 +99,17 @@ impl Command {
 
 fn argument(template: &Template, payload: &str, dirs: &[DirGrant], may_be_option: bool) -> Result<String, FieldError> {
     let Expanded { text, values } = checked(template, payload, dirs)?;
-    let leading = values.iter().rfind(|(_, value)| value.start == 0);
-    match leading.filter(|_| may_be_option && text.starts_with('-')) {
-        Some((field, _)) => Err(FieldError::new(
+    if may_be_option
+        && text.starts_with('-')
+        && let Some((field, _)) = values.iter().rfind(|(_, value)| value.start == 0)
+    {
+        return Err(FieldError::new(
             field,
             "would start an argument with `-`, making it an option; to allow such values, write `--name={…}`, or put \
              \"--\" before the argument",
-        )),
-        None => Ok(text),
+        ));
     }
+    Ok(text)
 }
 
 fn destination(template: &Template, payload: &str, dirs: &[DirGrant]) -> Result<Destination, ExpandError> {

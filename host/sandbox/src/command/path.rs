@@ -40,15 +40,21 @@ pub(crate) struct Destination {
 
 impl Destination {
     pub(super) fn new(path: &str, dirs: &[DirGrant]) -> Result<Self, StdoutError> {
-        let grant = grant_of(path, dirs).filter(|_| path.starts_with('/')).ok_or(StdoutError::NotGranted)?;
+        if !path.starts_with('/') {
+            return Err(StdoutError::NotGranted);
+        }
+        let grant = grant_of(path, dirs).ok_or(StdoutError::NotGranted)?;
         if !grant.write {
             return Err(StdoutError::ReadOnly(grant.guest.clone()));
         }
+
         let mut parents: Vec<_> = names(path).skip(names(&grant.guest).count()).map(str::to_owned).collect();
         let is_plain = |name: &String| name != ".." && name.len() <= MAX_NAME && !name.contains('\0');
         let is_file = !path.ends_with('/') && !path.ends_with("/.") && !is_too_long(path.as_bytes(), MAX_DEPTH);
-        let is_valid = is_file && parents.iter().all(is_plain);
-        let name = parents.pop().filter(|_| is_valid).ok_or(StdoutError::NotAFile)?;
+        if !is_file || !parents.iter().all(is_plain) {
+            return Err(StdoutError::NotAFile);
+        }
+        let name = parents.pop().ok_or(StdoutError::NotAFile)?;
         Ok(Self { grant: grant.clone(), parents, name })
     }
 
@@ -68,7 +74,10 @@ impl Template {
     pub fn check_as_stdout(&self, dirs: &[DirGrant]) -> Result<(), StdoutError> {
         let Ok(example) = self.fill(|_| Ok::<_, Infallible>("x".to_owned()));
         Destination::new(&example.text, dirs)?;
-        grant_of(directory(self.prefix()), dirs).map(drop).ok_or(StdoutError::NotGranted)
+        if grant_of(directory(self.prefix()), dirs).is_none() {
+            return Err(StdoutError::NotGranted);
+        }
+        Ok(())
     }
 }
 
@@ -81,6 +90,7 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
     let literal = |pattern: &'static [char]| text.match_indices(pattern).map(|(at, _)| at).filter(is_literal);
     let Some(first_slash) = literal(&['/']).next() else { return Ok(()) };
     let has_parent = |path: &str| path.split('/').any(|name| name == "..");
+
     for (field, value) in expanded.values.iter().filter(|(_, value)| value.start > first_slash) {
         // A value can also form `..` together with the surrounding text.
         let from = directory(&text[..value.start]).len();
@@ -88,6 +98,7 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
         if has_parent(&text[value.clone()]) || has_parent(&text[from..to]) {
             return Err(FieldError::new(field, "would put `..` into a path"));
         }
+
         let start = literal(SEPARATORS).rfind(|at| *at < value.start).map_or(0, |at| at + 1);
         let end = literal(SEPARATORS).find(|at| *at >= value.end).unwrap_or(text.len());
         let named = mount_of(&text[start..value.start], dirs);

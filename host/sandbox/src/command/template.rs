@@ -96,7 +96,10 @@ impl Template {
     }
 
     fn push_literal(&mut self, text: &str) {
-        self.placeholders.last_mut().map_or(&mut self.prefix, |last| &mut last.suffix).push_str(text);
+        match self.placeholders.last_mut() {
+            Some(last) => last.suffix.push_str(text),
+            None => self.prefix.push_str(text),
+        }
     }
 
     /// Returns the literal text before the first placeholder.
@@ -137,7 +140,12 @@ fn value(payload: &str, name: &str) -> Result<String, FieldError> {
     }
     let error = |problem| FieldError::new(name, problem);
     let root = serde_json::from_str(payload).map_err(|_| error("is missing, because the payload is not JSON"))?;
-    let json = name.split('.').skip(1).try_fold(root, child).ok_or_else(|| error("is missing"))?.get();
+    let mut field: &RawValue = root;
+    for key in name.split('.').skip(1) {
+        field = child(field, key).ok_or_else(|| error("is missing"))?;
+    }
+
+    let json = field.get();
     match json.as_bytes().first() {
         Some(b'"') => serde_json::from_str(json).map_err(|_| error("is not valid Unicode")),
         Some(b'{') => Err(error("is an object, not a string, number or boolean")),
@@ -149,9 +157,12 @@ fn value(payload: &str, name: &str) -> Result<String, FieldError> {
 
 fn child<'a>(parent: &'a RawValue, key: &str) -> Option<&'a RawValue> {
     if parent.get().starts_with('[') {
-        serde_json::from_str::<Vec<&RawValue>>(parent.get()).ok()?.get(key.parse::<usize>().ok()?).copied()
+        let items: Vec<&RawValue> = serde_json::from_str(parent.get()).ok()?;
+        let index: usize = key.parse().ok()?;
+        items.get(index).copied()
     } else {
-        serde_json::from_str::<HashMap<String, &RawValue>>(parent.get()).ok()?.remove(key)
+        let mut fields: HashMap<String, &RawValue> = serde_json::from_str(parent.get()).ok()?;
+        fields.remove(key)
     }
 }
 

@@ -19,8 +19,7 @@ const MAX_PATH: usize = 200;
 pub(crate) struct Denials {
     /// Replaced in paths before those are truncated.
     secrets: Secrets,
-    /// The directories that the guest has: handle, name, whether it may write.
-    dirs: Vec<(u32, String, bool)>,
+    dirs: Vec<OpenDir>,
     /// Paths outside all granted directories.
     ungranted: Vec<String>,
     /// Paths that can't be changed, each with the name of its read-only directory.
@@ -33,6 +32,12 @@ pub(crate) struct Denials {
     follow_ups: Vec<String>,
 }
 
+/// A granted directory that the guest has open.
+struct OpenDir {
+    handle: u32,
+    guest_path: String,
+    is_writable: bool,
+}
 impl Denials {
     pub(crate) fn new(secrets: Secrets) -> Self {
         Self { secrets, ..Self::default() }
@@ -40,13 +45,13 @@ impl Denials {
 
     /// The guest got a directory of `dirs` under this handle.
     pub(crate) fn add_dir(&mut self, handle: u32, guest: &str, dirs: &[DirGrant]) {
-        let write = dirs.iter().any(|dir| dir.guest == guest && dir.write);
-        self.dirs.push((handle, guest.to_owned(), write));
+        let is_writable = dirs.iter().any(|dir| dir.guest == guest && dir.write);
+        self.dirs.push(OpenDir { handle, guest_path: guest.to_owned(), is_writable });
     }
 
     /// The guest dropped this handle, which may be reused.
     pub(crate) fn remove_dir(&mut self, handle: u32) {
-        self.dirs.retain(|(dir, ..)| *dir != handle);
+        self.dirs.retain(|dir| dir.handle != handle);
     }
 
     /// No directory was found for `path`, which starts at the root.
@@ -57,9 +62,8 @@ impl Denials {
 
     /// A change of `path` wasn't permitted. If its directory is writable, the grant isn't the reason.
     pub(crate) fn deny_change(&mut self, handle: u32, path: &str) {
-        let read_only = |dir: &&(u32, String, bool)| dir.0 == handle && !dir.2;
-        if let Some((_, guest, _)) = self.dirs.iter().find(read_only) {
-            let entry = (self.joined(guest, path), guest.clone());
+        if let Some(dir) = self.dirs.iter().find(|dir| dir.handle == handle && !dir.is_writable) {
+            let entry = (self.joined(&dir.guest_path, path), dir.guest_path.clone());
             remember(&mut self.read_only, entry);
         }
     }
@@ -110,8 +114,16 @@ impl Denials {
                  {MAX_LINK_DEPTH} levels for the target of a symbolic link"
             ));
         }
-        let (modules, others): (Vec<_>, Vec<_>) =
-            self.ungranted.iter().filter(|_| failed).partition(|path| is_python_module(path));
+        if failed {
+            self.log_ungranted(&table, output);
+        }
+        for reason in &self.follow_ups {
+            output.warn(format!("denied a follow-up job: {reason}"));
+        }
+    }
+
+    fn log_ungranted(&self, table: &str, output: &Output) {
+        let (modules, others): (Vec<_>, Vec<_>) = self.ungranted.iter().partition(|path| is_python_module(path));
         if let Some(path) = modules.first() {
             output.warn(format!(
                 "denied {path}: Python looks for modules there, but those files only exist while the component is \
@@ -125,7 +137,6 @@ impl Denials {
                  `dirs` under `{table}` in jobq.toml"
             ));
         }
-        self.follow_ups.iter().for_each(|reason| output.warn(format!("denied a follow-up job: {reason}")));
     }
 }
 

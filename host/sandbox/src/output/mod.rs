@@ -89,7 +89,7 @@ impl Output {
         let mut kept = self.kept();
         let (message, cut) = self.secrets.redact_truncated(message, kept.left);
         kept.dropped += cut as u64;
-        kept.line(&self.handle, Source::Log, Some(level), message);
+        kept.add_line(&self.handle, Source::Log, Some(level), message);
     }
 
     /// Adds a warning of the host itself. There are few of them, so the limit doesn't apply.
@@ -115,7 +115,7 @@ impl Output {
                 result.add(bytes);
                 kept.stdout_tail.push(bytes, &self.secrets);
             }
-            _ => kept.text(&self.handle, &self.secrets, source, bytes),
+            _ => kept.add_bytes(&self.handle, &self.secrets, source, bytes),
         }
     }
 
@@ -130,7 +130,7 @@ impl Output {
         for source in [Source::Stdout, Source::Stderr] {
             let rest = std::mem::take(kept.pending(source));
             if !rest.is_empty() {
-                kept.line(&self.handle, source, None, self.secrets.redact(lossy(&rest)));
+                kept.add_line(&self.handle, source, None, self.secrets.redact(lossy(&rest)));
             }
         }
         let dropped = std::mem::take(&mut kept.dropped);
@@ -156,12 +156,14 @@ impl Output {
         let Some(CollectedStdout { mut bytes, max, total }) = self.kept().result.take() else {
             return Stdout::Whole(Vec::new());
         };
+
         if total == bytes.len() as u64 && bytes.last() == Some(&b'\n') {
             bytes.pop();
         }
         if total > max as u64 || bytes.len() >= max {
             return Stdout::TooLarge(total);
         }
+
         Stdout::Whole(match String::from_utf8(bytes) {
             Ok(result) => self.secrets.redact_result(result).into_bytes(),
             // Not a result, so it isn't shown.
@@ -179,27 +181,29 @@ impl Kept {
         if source == Source::Stderr { &mut self.stderr } else { &mut self.stdout }
     }
 
-    fn text(&mut self, handle: &AttemptHandle, secrets: &Secrets, source: Source, mut bytes: &[u8]) {
+    fn add_bytes(&mut self, handle: &AttemptHandle, secrets: &Secrets, source: Source, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             if self.left == 0 {
                 self.dropped += bytes.len() as u64;
                 return;
             }
+
             let pending = self.pending(source);
             let room = bytes.len().min(MAX_LINE - pending.len());
             let newline = bytes[..room].iter().position(|&byte| byte == b'\n');
             pending.extend_from_slice(&bytes[..newline.unwrap_or(room)]);
             bytes = &bytes[newline.map_or(room, |at| at + 1)..];
+
             if newline.is_some() || pending.len() == MAX_LINE {
                 let whole = if newline.is_some() { pending.len() } else { split_point(pending, secrets) };
                 let line = secrets.redact(lossy(&pending[..whole]));
                 pending.drain(..whole);
-                self.line(handle, source, None, line);
+                self.add_line(handle, source, None, line);
             }
         }
     }
 
-    fn line(&mut self, handle: &AttemptHandle, source: Source, level: Option<&'static str>, mut message: String) {
+    fn add_line(&mut self, handle: &AttemptHandle, source: Source, level: Option<&'static str>, mut message: String) {
         let keep = message.floor_char_boundary(self.left);
         self.dropped += (message.len() - keep) as u64;
         if self.left == 0 {

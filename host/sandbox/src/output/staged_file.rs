@@ -33,11 +33,15 @@ impl StagedFile {
         let mut missing = destination.parents.as_slice();
         while let [name, below @ ..] = missing {
             match open_subdir(&dir, name) {
-                Ok(parent) => (dir, missing) = (parent, below),
+                Ok(subdir) => {
+                    dir = subdir;
+                    missing = below;
+                }
                 Err(Errno::NOENT) => break,
                 Err(error) => return Err(error.into()),
             }
         }
+
         let file = match openat(&dir, ".", OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, FILE_MODE) {
             Ok(file) => file.into(),
             // NFS and older overlay file systems lack `O_TMPFILE`.
@@ -56,17 +60,25 @@ impl StagedFile {
             }
             dir = open_subdir(&dir, parent)?;
         }
-        // A link can't replace a file, but a rename can.
+
+        // A link can't replace an existing file, so the file gets a temporary name first and is then renamed.
         let temporary = temporary_name()?;
-        let source = format!("/proc/self/fd/{}", file.as_raw_fd());
-        linkat(CWD, source, &dir, &temporary, AtFlags::SYMLINK_FOLLOW)
-            .or_else(|_| copy(&mut file, create_new(&dir, &temporary)?))
-            .and_then(|()| Ok(renameat(&dir, &temporary, &dir, name)?))
-            .inspect_err(|_| _ = unlinkat(&dir, &temporary, AtFlags::empty()))?;
+        if let Err(error) = link_and_rename(&mut file, &dir, &temporary, &name) {
+            _ = unlinkat(&dir, &temporary, AtFlags::empty());
+            return Err(error);
+        }
         sync_dir(&dir)
     }
 }
 
+/// Links `file` into `dir` as `temporary`, or copies it there if it can't be linked, and renames it to `name`.
+fn link_and_rename(file: &mut File, dir: &OwnedFd, temporary: &str, name: &str) -> io::Result<()> {
+    let source = format!("/proc/self/fd/{}", file.as_raw_fd());
+    if linkat(CWD, source, dir, temporary, AtFlags::SYMLINK_FOLLOW).is_err() {
+        copy(file, create_new(dir, temporary)?)?;
+    }
+    Ok(renameat(dir, temporary, dir, name)?)
+}
 fn sync_dir(dir: &OwnedFd) -> io::Result<()> {
     match fsync(dir) {
         // Some file systems can't sync a directory.

@@ -66,9 +66,11 @@ impl StdoutFile {
         let threads = files.threads.clone();
         let guest_path = destination.guest_path();
         let staged = threads.run(move || StagedFile::create(&destination)).await?.map_err(at(&guest_path))?;
+
         for _ in 0..=staged.missing.len() {
             files.create()?;
         }
+
         let meter = files.new_meter(0).ok_or(io::Error::from(io::ErrorKind::ReadOnlyFilesystem))?;
         let file = staged.file.try_clone()?.into();
         let writer = Writer { file, threads, meter, buffer: Vec::new(), total: 0, error: None };
@@ -120,7 +122,10 @@ impl Writer {
 
     fn poll_finish(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_drain(context, 1));
-        self.error.take().map_or_else(|| Pin::new(&mut self.file).poll_flush(context), |error| Poll::Ready(Err(error)))
+        match self.error.take() {
+            Some(error) => Poll::Ready(Err(error)),
+            None => Pin::new(&mut self.file).poll_flush(context),
+        }
     }
 }
 

@@ -31,9 +31,11 @@ impl Tail {
     /// Returns the redacted text, starting at a line boundary if one is near.
     pub(super) fn text(&self, secrets: &Secrets) -> String {
         let tail = secrets.redact(String::from_utf8_lossy(&self.bytes).into_owned());
-        // Truncation may have split a secret.
-        let unsure = if self.is_truncated { secrets.longest() } else { 0 };
-        let cut = tail.ceil_char_boundary(tail.len().saturating_sub(SHOWN).max(unsure.min(tail.len())));
+
+        // Truncation may have cut a secret in two, and its second half wouldn't have been redacted.
+        let maybe_secret = if self.is_truncated { secrets.longest().min(tail.len()) } else { 0 };
+        let surplus = tail.len().saturating_sub(SHOWN);
+        let cut = tail.ceil_char_boundary(surplus.max(maybe_secret));
         let from = match tail[cut..].trim_ascii_end().find('\n') {
             Some(newline) if cut > 0 && newline < MAX_SKIPPED => cut + newline + 1,
             _ => cut,
