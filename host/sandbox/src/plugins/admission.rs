@@ -66,14 +66,16 @@ impl Admission {
                 Choice { versions: vec![pinned], newest: Newest::Refused(not_pinned(newest, pinned)) }
             }
             (Self::Named, None) => Choice { versions: Vec::new(), newest: Newest::Undecided },
-            (Self::Named, Some(admitted)) => Choice {
-                versions: admitted.versions.clone(),
-                newest: match &admitted.refusal {
-                    _ if admitted.newest != newest => Newest::Undecided,
-                    Some(refusal) => Newest::Refused(refusal.clone()),
-                    None => Newest::Admitted,
-                },
-            },
+            (Self::Named, Some(admitted)) => {
+                let decision = if admitted.newest != newest {
+                    Newest::Undecided
+                } else if let Some(refusal) = &admitted.refusal {
+                    Newest::Refused(refusal.clone())
+                } else {
+                    Newest::Admitted
+                };
+                Choice { versions: admitted.versions.clone(), newest: decision }
+            }
         }
     }
 }

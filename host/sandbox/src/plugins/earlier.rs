@@ -37,10 +37,12 @@ impl EarlierVersions {
     /// A version; one on another engine, if it isn't loaded for this one.
     pub(super) fn get(&self, digest: Digest, metering: Metering) -> Option<&Arc<Version>> {
         let others = [Metering::Fuel, Metering::Time].into_iter().filter(|other| *other != metering);
-        std::iter::once(metering).chain(others).find_map(|metering| match self.versions.get(&(digest, metering)) {
-            Some(Earlier::Loaded(version)) => Some(version),
-            _ => None,
-        })
+        for metering in std::iter::once(metering).chain(others) {
+            if let Some(Earlier::Loaded(version)) = self.versions.get(&(digest, metering)) {
+                return Some(version);
+            }
+        }
+        None
     }
 
     /// Takes up to `count` of `digests` that aren't known to be missing, and returns those that still have to be
@@ -50,7 +52,9 @@ impl EarlierVersions {
         let wanted: Vec<Digest> = digests.iter().filter(|digest| !is_missing(digest)).take(count).copied().collect();
         let is_new = |digest: &Digest| !self.versions.contains_key(&(*digest, metering));
         let new: Vec<Digest> = wanted.into_iter().filter(is_new).collect();
-        self.versions.extend(new.iter().map(|digest| ((*digest, metering), Earlier::Loading)));
+        for digest in &new {
+            self.versions.insert((*digest, metering), Earlier::Loading);
+        }
         new
     }
 

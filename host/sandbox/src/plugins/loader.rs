@@ -154,6 +154,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, LoadFileError> {
     if before.len > MAX_FILE {
         return Err(LoadFileError::TooLarge { path: path.to_path_buf(), len: before.len });
     }
+
     let mut bytes = Vec::new();
     File::open(path).and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut bytes)).map_err(unreadable)?;
     match Fingerprint::of(path) {
@@ -245,23 +246,7 @@ impl Loader {
         let load = {
             let cache = Arc::clone(&cache);
             let compiler = Arc::clone(&compiler);
-            move |request: &LoadRequest| {
-                let load = |bytes: &[u8]| load_bytes(bytes, request.metering, &sandbox, &cache, &compiler);
-                match &request.from {
-                    LoadFrom::File { name, keeps_copy, .. } => {
-                        let bytes = read(&dir.join(name))?;
-                        let version = load(&bytes)?;
-                        if *keeps_copy {
-                            cache.keep_copy(version.digest(), &bytes);
-                        }
-                        Ok(version)
-                    }
-                    LoadFrom::Copy(digest) => {
-                        let copy = cache.read_copy(*digest);
-                        load(&copy.map_err(|source| LoadFileError::NoCopy { digest: *digest, source })?)
-                    }
-                }
-            }
+            move |request: &LoadRequest| load_requested(request, &dir, &sandbox, &cache, &compiler)
         };
         Ok(Self { shared: start_threads(Box::new(load), done)?, cache, compiler })
     }
@@ -272,8 +257,8 @@ impl Loader {
     }
 
     /// Deletes unused entries from the cache; `keys` are in use.
-    pub(super) fn collect(&self, keys: &BTreeSet<&str>) {
-        self.cache.collect(keys);
+    pub(super) fn evict(&self, keys: &BTreeSet<&str>) {
+        self.cache.evict(keys);
     }
 }
 
@@ -284,6 +269,28 @@ impl Drop for Loader {
     }
 }
 
+fn load_requested(
+    request: &LoadRequest,
+    dir: &Path,
+    sandbox: &Sandbox,
+    cache: &Cache,
+    compiler: &Compiler,
+) -> Result<Version, LoadFileError> {
+    match &request.from {
+        LoadFrom::File { name, keeps_copy, .. } => {
+            let bytes = read(&dir.join(name))?;
+            let version = load_bytes(&bytes, request.metering, sandbox, cache, compiler)?;
+            if *keeps_copy {
+                cache.keep_copy(version.digest(), &bytes);
+            }
+            Ok(version)
+        }
+        &LoadFrom::Copy(digest) => {
+            let bytes = cache.read_copy(digest).map_err(|source| LoadFileError::NoCopy { digest, source })?;
+            load_bytes(&bytes, request.metering, sandbox, cache, compiler)
+        }
+    }
+}
 fn start_threads(load: Box<Load>, done: impl Fn(Loaded) + Clone + Send + 'static) -> io::Result<Arc<Shared>> {
     let shared = Arc::new(Shared { load, queue: Mutex::default(), changed: Condvar::new() });
     for lane in THREADS {
@@ -314,7 +321,10 @@ impl Shared {
         let idle = |queue: &mut Queue| !queue.closed && find(queue).is_none();
         let mut queue = self.queue();
         self.changed.wait_while(&mut queue, idle);
-        let at = find(&queue).filter(|_| !queue.closed)?;
+        if queue.closed {
+            return None;
+        }
+        let at = find(&queue)?;
         Some(queue.requests.swap_remove(at))
     }
 

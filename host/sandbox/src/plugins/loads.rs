@@ -38,12 +38,13 @@ impl LoadResult {
     fn of(old: Option<(&State, Option<Digest>)>, (state, serving): (&State, Option<Digest>)) -> Option<Self> {
         let before = old.and_then(|(_, serving)| serving);
         let is_replaced = serving.is_some() && serving != before;
+        let is_new_state = old.is_none_or(|(old, _)| old != state);
         match state {
-            State::Broken(_) if old.is_none_or(|(old, _)| old != state) => Some(Self::Failed),
-            State::Refused(_) if old.is_none_or(|(old, _)| old != state) => {
-                Some(if before.is_some() && is_replaced { Self::RolledBack } else { Self::Refused })
-            }
-            _ if is_replaced => Some(if before.is_some() { Self::Reloaded } else { Self::Loaded }),
+            State::Broken(_) if is_new_state => Some(Self::Failed),
+            State::Refused(_) if is_new_state && is_replaced && before.is_some() => Some(Self::RolledBack),
+            State::Refused(_) if is_new_state => Some(Self::Refused),
+            _ if is_replaced && before.is_some() => Some(Self::Reloaded),
+            _ if is_replaced => Some(Self::Loaded),
             _ => None,
         }
     }

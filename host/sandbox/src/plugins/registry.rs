@@ -11,7 +11,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::admission::{Admission, Admitted, Choice, Digest, Newest};
+use super::admission::{Admission, Admitted, Digest, Newest};
 use super::cache::Cache;
 use super::compiler::Compiler;
 use super::earlier::EarlierVersions;
@@ -34,7 +34,7 @@ const DEBOUNCE: Duration = Duration::from_millis(100);
 
 /// How often unused entries are evicted from the cache. The first eviction waits until all files have been loaded, so
 /// that it doesn't delete entries that are about to be used after a long downtime.
-const COLLECT_INTERVAL: Duration = Duration::from_secs(6 * 3600);
+const EVICTION_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 
 /// The number of versions kept loaded per type: the active one, and one to roll back to.
 const VERSIONS: usize = 2;
@@ -75,7 +75,7 @@ pub struct Registry {
     /// Closed when the thread ends.
     thread_alive: watch::Receiver<()>,
     loads: Arc<LoadCounts>,
-    hinted: Arc<AtomicBool>,
+    scan_requested: Arc<AtomicBool>,
 }
 
 enum Message {
@@ -98,8 +98,9 @@ impl Registry {
         let table = Arc::new(ArcSwap::default());
         let changes = Arc::new(watch::Sender::default());
         let loads = Arc::new(LoadCounts::default());
-        let hinted = Arc::new(AtomicBool::new(false));
+        let scan_requested = Arc::new(AtomicBool::new(false));
         let cache = Cache::open(&options.cache_dir).with_shared(options.shared_cache_dir.as_deref());
+
         let loader = Loader::start(options.dir.clone(), sandbox, cache, compiler, {
             let messages = Mutex::new(messages.clone());
             let messages = Arc::new(messages);
@@ -107,13 +108,14 @@ impl Registry {
         })?;
         let watch = Watch::new(options.dir.clone(), {
             let messages = Mutex::new(messages.clone());
-            let hinted = hinted.clone();
+            let scan_requested = scan_requested.clone();
             move || {
-                if !hinted.swap(true, Ordering::AcqRel) {
+                if !scan_requested.swap(true, Ordering::AcqRel) {
                     _ = messages.lock().send(Message::Scan);
                 }
             }
         });
+
         let mut thread = RegistryThread {
             options,
             loader,
@@ -128,11 +130,13 @@ impl Registry {
             loads: loads.clone(),
         };
         thread.scan();
+
         let (alive, thread_alive) = watch::channel(());
-        let registry = Arc::new(Self { table, messages, changes, loads, hinted: hinted.clone(), thread_alive });
+        let registry =
+            Arc::new(Self { table, messages, changes, loads, scan_requested: scan_requested.clone(), thread_alive });
         std::thread::Builder::new().name("plugins".into()).spawn(move || {
             let _alive = alive;
-            thread.run(&inbox, &hinted);
+            thread.run(&inbox, &scan_requested);
         })?;
         Ok(registry)
     }
@@ -179,7 +183,7 @@ impl Registry {
 
     /// Scans the directory now.
     pub fn scan(&self) {
-        self.hinted.store(true, Ordering::Release);
+        self.scan_requested.store(true, Ordering::Release);
         _ = self.messages.send(Message::Scan);
     }
 }
@@ -238,16 +242,17 @@ struct RegistryThread {
 }
 
 impl RegistryThread {
-    fn run(mut self, inbox: &mpsc::Receiver<Message>, hinted: &AtomicBool) {
+    fn run(mut self, inbox: &mpsc::Receiver<Message>, scan_requested: &AtomicBool) {
         let mut next_scan = Instant::now();
-        let mut next_collect = Instant::now();
+        let mut next_eviction = Instant::now();
         loop {
-            if next_collect <= Instant::now() && self.is_loaded() {
+            if next_eviction <= Instant::now() && self.is_loaded() {
                 let table = self.table.load();
                 let versions = table.values().filter_map(|entry| entry.version.as_ref()).chain(self.earlier.all());
-                self.loader.collect(&versions.map(|version| version.key()).collect());
-                next_collect = Instant::now() + COLLECT_INTERVAL;
+                self.loader.evict(&versions.map(|version| version.key()).collect());
+                next_eviction = Instant::now() + EVICTION_INTERVAL;
             }
+
             match inbox.recv_timeout(next_scan.saturating_duration_since(Instant::now())) {
                 Ok(Message::Stop) | Err(RecvTimeoutError::Disconnected) => return,
                 Ok(Message::Loaded(loaded)) => {
@@ -264,7 +269,7 @@ impl RegistryThread {
                     self.publish();
                     continue;
                 }
-                Ok(Message::Scan) => hinted.store(false, Ordering::Release),
+                Ok(Message::Scan) => scan_requested.store(false, Ordering::Release),
                 Ok(Message::Reconfigure(options)) => self.options = PluginOptions { dir: self.options.dir, ..*options },
                 Err(RecvTimeoutError::Timeout) => {}
             }
@@ -288,6 +293,7 @@ impl RegistryThread {
                 return true;
             }
         };
+
         let known = std::mem::replace(&mut self.files, found);
         for name in self.files.keys().filter(|name| !known.contains_key(*name)) {
             if stem(name).is_some_and(|stem| !is_type(stem)) {
@@ -299,16 +305,19 @@ impl RegistryThread {
         }
         let ignored = ignored(&self.options.dir).into_iter().collect();
         let known_ignored = std::mem::replace(&mut self.ignored, ignored);
-        self.ignored.difference(&known_ignored).for_each(|file| tracing::warn!("{file}"));
+        for file in self.ignored.difference(&known_ignored) {
+            tracing::warn!("{file}");
+        }
+
         self.update_types(&known);
         let wanted: BTreeSet<Unit> = self.types.values().map(|wanted| unit_of(&wanted.source)).collect();
         self.units.retain(|unit, _| wanted.contains(unit));
-        let mut at_rest = true;
+        let mut is_settled = true;
         for unit in wanted {
-            at_rest &= self.check_file(unit, &known);
+            is_settled &= self.check_file(unit, &known);
         }
         self.publish();
-        at_rest
+        is_settled
     }
 
     /// Updates the source of each type. If a source changes, the current version serves until the new one is loaded. If
@@ -330,6 +339,7 @@ impl RegistryThread {
             let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
             types.insert(name, TypeSource { source, previous, admitted });
         }
+
         let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
         for file in ended.filter(|file| !self.files.contains_key(file)) {
             tracing::warn!("plugin `{file}` was removed: its type is not served, and its jobs will wait");
@@ -340,12 +350,6 @@ impl RegistryThread {
     fn newest_of<'a>(&'a self, wanted: &'a TypeSource) -> Option<&'a Arc<Version>> {
         let unit = self.units.get(&unit_of(&wanted.source));
         unit.and_then(|unit| unit.version.as_ref()).or(wanted.previous.as_ref())
-    }
-
-    /// Which versions may serve a type; `None` if its file has none.
-    fn choose(&self, wanted: &TypeSource) -> Option<Choice> {
-        let newest = self.newest_of(wanted)?.digest();
-        Some(wanted.source.admission.choose(newest, wanted.admitted.as_ref()))
     }
 
     /// Whether previous versions serve all types of a unit.
@@ -359,6 +363,7 @@ impl RegistryThread {
         let has_previous = self.has_previous(&unit);
         let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == unit);
         let keeps_copy = types.any(|wanted| wanted.source.admission != Admission::Every);
+
         let state = self.units.entry(unit.clone()).or_default();
         let (name, metering) = unit;
         match self.files.get(&name) {
@@ -378,7 +383,7 @@ impl RegistryThread {
             }
             Some(Ok(fingerprint)) if state.fingerprint.as_ref() != Some(fingerprint) => {
                 let unchanged = matches!(known.get(&name), Some(Ok(earlier)) if earlier == fingerprint);
-                if !unchanged && !fingerprint.is_quiet(DEBOUNCE) {
+                if !unchanged && !fingerprint.is_unchanged_for(DEBOUNCE) {
                     return false;
                 }
                 state.fingerprint = Some(fingerprint.clone());
@@ -415,13 +420,15 @@ impl RegistryThread {
         if unit.fingerprint.as_ref() != Some(fingerprint) {
             return true;
         }
+
         match result {
             Ok(version) if unit.version.as_ref().is_some_and(|old| old.digest() == version.digest()) => {
                 unit.set(State::Serving);
             }
             Ok(version) => {
-                let replaced = unit.version.replace(Arc::new(version));
-                replaced.into_iter().for_each(|version| self.earlier.add(version));
+                if let Some(replaced) = unit.version.replace(Arc::new(version)) {
+                    self.earlier.add(replaced);
+                }
                 unit.set(State::Serving);
             }
             Err(LoadFileError::Unsettled(_)) => {
@@ -446,11 +453,13 @@ impl RegistryThread {
     /// Publishes what serves each type, and prepares the versions that may have to serve next.
     fn publish(&mut self) {
         for wanted in self.types.values_mut() {
-            if self.units.get(&unit_of(&wanted.source)).is_some_and(|unit| unit.version.is_some()) {
-                wanted.previous.take().into_iter().for_each(|version| self.earlier.add(version));
+            let is_loaded = self.units.get(&unit_of(&wanted.source)).is_some_and(|unit| unit.version.is_some());
+            if is_loaded && let Some(previous) = wanted.previous.take() {
+                self.earlier.add(previous);
             }
         }
         self.load_earlier();
+
         let entries = self.types.iter().filter_map(|(name, wanted)| Some((name.clone(), self.entry(wanted)?)));
         let table: Table = entries.collect();
         let old = self.table.load();
@@ -465,16 +474,17 @@ impl RegistryThread {
     }
 
     fn entry(&self, wanted: &TypeSource) -> Option<Entry> {
-        let TypeSource { source, .. } = wanted;
+        let source = &wanted.source;
         let unit = self.units.get(&unit_of(source))?;
         let (state, since) = unit.state.clone().unwrap_or((State::Compiling, SystemTime::now()));
         let file = source.file.clone();
-        let (Some(newest), Some(choice)) = (self.newest_of(wanted), self.choose(wanted)) else {
+        let Some(newest) = self.newest_of(wanted) else {
             return Some(Entry { file, state, since, version: None, newest: None });
         };
-        let find = |digest: &Digest| match *digest == newest.digest() {
-            true => Some(newest),
-            false => self.earlier.get(*digest, source.metering),
+
+        let choice = source.admission.choose(newest.digest(), wanted.admitted.as_ref());
+        let find = |digest: &Digest| {
+            if *digest == newest.digest() { Some(newest) } else { self.earlier.get(*digest, source.metering) }
         };
         let version = choice.versions.iter().find_map(find).cloned();
         let state = match (state, choice.newest) {
@@ -482,26 +492,29 @@ impl RegistryThread {
             (State::Serving, Newest::Refused(reason)) => State::Refused(reason),
             (state, _) => state,
         };
-        let held = unit.version.as_ref().filter(|_| source.admission == Admission::Named);
-        Some(Entry { file, state, since, version, newest: held.map(|version| version.digest()) })
+        let newest = match &unit.version {
+            Some(version) if source.admission == Admission::Named => Some(version.digest()),
+            _ => None,
+        };
+        Some(Entry { file, state, since, version, newest })
     }
 
     /// Requests the earlier versions that may have to serve, and drops the others.
     fn load_earlier(&mut self) {
-        let earlier = |wanted: &TypeSource| {
-            let newest = self.newest_of(wanted)?.digest();
-            let mut versions = self.choose(wanted)?.versions;
-            let count = VERSIONS - usize::from(versions.contains(&newest));
+        let mut needed = BTreeSet::new();
+        for wanted in self.types.values() {
+            let Some(newest) = self.newest_of(wanted).map(|version| version.digest()) else { continue };
+            let mut versions = wanted.source.admission.choose(newest, wanted.admitted.as_ref()).versions;
+            let count = if versions.contains(&newest) { VERSIONS - 1 } else { VERSIONS };
             versions.retain(|digest| *digest != newest);
-            Some((versions, wanted.source.metering, count))
-        };
-        let earlier: Vec<_> = self.types.values().filter_map(earlier).collect();
-        for (versions, metering, count) in &earlier {
-            for digest in self.earlier.prepare(versions, *metering, *count) {
-                self.loader.request(LoadRequest { from: LoadFrom::Copy(digest), metering: *metering });
+
+            let metering = wanted.source.metering;
+            for digest in self.earlier.prepare(&versions, metering, count) {
+                self.loader.request(LoadRequest { from: LoadFrom::Copy(digest), metering });
             }
+            needed.extend(versions);
         }
-        self.earlier.retain(&earlier.into_iter().flat_map(|(versions, ..)| versions).collect());
+        self.earlier.retain(&needed);
     }
 }
 
@@ -510,8 +523,10 @@ fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
     let serving = |entry: &Entry| entry.version.as_ref().map(|version| version.digest());
     match (&new.state, serving(new)) {
         (State::Refused(reason), serving) if old.is_none_or(|old| old.state != new.state) => {
-            let effect = serving
-                .map_or("its jobs will wait".to_owned(), |digest| format!("version {} is serving", short(digest)));
+            let effect = match serving {
+                Some(digest) => format!("version {} is serving", short(digest)),
+                None => "its jobs will wait".to_owned(),
+            };
             tracing::error!("plugin `{}` is refused for type `{job_type}`: {reason}; {effect}", new.file);
         }
         (_, Some(digest)) if old.and_then(serving) != Some(digest) => {

@@ -48,13 +48,12 @@ impl Fingerprint {
         }
     }
 
-    /// Whether the content hasn't changed for `quiet`, so that it is probably not being written.
-    pub(super) fn is_quiet(&self, quiet: Duration) -> bool {
-        let written = SystemTime::UNIX_EPOCH.checked_add(Duration::new(
-            self.modified.0.try_into().unwrap_or(0),
-            self.modified.1.try_into().unwrap_or(0),
-        ));
-        written.and_then(|at| at.elapsed().ok()).is_some_and(|age| age >= quiet)
+    /// Whether the file was last modified at least `duration` ago, so that it is probably not being written.
+    pub(super) fn is_unchanged_for(&self, duration: Duration) -> bool {
+        let (seconds, nanos) = self.modified;
+        let since_epoch = Duration::new(seconds.try_into().unwrap_or(0), nanos.try_into().unwrap_or(0));
+        let Some(modified) = SystemTime::UNIX_EPOCH.checked_add(since_epoch) else { return false };
+        modified.elapsed().is_ok_and(|age| age >= duration)
     }
 }
 
@@ -116,9 +115,10 @@ const MISTYPED: [&str; 4] = ["wsm", "wam", "was", "wams"];
 
 fn ignored_name(name: &OsStr) -> Option<Ignored> {
     let extension = Path::new(name).extension()?;
-    let reason = if name.as_encoded_bytes().starts_with(b".") {
+    if name.as_encoded_bytes().starts_with(b".") {
         return None;
-    } else if extension == "cwasm" {
+    }
+    let reason = if extension == "cwasm" {
         "native code is never loaded from the plugin directory, only the .wasm it was built from"
     } else if extension == "wat" {
         "it is WebAssembly in text form; build a component from it"

@@ -106,12 +106,15 @@ impl PluginTypes {
     /// Fails if no plugin serves it.
     pub fn serving(&self, job_type: &str) -> Result<&Source, NotServed> {
         if let Some(source) = self.sources.get(job_type) {
-            let missing = || NotServed::FileMissing { path: self.options.dir.join(&source.file) };
-            return self.files.contains(&source.file).then_some(source).ok_or_else(missing);
+            if !self.files.contains(&source.file) {
+                return Err(NotServed::FileMissing { path: self.options.dir.join(&source.file) });
+            }
+            return Ok(source);
         }
+
         let file = format!("{job_type}.wasm");
-        let names_it = |(name, source): (&String, &Source)| (source.file == file).then(|| name.clone());
-        let types: Vec<String> = self.sources.iter().filter_map(names_it).collect();
+        let served_by_file = self.sources.iter().filter(|(_, source)| source.file == file);
+        let types: Vec<String> = served_by_file.map(|(name, _)| name.clone()).collect();
         if self.files.contains(&file) && !types.is_empty() {
             return Err(NotServed::ServesOthers { file, types });
         }
@@ -129,7 +132,9 @@ mod tests {
 
     fn read(files: &[&str], types: &[(&str, &str)]) -> PluginTypes {
         let dir = tempfile::tempdir().unwrap();
-        files.iter().for_each(|file| fs::write(dir.path().join(file), b"").unwrap());
+        for file in files {
+            fs::write(dir.path().join(file), b"").unwrap();
+        }
         let source =
             |file: &str| Source { file: file.to_owned(), metering: Metering::Fuel, admission: Admission::Every };
         PluginTypes::read(&PluginOptions {

@@ -19,11 +19,13 @@ impl Watch {
     pub(super) fn new(dir: PathBuf, hint: impl Fn() + Send + 'static) -> Self {
         // Reading the directory is an event too, and would make each scan cause the next.
         let changes = Config::default().with_event_kinds(EventKindMask::CORE | EventKindMask::ACCESS_CLOSE);
-        let watcher = RecommendedWatcher::new(move |_| hint(), changes)
-            .inspect_err(|error| {
-                tracing::warn!("cannot watch the plugin directory, so changes are noticed with a delay: {error}")
-            })
-            .ok();
+        let watcher = match RecommendedWatcher::new(move |_| hint(), changes) {
+            Ok(watcher) => Some(watcher),
+            Err(error) => {
+                tracing::warn!("cannot watch the plugin directory, so changes are noticed with a delay: {error}");
+                None
+            }
+        };
         let mut watch = Self { dir, watcher, watched: None };
         watch.renew();
         watch
@@ -31,12 +33,18 @@ impl Watch {
 
     /// Renews the watch if the directory has been created, removed or replaced.
     pub(super) fn renew(&mut self) {
-        let now = identity(&self.dir);
-        let Some(watcher) = self.watcher.as_mut().filter(|_| now != self.watched) else { return };
-        if self.watched.is_some() {
+        let current = identity(&self.dir);
+        if current == self.watched {
+            return;
+        }
+        let Some(watcher) = &mut self.watcher else { return };
+
+        if self.watched.take().is_some() {
             _ = watcher.unwatch(&self.dir);
         }
-        self.watched = now.filter(|_| watcher.watch(&self.dir, RecursiveMode::NonRecursive).is_ok());
+        if current.is_some() && watcher.watch(&self.dir, RecursiveMode::NonRecursive).is_ok() {
+            self.watched = current;
+        }
     }
 }
 

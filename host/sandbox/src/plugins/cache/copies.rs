@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use sha2::{Digest as _, Sha256};
 
-use super::{Cache, copy, replace};
+use super::{Cache, copy_path, replace};
 use crate::plugins::admission::Digest;
 
 impl Cache {
@@ -18,7 +18,7 @@ impl Cache {
             return;
         }
         let digest = hex::encode(digest);
-        if let Err(error) = replace(dir, &copy(dir, &digest), &mut &*bytes) {
+        if let Err(error) = replace(dir, &copy_path(dir, &digest), &mut &*bytes) {
             tracing::warn!(
                 "cannot keep a copy of plugin version {}, so a rollback to it will not be possible after a restart: \
                  {error}",
@@ -34,7 +34,7 @@ impl Cache {
     /// Fails if there is none, or it is damaged.
     pub(crate) fn read_copy(&self, digest: Digest) -> io::Result<Vec<u8>> {
         let dir = self.dir().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "there is no cache"))?;
-        let bytes = fs::read(copy(dir, &hex::encode(digest)))?;
+        let bytes = fs::read(copy_path(dir, &hex::encode(digest)))?;
         if Sha256::digest(&bytes)[..] != digest {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it is damaged"));
         }
@@ -54,7 +54,7 @@ mod tests {
         assert!(cache.read_copy(digest).is_err());
         cache.keep_copy(digest, b"a plugin");
         assert_eq!(cache.read_copy(digest).unwrap(), b"a plugin");
-        fs::write(copy(dir.path(), &hex::encode(digest)), b"a plug").unwrap();
+        fs::write(copy_path(dir.path(), &hex::encode(digest)), b"a plug").unwrap();
         let error = cache.read_copy(digest).unwrap_err().to_string();
         assert_eq!(error, "it is damaged");
         cache.keep_copy(digest, b"a plugin");

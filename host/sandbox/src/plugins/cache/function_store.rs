@@ -88,12 +88,18 @@ impl FunctionStore {
             index: Vec::new(),
             has_failed: false,
         };
+
         let prefix = format!("{settings}-");
-        let segments = segments(dir).into_iter().filter(|(_, path)| {
-            path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(&prefix))
-        });
-        let segments = segments.filter_map(|(_, path)| Segment::open(&path).ok()).collect();
-        Ok(Self { dir: dir.to_path_buf(), settings: settings.to_owned(), segments, new: Mutex::new(new) })
+        let mut matching = Vec::new();
+        for (_, path) in segments(dir) {
+            let name = path.file_name().and_then(|name| name.to_str());
+            if name.is_some_and(|name| name.starts_with(&prefix))
+                && let Ok(segment) = Segment::open(&path)
+            {
+                matching.push(segment);
+            }
+        }
+        Ok(Self { dir: dir.to_path_buf(), settings: settings.to_owned(), segments: matching, new: Mutex::new(new) })
     }
 
     /// Writes the new functions, if they are worth it, and deletes the segments that were least recently used.
@@ -106,9 +112,12 @@ impl FunctionStore {
             _ = segment.file.set_modified(SystemTime::now());
         }
         self.write_new()?;
-        let mut segments = segments(&self.dir);
+
+        let segments = segments(&self.dir);
         let surplus = segments.len().saturating_sub(MAX_SEGMENTS);
-        segments.drain(..surplus).for_each(|(_, path)| _ = fs::remove_file(path));
+        for (_, path) in &segments[..surplus] {
+            _ = fs::remove_file(path);
+        }
         Ok(())
     }
 
@@ -117,6 +126,7 @@ impl FunctionStore {
         if new.len < MIN_WRITE_BYTES || new.has_failed {
             return Ok(());
         }
+
         let index = std::mem::take(&mut new.index);
         let sum = Sha256::digest(&index);
         new.file.write_all(&index)?;
@@ -124,6 +134,7 @@ impl FunctionStore {
         new.file.write_all(&sum)?;
         new.file.write_all(MAGIC)?;
         new.file.flush()?;
+
         let name = format!("{}-{}.{EXTENSION}", self.settings, hex::encode(&sum[..8]));
         let mut named = tempfile::Builder::new().suffix(".tmp").tempfile_in(&self.dir)?;
         new.file.get_mut().rewind()?;
@@ -140,7 +151,8 @@ impl CacheStore for FunctionStore {
     }
 
     fn insert(&self, key: &[u8], value: Vec<u8>) -> bool {
-        let (Ok(key), Ok(len)) = (Sum::try_from(key), u32::try_from(value.len())) else { return false };
+        let Ok(key) = Sum::try_from(key) else { return false };
+        let Ok(len) = u32::try_from(value.len()) else { return false };
         let mut new = self.new.lock();
         if new.has_failed || new.file.write_all(&value).is_err() {
             new.has_failed = true;
@@ -163,12 +175,14 @@ impl Segment {
         let (len, rest) = footer.split_first_chunk::<8>().ok_or_else(damaged)?;
         let (sum, magic) = rest.split_at(32);
         let len = u64::from_le_bytes(*len);
+
         let start = end.checked_sub(len).ok_or_else(damaged)?;
         let mut index = vec![0; usize::try_from(len).map_err(io::Error::other)?];
         file.read_exact_at(&mut index, start)?;
         if magic != MAGIC || Sha256::digest(&index).as_slice() != sum {
             return Err(damaged());
         }
+
         let functions = index.chunks_exact(RECORD).filter_map(Location::read).collect();
         Ok(Self { file, functions, was_useful: AtomicBool::new(false) })
     }

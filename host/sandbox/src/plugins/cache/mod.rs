@@ -75,6 +75,7 @@ impl Cache {
             )),
             ..Self::none()
         };
+
         let dir = match private_dir(dir) {
             Ok(dir) => dir,
             Err(error) => return unusable(&error),
@@ -82,13 +83,15 @@ impl Cache {
         if let Err(error) = probe(&dir) {
             return unusable(&format!("it cannot be written to: {error}"));
         }
+
         let is_noexec = statvfs(&dir).is_ok_and(|fs| fs.f_flag.contains(StatVfsMountFlags::NOEXEC));
-        let problem = is_noexec.then(|| {
-            format!(
+        let mut problem = None;
+        if is_noexec {
+            problem = Some(format!(
                 "the cache directory `{name}` is on a file system mounted `noexec`: compiled plugins are copied into \
                  memory instead of mapped, which takes more memory; set `plugins.cache_dir` to another file system"
-            )
-        });
+            ));
+        }
         Self { dir: Some(dir), shared: None, problem, is_noexec, warned: AtomicBool::new(false) }
     }
 
@@ -100,8 +103,14 @@ impl Cache {
     /// Sets another cache to copy missing entries from. It is ignored unless it exists and can be trusted.
     #[must_use]
     pub fn with_shared(self, dir: Option<&Path>) -> Self {
-        let shared = dir.filter(|dir| dir.is_dir()).and_then(|dir| private_dir(dir).ok());
-        Self { shared: shared.filter(|shared| self.dir.as_ref() != Some(shared)), ..self }
+        if let Some(dir) = dir
+            && dir.is_dir()
+            && let Ok(shared) = private_dir(dir)
+            && self.dir.as_ref() != Some(&shared)
+        {
+            return Self { shared: Some(shared), ..self };
+        }
+        Self { shared: None, ..self }
     }
 
     /// Returns why the directory is unusable or degraded, if it is.
@@ -116,31 +125,37 @@ impl Cache {
 
     /// Whether the code for `key` exists and is intact.
     pub(super) fn has(&self, key: &str) -> bool {
-        let has = |dir: &PathBuf| is_intact(&code(dir, key), &sum(dir, key));
+        let has = |dir: &PathBuf| is_intact(&code_path(dir, key), &sum_path(dir, key));
         self.dir.iter().chain(&self.shared).any(has)
     }
 
     /// The component for `key`, if its code is intact and fits `engine`.
     pub(super) fn get(&self, engine: &Engine, key: &str) -> Option<Component> {
         let dir = self.dir.as_ref()?;
-        let code = code(dir, key);
-        let sum = sum(dir, key);
+        let code = code_path(dir, key);
+        let sum = sum_path(dir, key);
         let loaded = if self.is_noexec {
-            Compiled::read_verified(&code, &sum).or_else(|| self.copy(key))?.load(engine)
+            Compiled::read_verified(&code, &sum).or_else(|| self.read_shared(key))?.load(engine)
         } else if is_intact(&code, &sum) {
             load_mapped(engine, &code)
         } else {
-            self.store(key, &mut self.copy(key)?).ok()?;
+            self.store(key, &mut self.read_shared(key)?).ok()?;
             load_mapped(engine, &code)
         };
         touch(&code);
-        loaded.inspect_err(|error| tracing::debug!("cache entry {key} does not load: {error:#}")).ok()
+        match loaded {
+            Ok(component) => Some(component),
+            Err(error) => {
+                tracing::debug!("cache entry {key} does not load: {error:#}");
+                None
+            }
+        }
     }
 
     /// The code for `key` in the shared cache, if it is intact.
-    fn copy(&self, key: &str) -> Option<Compiled> {
+    fn read_shared(&self, key: &str) -> Option<Compiled> {
         let shared = self.shared.as_ref()?;
-        Compiled::read_verified(&code(shared, key), &sum(shared, key))
+        Compiled::read_verified(&code_path(shared, key), &sum_path(shared, key))
     }
 
     /// Stores compiled code under `key` and loads it from there, or from memory if it can't be stored.
@@ -151,13 +166,14 @@ impl Cache {
     pub(super) fn put(&self, engine: &Engine, key: &str, code: &mut Compiled) -> wasmtime::Result<Component> {
         match self.store(key, code) {
             Ok(()) => self.delete_beyond(MAX_BYTES, &BTreeSet::from([key])),
-            Err(error) if !self.warned.swap(true, Ordering::Relaxed) => {
-                let dir = self.dir.as_deref().unwrap_or(Path::new("")).display();
-                tracing::warn!(
-                    "cannot write to the cache directory `{dir}`, so plugins are compiled again at the next start: {error}"
-                );
+            Err(error) => {
+                if !self.warned.swap(true, Ordering::Relaxed) {
+                    let dir = self.dir.as_deref().unwrap_or(Path::new("")).display();
+                    tracing::warn!(
+                        "cannot write to the cache directory `{dir}`, so plugins are compiled again at the next start: {error}"
+                    );
+                }
             }
-            Err(_) => {}
         }
         if let Some(component) = self.get(engine, key) {
             return Ok(component);
@@ -167,21 +183,28 @@ impl Cache {
 
     /// Marks the entries for `keys` as used, and deletes entries that were unused for [`KEPT`] or are beyond
     /// [`MAX_BYTES`].
-    pub(super) fn collect(&self, keys: &BTreeSet<&str>) {
-        for (dir, key) in self.dir.iter().flat_map(|dir| keys.iter().map(move |key| (dir, key))) {
-            touch(&code(dir, key));
-            touch(&copy(dir, digest_of(key)));
+    pub(super) fn evict(&self, keys: &BTreeSet<&str>) {
+        if let Some(dir) = &self.dir {
+            for key in keys {
+                touch(&code_path(dir, key));
+                touch(&copy_path(dir, digest_of(key)));
+            }
         }
-        let unused = |path: &PathBuf| {
-            // The sum is never touched, so it goes by the time of its code.
+
+        let mut deleted = 0;
+        for path in self.files() {
+            // Only the code file's time is updated on use, so a `.sha256` file goes by the time of its code file.
             let code = path.with_extension("cwasm");
-            fs::metadata(&code).or_else(|_| fs::metadata(path)).is_ok_and(|meta| is_unused(&meta))
-        };
-        let deleted = self.files().filter(unused).filter(|path| fs::remove_file(path).is_ok()).count();
+            let meta = fs::metadata(&code).or_else(|_| fs::metadata(&path));
+            if meta.is_ok_and(|meta| is_unused(&meta)) && fs::remove_file(&path).is_ok() {
+                deleted += 1;
+            }
+        }
         if deleted > 0 {
             let kept = jobq_duration::format(KEPT);
             tracing::info!("deleted {deleted} cache files of compiled plugins that were unused for {kept}");
         }
+
         self.delete_beyond(MAX_BYTES, keys);
     }
 
@@ -198,6 +221,7 @@ impl Cache {
         let mut entries: Vec<_> = self.files().filter(is_entry).filter_map(entry).collect();
         entries.sort();
         let mut total: u64 = entries.iter().map(|(_, len, _)| len).sum();
+
         let names_used = |stem: &str| keys.contains(stem) || keys.iter().any(|key| digest_of(key) == stem);
         let is_in_use = |path: &Path| path.file_stem().and_then(|stem| stem.to_str()).is_some_and(names_used);
         let mut deleted = 0;
@@ -213,8 +237,10 @@ impl Cache {
                 freed += len;
             }
         }
+
         if deleted > 0 {
-            let [freed, max] = [freed, max].map(bytesize::ByteSize::b);
+            let freed = bytesize::ByteSize::b(freed);
+            let max = bytesize::ByteSize::b(max);
             tracing::info!("deleted {deleted} compiled plugins ({freed}) from the cache, which is limited to {max}");
         }
     }
@@ -229,23 +255,23 @@ impl Cache {
 
     fn store(&self, key: &str, code: &mut Compiled) -> io::Result<()> {
         let Some(dir) = &self.dir else { return Ok(()) };
-        let written = replace(dir, &self::code(dir, key), &mut code.reader()?)?;
-        replace(dir, &sum(dir, key), &mut written.as_bytes()).map(drop)
+        let written = replace(dir, &code_path(dir, key), &mut code.reader()?)?;
+        replace(dir, &sum_path(dir, key), &mut written.as_bytes()).map(drop)
     }
 }
 
 /// The file with the code for `key`.
-fn code(dir: &Path, key: &str) -> PathBuf {
+fn code_path(dir: &Path, key: &str) -> PathBuf {
     dir.join(format!("{key}.cwasm"))
 }
 
 /// The file with its SHA-256.
-fn sum(dir: &Path, key: &str) -> PathBuf {
+fn sum_path(dir: &Path, key: &str) -> PathBuf {
     dir.join(format!("{key}.sha256"))
 }
 
 /// The copy of the plugin file with this SHA-256 in hex.
-pub(super) fn copy(dir: &Path, digest: &str) -> PathBuf {
+pub(super) fn copy_path(dir: &Path, digest: &str) -> PathBuf {
     dir.join(format!("{digest}.{COPY}"))
 }
 
@@ -276,7 +302,7 @@ impl Compiled {
     fn read_verified(code: &Path, sum: &Path) -> Option<Self> {
         let code = fs::read(code).ok()?;
         let sum = fs::read_to_string(sum).ok()?;
-        (hex::encode(Sha256::digest(&code)) == sum).then_some(Self::InMemory(code))
+        if hex::encode(Sha256::digest(&code)) == sum { Some(Self::InMemory(code)) } else { None }
     }
 
     /// All of it, from the start.
@@ -319,7 +345,8 @@ fn is_unused(meta: &Metadata) -> bool {
 }
 
 fn is_intact(code: &Path, sum: &Path) -> bool {
-    let (Ok(mut file), Ok(sum)) = (File::open(code), fs::read_to_string(sum)) else { return false };
+    let Ok(mut file) = File::open(code) else { return false };
+    let Ok(sum) = fs::read_to_string(sum) else { return false };
     let mut hasher = Sha256::new();
     io::copy(&mut file, &mut hasher).is_ok() && hex::encode(hasher.finalize()) == sum
 }
@@ -339,13 +366,12 @@ pub(super) fn replace(dir: &Path, path: &Path, content: &mut dyn Read) -> io::Re
     let mut hasher = Sha256::new();
     let mut buffer = vec![0; 64 << 10];
     loop {
-        match content.read(&mut buffer)? {
-            0 => break,
-            len => {
-                hasher.update(&buffer[..len]);
-                temporary.write_all(&buffer[..len])?;
-            }
+        let len = content.read(&mut buffer)?;
+        if len == 0 {
+            break;
         }
+        hasher.update(&buffer[..len]);
+        temporary.write_all(&buffer[..len])?;
     }
     temporary.persist(path)?;
     Ok(hex::encode(hasher.finalize()))
@@ -385,7 +411,7 @@ mod tests {
         write(&dir, "others.cwasm", SystemTime::now());
         write(&dir, "others.sha256", long_ago);
         write(&dir, "3-4.tmp", SystemTime::now());
-        cache.collect(&BTreeSet::from(["serving", "not there"]));
+        cache.evict(&BTreeSet::from(["serving", "not there"]));
         let left = ["3-4.tmp", "notes.txt", "others.cwasm", "others.sha256", "serving.cwasm", "serving.sha256"];
         assert_eq!(names(&dir), left);
     }
@@ -415,7 +441,7 @@ mod tests {
         let file = dir.path().join("key.cwasm");
         File::open(&file).unwrap().set_modified(SystemTime::now() - KEPT).unwrap();
         assert!(cache.get(&engine, "key").is_some());
-        cache.collect(&BTreeSet::new());
+        cache.evict(&BTreeSet::new());
         assert!(file.exists());
     }
 

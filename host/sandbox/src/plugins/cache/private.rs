@@ -64,6 +64,7 @@ pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
         user.check_parents(&parent.canonicalize()?.join("new"))?;
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
     }
+
     let meta = fs::metadata(dir)?;
     if !meta.is_dir() {
         return Err(io::Error::from(io::ErrorKind::NotADirectory).into());
@@ -74,10 +75,12 @@ pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
     if meta.mode() & 0o022 != 0 {
         return Err(NotPrivate::Open);
     }
+
     let real = dir.canonicalize()?;
     // Both the path as written, which may contain links, and the real one.
     user.check_parents(&written)?;
     user.check_parents(&real)?;
+
     if meta.mode() & 0o077 != 0 {
         if let Some(file) = file_of_others(&real)? {
             return Err(NotPrivate::Shared { path: real, file });
@@ -151,19 +154,25 @@ impl User {
         if meta.mode() & 0o002 != 0 {
             return Some("is writable by everyone");
         }
-        (meta.mode() & 0o020 != 0 && !self.is_alone_in(meta.gid())).then_some("is writable by a group")
+        if meta.mode() & 0o020 != 0 && !self.is_alone_in(meta.gid()) {
+            return Some("is writable by a group");
+        }
+        None
     }
 
     /// Whether this user is the only member of the group. Many systems give each user a group that may write by
     /// default.
     fn is_alone_in(&self, gid: u32) -> bool {
-        let is = |field: Option<&str>, id: u32| field.is_some_and(|field| field.parse() == Ok(id));
-        let own: Vec<&str> = self.users.lines().filter(|user| is(user.split(':').nth(2), self.uid)).collect();
-        let names: Vec<&str> = own.iter().filter_map(|user| user.split(':').next()).collect();
-        let mut of_group = self.users.lines().filter(|user| is(user.split(':').nth(3), gid));
-        let Some(group) = self.groups.lines().find(|group| is(group.split(':').nth(2), gid)) else { return false };
-        let mut members = group.split(':').nth(3).unwrap_or_default().split(',').filter(|name| !name.is_empty());
-        members.all(|name| names.contains(&name)) && of_group.all(|user| own.contains(&user))
+        // The lines are `name:password:uid:gid:…` in /etc/passwd, and `name:password:gid:members` in /etc/group.
+        let has_id =
+            |line: &str, field: usize, id: u32| line.split(':').nth(field).is_some_and(|text| text.parse() == Ok(id));
+        let Some(group) = self.groups.lines().find(|group| has_id(group, 2, gid)) else { return false };
+        let own_lines: Vec<&str> = self.users.lines().filter(|user| has_id(user, 2, self.uid)).collect();
+        let own_names: Vec<&str> = own_lines.iter().filter_map(|user| user.split(':').next()).collect();
+
+        let mut listed_members = group.split(':').nth(3).unwrap_or_default().split(',').filter(|name| !name.is_empty());
+        let mut primary_members = self.users.lines().filter(|user| has_id(user, 3, gid));
+        listed_members.all(|name| own_names.contains(&name)) && primary_members.all(|user| own_lines.contains(&user))
     }
 }
 

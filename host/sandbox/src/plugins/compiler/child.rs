@@ -27,6 +27,7 @@ const BEFORE_KILL: u64 = 5;
 pub fn compile_as_child() -> io::Result<ExitCode> {
     // The kernel kills this process rather than its parent if memory runs out.
     _ = fs::write("/proc/self/oom_score_adj", "1000");
+
     let mut input = BufReader::new(io::stdin());
     let mut line = String::new();
     input.by_ref().take(MAX_REQUEST).read_line(&mut line)?;
@@ -35,20 +36,24 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
     let mut component = vec![0; usize::try_from(request.len).map_err(io::Error::other)?];
     input.read_exact(&mut component)?;
     end_with_parent(input)?;
+
     // A file, so that nothing is buffered by line.
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let component = match componentize(&component) {
         Ok(component) => component,
         Err(error) => return refuse(output, &Refusal::Unconvertible(error.to_string())),
     };
+
     let open = |functions: &Functions| FunctionStore::open(&functions.dir, &functions.settings).ok();
     let functions = request.functions.as_ref().and_then(open).map(Arc::new);
     let store = functions.clone().map(|functions| functions as Arc<dyn CacheStore>);
     match request.settings.compiler(store).and_then(|engine| precompile(&engine, &component)) {
         Ok(code) => {
             output.write_all(&code)?;
-            // A failure only slows down the next compilation.
-            _ = functions.map(|functions| functions.finish());
+            if let Some(functions) = functions {
+                // Failing to store the functions only slows down the next compilation.
+                _ = functions.finish();
+            }
             Ok(ExitCode::SUCCESS)
         }
         Err(error) => refuse(output, &refusal(&error)),

@@ -149,24 +149,23 @@ impl Compiler {
         component: &[u8],
         cache: &Cache,
     ) -> Result<Compiled, CompileError> {
-        match &self.program {
-            None => {
-                let engine = sandbox.engine(metering).map_err(LoadError::from)?;
-                Ok(Compiled::new(engine, &componentize(component)?).map_err(|error| LoadError::from_compile(&error))?)
-            }
-            Some(program) => {
-                let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
-                let limits = program.limits.clone();
-                let len = component.len() as u64;
-                let dir = cache.dir().filter(|_| len >= MIN_COMPONENT_BYTES);
-                let functions = dir.map(|dir| {
-                    let settings = sandbox.settings_hash(metering).map_err(LoadError::from)?;
-                    Ok::<_, CompileError>(Functions { dir: dir.to_path_buf(), settings })
-                });
-                let request = CompileRequest { settings, limits, functions: functions.transpose()?, len };
-                self.compile_in_child(program, &request, component)
-            }
+        let Some(program) = &self.program else {
+            let engine = sandbox.engine(metering).map_err(LoadError::from)?;
+            let component = componentize(component)?;
+            return Compiled::new(engine, &component).map_err(|error| LoadError::from_compile(&error).into());
+        };
+
+        let settings = sandbox.code_settings(metering).map_err(LoadError::from)?.clone();
+        let len = component.len() as u64;
+        let mut functions = None;
+        if len >= MIN_COMPONENT_BYTES
+            && let Some(dir) = cache.dir()
+        {
+            let settings = sandbox.settings_hash(metering).map_err(LoadError::from)?;
+            functions = Some(Functions { dir: dir.to_path_buf(), settings });
         }
+        let request = CompileRequest { settings, limits: program.limits.clone(), functions, len };
+        self.compile_in_child(program, &request, component)
     }
 
     fn compile_in_child(
@@ -181,12 +180,14 @@ impl Compiler {
         let id = child.id();
         let child = Arc::new(Mutex::new(child));
         self.children.lock().add(id, &child);
+
         // If this fails, the process has ended, and its status says why.
         _ = send(request, component, &mut stdin);
         let stderr_text = stderr.map(read_start).transpose()?.unwrap_or_default();
         let status = child.lock().wait();
         self.children.lock().running.remove(&id);
         drop(stdin);
+
         output.rewind()?;
         let status = status?;
         match status.code() {
@@ -200,8 +201,12 @@ impl Compiler {
     pub(super) fn stop(&self) {
         let mut children = self.children.lock();
         children.is_stopped = true;
-        // A child that is being waited for has closed its stderr: it is about to end.
-        children.running.values().filter_map(|child| child.try_lock()).for_each(|mut child| _ = child.kill());
+        for child in children.running.values() {
+            // A child is locked only while it is waited for. By then it has closed its stderr and is about to exit.
+            if let Some(mut child) = child.try_lock() {
+                _ = child.kill();
+            }
+        }
     }
 }
 
