@@ -10,7 +10,7 @@ pub(crate) fn reaches(target: SocketAddr, listener: SocketAddr) -> bool {
     target.port() == listener.port() && (to == bound || to.is_unspecified() || bound.is_unspecified())
 }
 
-/// What an address is reserved for; `None` if it is public.
+/// Returns a description such as "a private address" if `address` is reserved, or `None` if it is public.
 pub(crate) fn reserved(address: IpAddr) -> Option<&'static str> {
     match address {
         IpAddr::V4(v4) => reserved_v4(v4),
@@ -24,7 +24,7 @@ fn reserved_v4(address: Ipv4Addr) -> Option<&'static str> {
         [10, ..] | [192, 168, ..] | [172, 16..=31, ..] => Some("a private address"),
         [100, 64..=127, ..] => Some("a carrier-grade NAT address"),
         [127, ..] => Some("a loopback address"),
-        // The second is the metadata address of Azure, which is outside all reserved ranges.
+        // 168.63.129.16 is Azure's metadata address, which is outside all reserved ranges.
         [169, 254, ..] | [168, 63, 129, 16] => Some("a link-local or metadata address"),
         [192, 0, 0, _] | [192, 88, 99, _] | [198, 18..=19, ..] => Some("a reserved address"),
         [192, 0, 2, _] | [198, 51, 100, _] | [203, 0, 113, _] => Some("a documentation address"),
@@ -37,7 +37,7 @@ fn reserved_v4(address: Ipv4Addr) -> Option<&'static str> {
 fn reserved_v6(address: Ipv6Addr) -> Option<&'static str> {
     let segments = address.segments();
     match segments {
-        // IPv4 in IPv6: mapped, and NAT64, through which IPv6-only networks reach IPv4.
+        // IPv4-mapped and NAT64 addresses lead to the IPv4 address in their last 32 bits, so that address decides.
         [0, 0, 0, 0, 0, 0xffff, high, low] | [0x64, 0xff9b, 0, 0, 0, 0, high, low] => {
             let [a, b] = high.to_be_bytes();
             let [c, d] = low.to_be_bytes();

@@ -18,19 +18,19 @@ use self::tcp::TcpGrant;
 /// The grants of one job type. The default is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Grants {
-    /// Environment variables.
+    /// The environment variables that the guest gets, by name.
     pub env: BTreeMap<String, String>,
     /// Environment variables whose values only the guest sees.
     pub secrets: Secrets,
-    /// Directories.
+    /// The host directories that the guest can access.
     pub dirs: Vec<DirGrant>,
-    /// Where it may send HTTP requests.
+    /// The origins that the guest may send HTTP requests to.
     pub http: Vec<HttpGrant>,
-    /// Headers that the host adds to those requests.
+    /// The headers that the host adds to the guest's HTTP requests.
     pub headers: Vec<SecretHeader>,
-    /// What it may connect to over TCP.
+    /// The hosts and ports that the guest may connect to over TCP.
     pub tcp: Vec<TcpGrant>,
-    /// Job types it may enqueue as follow-ups.
+    /// The job types that the guest may enqueue as follow-ups.
     pub enqueue: BTreeSet<String>,
 }
 

@@ -8,19 +8,19 @@ use thiserror::Error;
 
 use super::address::reserved;
 
-/// The longest DNS name.
+/// The maximum length of a DNS name, in bytes.
 const MAX_NAME_LEN: usize = 253;
 
 /// Why a string isn't an origin. The message says how to fix it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum OriginError {
-    /// It has no `://`.
+    /// The text has no `://`.
     #[error("start it with https:// or http://")]
     NoScheme,
-    /// Neither `http` nor `https`.
+    /// The scheme is neither `http` nor `https`.
     #[error("the scheme must be https or http")]
     Scheme,
-    /// It has more parts than an origin.
+    /// The text has a user name, path, query or fragment.
     #[error("remove the user name, path and query; grants apply to a whole host")]
     ExtraParts,
     /// The port is invalid.
@@ -34,7 +34,6 @@ pub enum OriginError {
     Number,
 }
 
-/// The scheme of an origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scheme {
     Http,
@@ -99,7 +98,7 @@ impl Host {
         }
     }
 
-    /// Whether this is the machine of the daemon.
+    /// Whether this host is `localhost` or a loopback address.
     pub(crate) fn is_this_machine(&self) -> bool {
         self.is_localhost() || matches!(self, Self::Address(address) if address.is_loopback())
     }
@@ -140,7 +139,8 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    /// The origin of `uri`. A user in it is refused, because `http://granted@elsewhere` goes elsewhere.
+    /// Returns the origin of `uri`. A URI with a user name is refused, because `http://granted@elsewhere` looks like a
+    /// request to `granted` but goes to `elsewhere`.
     pub(crate) fn of(uri: &Uri) -> Result<Self, OriginError> {
         let scheme = Scheme::parse(uri.scheme_str().ok_or(OriginError::NoScheme)?)?;
         let authority = uri.authority().ok_or(OriginError::Host)?.as_str();
@@ -155,7 +155,7 @@ impl Origin {
         Ok(Self { scheme, host, port: port_of(scheme, port)? })
     }
 
-    /// Host and port as in the `Host` header.
+    /// Returns the host and port as they are written in the `Host` header, which omits the scheme's default port.
     pub(crate) fn authority(&self) -> String {
         if self.port == self.scheme.port() { self.host.to_string() } else { format!("{}:{}", self.host, self.port) }
     }
@@ -199,7 +199,8 @@ pub struct HttpGrant {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Hosts {
     One(Host),
-    /// A domain with a leading dot: `.example.com` doesn't include `example.com` itself.
+    /// Every subdomain of this domain, which is stored with a leading dot. `.example.com` doesn't match `example.com`
+    /// itself.
     Below(String),
     /// Any host with a public address.
     Public,
@@ -232,13 +233,13 @@ impl HttpGrant {
     ///
     /// # Errors
     ///
-    /// Fails if it isn't a URL.
+    /// Fails if `url` isn't a valid `http` or `https` URL.
     pub fn for_url(url: &str) -> Result<Self, OriginError> {
         let Origin { scheme, host, port } = Origin::of(&url.parse().map_err(|_| OriginError::Host)?)?;
         Ok(Self { scheme, hosts: Hosts::One(host), port })
     }
 
-    /// Whether it grants everything that `other` does.
+    /// Returns whether this grant allows everything that `other` allows. A wildcard is only included in an equal grant.
     pub fn includes(&self, other: &Self) -> bool {
         match &other.hosts {
             Hosts::One(host) => self.allows(&Origin { scheme: other.scheme, host: host.clone(), port: other.port }),

@@ -1,4 +1,4 @@
-//! Values that only the guest may read. In its output they are replaced by their names.
+//! Values that only the guest may read. The host replaces each secret in the guest's output with the secret's name.
 //!
 //! This prevents accidental leaks into logs and results. A guest that encodes a secret, or prints half of it, leaks it.
 
@@ -17,11 +17,12 @@ const SLICE: usize = 64 << 10;
 
 /// Directives for tracing's `Targets` that a program must apply on top of its own log filter.
 ///
-/// These libraries log on a guest's behalf. The guest could flood the log, and their lines can contain its secrets.
+/// These libraries log on a guest's behalf. The guest could flood the log through them, and their lines can contain the
+/// guest's secrets.
 pub const LOG_BOUNDS: [&str; 3] = ["wasmtime_wasi=off", "wiggle=off", "h2=off"];
 
-/// The punctuation that common URL encoders leave as it is: none, PHP's `urlencode`, RFC 3986, Python's `quote`, HTML
-/// forms, `encodeURIComponent`, Go's `PathEscape` and `encodeURI`.
+/// The punctuation that each common URL encoder leaves unescaped. In order: an encoder that escapes everything, PHP's
+/// `urlencode`, RFC 3986, Python's `quote`, HTML forms, `encodeURIComponent`, Go's `PathEscape`, and `encodeURI`.
 const UNESCAPED_IN_URLS: [&str; 8] =
     ["", "-_.", "-_.~", "-_.~/", "-_.*", "-_.~!*'()", "-_.~$&+=:@", "-_.~!*'();,/?:@&=+$#"];
 
@@ -35,7 +36,6 @@ impl Secret {
         Self(value.into())
     }
 
-    /// The value itself.
     pub(crate) fn reveal(&self) -> &str {
         &self.0
     }
@@ -54,7 +54,7 @@ pub struct Secrets(Option<Arc<Known>>);
 #[derive(PartialEq, Eq)]
 struct Known {
     values: BTreeMap<String, Secret>,
-    /// The texts to replace, the longest first.
+    /// Every text that redaction replaces, sorted so that the longest is replaced first.
     spellings: Vec<Spelling>,
 }
 
@@ -76,12 +76,12 @@ impl Secrets {
         self.values().map(|(name, _)| name)
     }
 
-    /// Name and value of each.
+    /// Returns the name and value of each secret.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &Secret)> {
         self.0.iter().flat_map(|known| known.values.iter().map(|(name, value)| (name.as_str(), value)))
     }
 
-    /// The name of a secret that occurs in `text`.
+    /// Returns the name of a secret that occurs in `text`, if any does.
     pub(crate) fn found_in(&self, text: &str) -> Option<&str> {
         let known = self.0.as_ref()?;
         known.spellings.iter().find(|spelling| text.contains(&spelling.text)).map(|spelling| spelling.name.as_str())
@@ -128,7 +128,8 @@ impl Secrets {
         text
     }
 
-    /// Redacts a result. JSON stays valid JSON, even if the secret wasn't inside a string.
+    /// Redacts a job's result. If redacting would make valid JSON invalid, because the secret wasn't inside a string,
+    /// the whole result becomes the JSON string `"[secret NAME]"`.
     pub(crate) fn redact_result(&self, text: String) -> String {
         let Some(name) = self.found_in(&text) else { return text };
         let whole = format!("\"[secret {name}]\"");
@@ -143,7 +144,7 @@ impl Secrets {
         spellings.map(|spelling| longest_prefix_at_end(spelling.text.as_bytes(), text)).max().unwrap_or(0)
     }
 
-    /// Bytes of the longest text that is replaced.
+    /// Returns the length in bytes of the longest spelling of any secret, or 0 if there are no secrets.
     pub(crate) fn longest(&self) -> usize {
         self.0.iter().flat_map(|known| &known.spellings).map(|spelling| spelling.text.len()).max().unwrap_or(0)
     }
@@ -177,8 +178,10 @@ fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
     (1..spelling.len().min(text.len() + 1)).rev().find(|&len| text.ends_with(&spelling[..len])).unwrap_or(0)
 }
 
-/// The value itself, each of its lines (stderr is kept by line), and each of these in all its JSON spellings.
-/// The value is also matched when it is percent-encoded.
+/// Returns the spellings of a secret that redaction looks for.
+///
+/// These are the value and each of its lines, because stderr is logged line by line, both as they are and as JSON
+/// encoders escape them. The whole value is also matched in its percent-encoded spellings.
 fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();
@@ -190,7 +193,7 @@ fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
             let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
             texts.extend([text, lower, upper]);
         }
-        // Lower case as the host of a URL.
+        // URL parsers convert a host name to lower case.
         texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
     }
 
@@ -215,12 +218,12 @@ fn in_json(text: &str) -> String {
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// The spelling of encoders that produce HTML-safe JSON, such as Go's.
+/// Escapes `json` like the encoders that produce HTML-safe JSON, such as Go's.
 fn for_html(json: &str) -> String {
     json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e")
 }
 
-/// The spelling of encoders that only emit ASCII.
+/// Escapes `json` like the encoders that emit only ASCII. `escape` formats one UTF-16 code unit.
 fn in_ascii(json: &str, escape: impl Fn(&mut u16) -> String) -> String {
     let mut text = String::with_capacity(json.len());
     for c in json.chars() {

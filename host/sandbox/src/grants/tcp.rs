@@ -10,10 +10,10 @@ use super::origin::{Host, OriginError, parse_port, split};
 /// Why a string isn't a [`TcpGrant`]. The message says how to fix it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum TcpGrantError {
-    /// It starts with `scheme://`.
+    /// The text starts with `scheme://`.
     #[error("remove the scheme; for TLS, write /tls after the port")]
     Scheme,
-    /// It has no port.
+    /// The text has no port.
     #[error("add the port, such as :5432")]
     NoPort,
     /// Something other than `/tls` follows the port.
@@ -53,12 +53,12 @@ impl TcpGrant {
         Ok(Self { host, port: parse_port(port.ok_or(TcpGrantError::NoPort)?)?, tls })
     }
 
-    /// Returns whether both have the same host and port, ignoring TLS.
+    /// Returns whether this grant and `other` have the same host and port, ignoring TLS.
     pub fn is_same_peer(&self, other: &Self) -> bool {
         self.host == other.host && self.port == other.port
     }
 
-    /// The same for an address of the host.
+    /// Returns a copy of this grant that names `address` instead of its host.
     pub(crate) fn at(&self, address: IpAddr) -> Self {
         Self { host: Host::Address(address), ..self.clone() }
     }

@@ -12,10 +12,10 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use rustix::fs::{StatVfs, fstatvfs};
 
-/// Free space is measured again after this many bytes.
+/// Free space is measured again each time guests have written this many bytes.
 const MEASURE_EVERY: u64 = 1 << 20;
 
-/// A file system with fewer free inodes counts as full.
+/// A file system with fewer free inodes than this counts as full.
 const RESERVED_INODES: u64 = 1024;
 
 /// The disk space that guests must leave free, so that the database can still grow.
@@ -24,7 +24,7 @@ pub enum DiskReserve {
     /// 256 MiB, or a quarter of the file system if that is less.
     #[default]
     Auto,
-    /// This many bytes.
+    /// A fixed number of bytes.
     Bytes(u64),
 }
 
@@ -66,30 +66,33 @@ impl Disks {
     }
 }
 
-/// One file system.
+/// A file system that guests write to, with an estimate of its free space.
 pub(crate) struct Disk {
     dir: File,
     pub(super) capacity: u64,
     estimate: Mutex<Estimate>,
 }
 
-/// Running totals, in bytes.
+/// Running totals of the bytes that guests have written to one file system.
 #[derive(Default)]
 struct Estimate {
+    /// The bytes of all writes that have been allowed to start.
     started: u64,
+    /// The bytes of the writes that have finished, and so show in a new measurement.
     finished: u64,
     /// The value of `started` at which the file system would be full.
     full_at: u64,
 }
 
-/// Space that is set aside for a write. Drop it when the write has finished.
+/// Disk space that has been allotted to a write. Drop it when the write has finished.
 pub(crate) struct DiskSpace {
     disk: Arc<Disk>,
     bytes: u64,
 }
 
 impl Disk {
-    /// Sets `bytes` aside, unless fewer than `reserve` would remain. May start a measurement with `spawn_blocking`.
+    /// Allots `bytes` to a write, unless fewer than `reserve` bytes would stay free. May start a new measurement with
+    /// `spawn_blocking`.
     pub(super) fn take(self: &Arc<Self>, bytes: u64, reserve: u64) -> Option<DiskSpace> {
         let mut estimate = self.estimate.lock();
         if bytes.saturating_add(reserve) > estimate.full_at.saturating_sub(estimate.started) {
@@ -101,7 +104,7 @@ impl Disk {
 
         if is_stale {
             let disk = Arc::clone(self);
-            // If it fails, the previous estimate stays.
+            // If the measurement fails, the previous estimate stays in use.
             tokio::task::spawn_blocking(move || disk.measure());
         }
         Some(DiskSpace { disk: Arc::clone(self), bytes })

@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 /// The maximum number of threads per job type. Further calls wait in a queue.
 const MAX_THREADS: usize = 16;
 
-/// How long an idle thread is kept.
+/// How long a thread may be idle before it exits.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 /// The thread pools of all job types.
@@ -69,7 +69,8 @@ impl FileThreads {
         self.0.as_ref().map(|pool| pool.handle.enter())
     }
 
-    /// Sends the `spawn_blocking` calls of `future` to these threads. It must not use timers or sockets.
+    /// Sends the `spawn_blocking` calls of `future` to these threads. `future` must not use timers or sockets, because
+    /// the runtime of these threads has no drivers.
     pub(crate) async fn scope<T>(&self, future: impl Future<Output = T>) -> T {
         let mut future = pin!(future);
         poll_fn(|context| {
@@ -79,13 +80,16 @@ impl FileThreads {
         .await
     }
 
-    /// Starts `work` on one of the threads. It runs even if the returned handle is dropped.
+    /// Starts `work` on one of the threads. The work runs even if the returned handle is dropped.
     pub(crate) fn spawn(&self, work: impl FnOnce() + Send + 'static) -> JoinHandle<()> {
         let _entered = self.enter();
         tokio::task::spawn_blocking(work)
     }
 
-    /// Runs `work` on one of the threads. While they are all stuck, cancelled calls don't accumulate in the queue.
+    /// Runs `work` on one of the threads and returns its result.
+    ///
+    /// The call waits for a permit first, so that cancelled calls don't pile up in tokio's queue while every thread is
+    /// stuck.
     pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
         let Some(pool) = &self.0 else { return Ok(tokio::task::spawn_blocking(work).await?) };
         let permit = Arc::clone(&pool.permits).acquire_owned().await.map_err(io::Error::other)?;

@@ -1,4 +1,4 @@
-//! Whether an error means that the host itself ran out of something: memory, address space, file descriptors or slots.
+//! Recognizes errors that mean the host itself ran out of memory, address space, file descriptors or slots.
 //!
 //! Such a failure isn't the guest's fault. The job is run again later, and the attempt isn't counted.
 
@@ -17,7 +17,8 @@ pub(crate) fn is_shortage(error: &(dyn Error + 'static)) -> bool {
         || error.source().is_some_and(is_shortage)
 }
 
-/// Whether an attempt failed because the host had no room for it. An error inside guest code is the guest's own.
+/// Whether an attempt failed because the host ran out of a resource. An error with a WebAssembly backtrace was raised
+/// in guest code, so it counts as the guest's own.
 pub(crate) fn stopped_guest(error: &wasmtime::Error) -> bool {
     !error.is::<WasmBacktrace>() && (error.is::<PoolConcurrencyLimitError>() || is_shortage(error.as_ref()))
 }

@@ -7,10 +7,11 @@ use wasmtime::ResourceLimiter;
 use super::Limits;
 use super::host_shortage::is_shortage;
 
-/// Bytes of a table element.
+/// The size of one table element, in bytes.
 const ELEMENT: usize = size_of::<usize>();
 
-/// Host memory that doesn't count, so that a guest at its limit can still use a few streams.
+/// The bytes of host memory that don't count against the limit, so that a guest at its limit can still use a few
+/// streams.
 const HOST_ALLOWANCE: usize = 4 << 20;
 
 /// The guest's handles hold more host memory than its limit leaves room for.
@@ -25,24 +26,26 @@ pub(crate) struct HostMemoryExceeded {
     limit: ByteSize,
 }
 
-/// Adds up what a guest holds, and refuses growth beyond the limit.
+/// Adds up the memory that a guest uses, and refuses growth beyond the limit.
 ///
-/// A growth that is allowed here and then fails stays counted. wasmtime also reports failures of growths that it never
-/// asked about, so subtracting them would let a guest lower its count.
+/// A growth that is allowed here and then fails stays counted. wasmtime 48 also reports failures of growths that it
+/// never asked about, so subtracting failed growths would let a guest lower its count. No upstream report is known.
+/// Failures can be subtracted once wasmtime reports only those of growths that it asked about.
 #[derive(Debug)]
 pub(crate) struct Memory {
     limit: usize,
     max_table_elements: usize,
+    /// The bytes that count against `limit`.
     used: usize,
-    /// The part of `held` that is host memory.
+    /// The part of `used` that is host memory.
     in_host: usize,
     peak: usize,
     refused: Option<Refused>,
-    /// The first growth within the limit that the system refused.
+    /// The error from the first growth that was within the limit, but that the operating system refused.
     refused_by_host: Option<String>,
 }
 
-/// The first growth that was refused.
+/// The first growth that a limit refused, kept to explain a later trap.
 #[derive(Clone, Copy, Debug)]
 enum Refused {
     Bytes { used: usize, wanted: usize },
@@ -56,7 +59,7 @@ impl Memory {
         Self { limit, max_table_elements, used: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
     }
 
-    /// Updates the amount of host memory that is held for the guest.
+    /// Sets how much host memory the guest's handles use. Fails if that takes the guest over its limit.
     pub(crate) fn set_host_bytes(&mut self, bytes: usize) -> Result<(), HostMemoryExceeded> {
         let guest = self.used - self.in_host;
         self.in_host = bytes.saturating_sub(HOST_ALLOWANCE);
@@ -72,7 +75,7 @@ impl Memory {
         Ok(())
     }
 
-    /// The most that was held at once.
+    /// Returns the most bytes that the guest used at once.
     pub(crate) fn peak(&self) -> u64 {
         self.peak as u64
     }
@@ -94,7 +97,7 @@ impl Memory {
         })
     }
 
-    /// Why the system refused a growth within the limit, if it did.
+    /// Returns the operating system's error, if it refused a growth that was within the limit.
     pub(crate) fn host_refusal(&self) -> Option<&str> {
         self.refused_by_host.as_deref()
     }
@@ -117,14 +120,15 @@ impl Memory {
     }
 }
 
-/// A guest survives a refused growth: `memory.grow` returns -1, `malloc` returns null.
+/// Refusing a growth doesn't trap the guest: `memory.grow` returns -1, and `malloc` returns null.
 impl ResourceLimiter for Memory {
     fn memory_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
         Ok(fits(desired, maximum) && self.grow(desired.saturating_sub(current)))
     }
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        // This maximum is the smaller of the guest's own and that of the pool.
+        // `maximum` is the smaller of the guest's declared maximum and the pool's. The setting is only to blame if the
+        // guest's own maximum isn't lower.
         if desired > self.max_table_elements && fits(self.max_table_elements, maximum) {
             self.refused.get_or_insert(Refused::Table { elements: desired });
             return Ok(false);
@@ -165,7 +169,7 @@ pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
     }
 }
 
-/// Whether it is within the maximum that the guest itself declared.
+/// Whether the size `desired` is within the maximum that the guest declared for a memory or table.
 fn fits(desired: usize, maximum: Option<usize>) -> bool {
     maximum.is_none_or(|maximum| desired <= maximum)
 }

@@ -16,14 +16,14 @@ use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
 /// The default of [`Limits::max_handles`].
 const DEFAULT_HANDLES: usize = 1_000;
 
-/// A component's handle limit, as a multiple of [`Limits::max_handles`]. It includes the component's own resources and
-/// borrows such as poll list items.
+/// The limit on a component's own handle table, as a multiple of [`Limits::max_handles`]. That table needs more room,
+/// because it also holds the component's own resources and borrows, such as the items of a poll list.
 pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
 
 /// The soft limit on file descriptors isn't raised beyond this, which is Linux's default for `fs.nr_open`.
 const MAX_FDS: u64 = 1 << 20;
 
-/// Handles that a guest gets at least; a language runtime opens about a dozen at its start.
+/// The minimum number of handles per guest. A language runtime opens about a dozen when it starts.
 const MIN_HANDLES: usize = 64;
 
 /// File descriptors reserved for the host: its database, and the connections of its HTTP interface.
@@ -100,7 +100,7 @@ impl Default for Limits {
     }
 }
 
-/// How many handles (files, streams, timers) each of `guests` may hold at once.
+/// Returns how many handles (files, streams, timers) each of `guests` concurrent guests may have open.
 ///
 /// Each handle may be a file descriptor. A process without free descriptors fails in its database and its other guests,
 /// so this raises the soft limit as far as the system allows and divides it among the guests.

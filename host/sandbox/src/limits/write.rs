@@ -14,7 +14,8 @@ use super::file_threads::FileThreads;
 /// The cost of a new file, directory or link, and the disk space that the smallest write may take.
 const BLOCK: u64 = 4 << 10;
 
-/// Ends the attempt. If the guest got an error code instead, it could ignore it and complete with a truncated file.
+/// A write that a limit refused. This error ends the attempt, because a guest could ignore an error code and complete
+/// with a truncated file.
 #[derive(Debug, Error)]
 pub(crate) enum WriteRefused {
     #[error(
@@ -29,7 +30,7 @@ pub(crate) enum WriteRefused {
     DiskReserve(ByteSize),
 }
 
-/// What an attempt may still write. Deleting a file doesn't refund it.
+/// The bytes that an attempt may still write. Deleting a file doesn't return its bytes to the budget.
 pub(crate) struct WriteBudget {
     max_write: u64,
     remaining: AtomicU64,
@@ -39,7 +40,7 @@ pub(crate) struct WriteBudget {
     threads: FileThreads,
 }
 
-/// The cost of one operation. Hold it until the operation has finished.
+/// The cost of one file operation. Keep the charge alive until the operation has finished.
 pub(crate) struct Charge {
     budget: Arc<WriteBudget>,
     bytes: u64,
@@ -64,7 +65,7 @@ impl WriteBudget {
         self.charge(BLOCK, BLOCK)
     }
 
-    /// Charges `bytes` against `max_write`, and sets disk space aside for `data` bytes.
+    /// Charges `bytes` against `max_write`, and allots disk space for `data` bytes.
     fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
@@ -94,7 +95,8 @@ impl Charge {
 
 /// Charges for the writes to one open file.
 ///
-/// A hole is charged when it is made, because one-byte writes could later fill it a whole block at a time.
+/// Writing past the end of a file leaves a hole. The hole is charged in full at once, because one-byte writes could
+/// later fill it a whole disk block at a time.
 pub(crate) struct FileMeter {
     budget: Arc<WriteBudget>,
     /// The size of the file, as far as this descriptor knows.

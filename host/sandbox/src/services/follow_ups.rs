@@ -15,37 +15,39 @@ const MAX_JOBS: usize = 1_000;
 /// The maximum total bytes of an attempt's follow-ups, counting their payloads, types, keys and options.
 pub(crate) const MAX_BYTES: usize = 16 << 20;
 
-/// The maximum length of one follow-up's options, in bytes. Parsing them can't be interrupted.
+/// The maximum length of one follow-up's options, in bytes. It is small because parsing the options can't be
+/// interrupted.
 const MAX_OPTIONS: usize = 128 << 10;
 
 /// A job that a guest enqueues. It must be committed together with its [`Owner`], or not at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FollowUp {
-    /// Its type, which has been granted.
+    /// The job's type, which the guest has been granted.
     pub job_type: String,
-    /// JSON text, not checked yet.
+    /// The payload. It should be JSON text, but hasn't been validated yet.
     pub payload: String,
-    /// `None` means the priority of the type.
+    /// The job's priority. `None` means the default of its type.
     pub priority: Option<i32>,
-    /// Milliseconds after it is committed; `None` means 0.
+    /// How long after its commit the job is due, in milliseconds. `None` means at once.
     pub delay_ms: Option<u64>,
-    /// `None` means the maximum of the type.
+    /// The maximum number of attempts. `None` means the default of the job's type.
     pub max_attempts: Option<u32>,
     /// At most one unfinished job of its type may have this key.
     pub unique_key: Option<String>,
-    /// Further options as a JSON object, not checked yet. Their names and values are those of a line of
-    /// `jobq enqueue --bulk`. `{}`: none.
+    /// Further options as a JSON object that hasn't been validated yet, or `{}` for none. The names and values are
+    /// those of a line of `jobq enqueue --bulk`.
     pub options: String,
 }
 
-/// What commits a follow-up.
+/// The event that commits a follow-up to the queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
     /// The completion of the attempt.
     Attempt,
     /// The end of the open step with this name.
     Step(String),
-    /// The guest didn't say. The first to finish of the steps that are open now, or else the completion of the attempt.
+    /// The guest named no owner. The follow-up is committed when any step that is open now finishes, or else when the
+    /// attempt completes.
     Innermost,
 }
 
@@ -54,7 +56,7 @@ pub enum Owner {
 pub enum FollowUpError {
     /// There is no such type, the payload isn't JSON, or an option is wrong.
     Invalid(String),
-    /// The settings don't allow it.
+    /// The job's type isn't granted, the job contains a secret, or the attempt has reached a limit.
     Denied(String),
 }
 
@@ -69,7 +71,7 @@ pub trait FollowUps: Send + Sync {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError>;
 }
 
-/// Checks the follow-ups of a guest against its grants and limits before its [`FollowUps`] get them.
+/// Checks a guest's follow-ups against its grants and limits before passing them to [`FollowUps`].
 pub(crate) struct FollowUpGate {
     job_type: String,
     granted: BTreeSet<String>,
@@ -127,7 +129,7 @@ impl FollowUpGate {
         Ok(id)
     }
 
-    /// Names the line of the settings that would allow it.
+    /// Returns the error message for the ungranted type `wanted`, including the setting that would allow it.
     fn not_granted(&self, wanted: String) -> String {
         let (wanted, _) = self.secrets.redact_truncated(wanted, 64);
         let all: Vec<_> = self.granted.iter().chain([&wanted]).map(|name| format!("{name:?}")).collect();

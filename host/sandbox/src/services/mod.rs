@@ -13,9 +13,9 @@ use self::steps::{MemorySteps, Steps};
 /// Accepts the follow-ups and keeps the steps of one attempt.
 #[derive(Clone)]
 pub struct Services {
-    /// Accepts follow-ups.
+    /// Receives the jobs that the guest enqueues.
     pub follow_ups: Arc<dyn FollowUps>,
-    /// Keeps steps.
+    /// Stores the job's durable steps.
     pub steps: Arc<dyn Steps>,
 }
 

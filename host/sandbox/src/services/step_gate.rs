@@ -8,7 +8,7 @@ use super::steps::{StartedStep, StepError, StepLimits, Steps, WaitFor, Waited};
 use super::waits::{AwaitedJob, wake_up_time};
 use crate::grants::secrets::Secrets;
 
-/// Checks the steps of one attempt before its [`Steps`] get them.
+/// Validates the step calls of one attempt before passing them to [`Steps`].
 pub struct StepGate {
     steps: Arc<dyn Steps>,
     secrets: Secrets,
@@ -116,7 +116,7 @@ impl StepGate {
         Ok(())
     }
 
-    /// Steps are stored, and secrets must not be.
+    /// Fails if `bytes` contains a secret, because steps are stored in the database and secrets must not be.
     fn check_text(&self, what: &str, bytes: &[u8]) -> Result<(), StepError> {
         match self.secrets.found_in(&String::from_utf8_lossy(bytes)) {
             None => Ok(()),

@@ -69,7 +69,7 @@ impl StepLimits {
 pub struct StartedStep {
     /// The value that an earlier attempt stored. The step must not run again.
     pub value: Option<Vec<u8>>,
-    /// Earlier attempts that began the step and didn't finish it.
+    /// The number of earlier attempts that began the step and didn't finish it.
     pub interrupted: u32,
 }
 
@@ -98,7 +98,7 @@ pub enum StepError {
 pub enum WaitFor {
     /// The signal that has the step's name.
     Signal {
-        /// Counts from the first attempt that reaches the wait. `None` waits indefinitely.
+        /// The timeout, counted from when an attempt first reaches the wait. `None` waits indefinitely.
         timeout: Option<Duration>,
     },
     /// The end of the jobs with these ids.
@@ -154,7 +154,7 @@ pub trait Steps: Send + Sync {
     }
 }
 
-/// Steps that are kept in memory.
+/// A [`Steps`] store that keeps steps in memory, for running a handler without a queue.
 #[derive(Debug, Default)]
 pub struct MemorySteps(Mutex<BTreeMap<String, MemoryStep>>);
 
@@ -202,7 +202,7 @@ impl Steps for MemorySteps {
         Ok(())
     }
 
-    /// There is no queue to end a wait, so only a stored outcome does.
+    /// Without a queue nothing can end a wait, so the job is suspended forever unless an outcome is already stored.
     async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
         let stored = self.0.lock().get(name).and_then(|step| step.value.clone());
         Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))

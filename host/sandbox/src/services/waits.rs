@@ -10,11 +10,12 @@ use super::steps::{StepError, Waited};
 pub struct AwaitedJob {
     /// The job's id.
     pub id: String,
-    /// Its final status.
+    /// The job's final status.
     pub status: FinalStatus,
-    /// Its result, if it completed with one other than `null`. A result that isn't JSON is encoded as a JSON string.
+    /// The job's result, if it completed with one other than `null`. A result that isn't JSON is encoded as a JSON
+    /// string.
     pub result: Option<Box<RawValue>>,
-    /// Why it is dead or cancelled, if that is known.
+    /// Why the job is dead or cancelled, if that is known.
     pub error: Option<String>,
 }
 
@@ -22,11 +23,11 @@ pub struct AwaitedJob {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FinalStatus {
-    /// It has a result.
+    /// The job succeeded.
     Completed,
-    /// It failed permanently.
+    /// The job failed permanently.
     Dead,
-    /// It was cancelled.
+    /// The job was cancelled.
     Cancelled,
 }
 
