@@ -13,14 +13,15 @@ use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel,
 /// libraries. Compiled code is cached by the digest of the original file, so increment this when their output changes.
 const COMPONENTIZE: u32 = 8;
 
-/// What code is compiled for.
+/// The engine settings that compiled code depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodeSettings {
-    /// Whether it counts fuel.
+    /// Whether the code counts fuel.
     pub(crate) counts_fuel: bool,
-    /// Whether it may use exceptions, GC and 64-bit memories.
+    /// Whether the code may use exceptions, GC and 64-bit memories.
     pub(crate) has_extensions: bool,
-    /// Address space reserved for each memory; `None` for 4 GiB, with which no access needs a bounds check.
+    /// The bytes of address space reserved for each memory. `None` means 4 GiB, with which no access needs a bounds
+    /// check.
     pub(crate) memory_reservation: Option<u64>,
 }
 
@@ -40,7 +41,7 @@ impl CodeSettings {
         Engine::new(&config)
     }
 
-    /// Everything about an engine except how it allocates instances.
+    /// Returns the engine's configuration, except for its allocation strategy, which the caller sets.
     pub(crate) fn config(&self) -> Config {
         let mut config = Config::new();
         config
@@ -66,7 +67,7 @@ impl CodeSettings {
     }
 }
 
-/// A hash of everything that the code of an engine depends on besides its source.
+/// Returns a hash of everything that an engine's compiled code depends on, besides the source file.
 pub(crate) fn settings_hash(engine: &Engine) -> String {
     let mut hasher = Stable(Sha256::new());
     engine.precompile_compatibility_hash().hash(&mut hasher);

@@ -1,8 +1,8 @@
 //! Runs a hook when the process dies of an abort or a fault.
 //!
-//! Guests trap through the same signals. wasmtime handles those and passes the rest to the handler that was installed
-//! before its own, so this one only sees real crashes. Signal libraries refuse these signals or don't use the alternate
-//! stack, which a stack overflow needs.
+//! Guests trap through the same signals. wasmtime handles guest traps and passes other signals to the handler that was
+//! installed before its own, so this handler only sees real crashes. It is installed by hand, because signal libraries
+//! either refuse these signals or don't use the alternate stack, which a stack overflow needs.
 
 #![expect(unsafe_code, reason = "wasmtime passes on faults only to a raw signal handler")]
 
@@ -14,7 +14,7 @@ type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
 
 const SIGNALS: [c_int; 5] = [libc::SIGABRT, libc::SIGSEGV, libc::SIGBUS, libc::SIGILL, libc::SIGFPE];
 
-/// The handlers that ours replaced. The standard library has one that reports stack overflows.
+/// The signal handlers that [`handle`] replaced. The standard library installs one that reports stack overflows.
 static PREVIOUS: OnceLock<[(c_int, Option<Handler>); 5]> = OnceLock::new();
 
 static HOOK: OnceLock<Box<dyn Fn(c_int) + Send + Sync>> = OnceLock::new();
@@ -69,7 +69,8 @@ extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_
         }
         libc::signal(signal, libc::SIG_DFL);
         libc::raise(signal);
-        // The kernel ignores that signal if this is process 1, as in a container.
+        // The kernel ignores the raised signal if this is process 1, as in a container, so exit as a shell would report
+        // it.
         libc::_exit(128 + signal);
     }
 }
@@ -88,7 +89,7 @@ mod tests {
         if black_box(true) { black_box(recurse(depth + 1)) } else { depth }
     }
 
-    /// Runs itself again in a child process, which crashes.
+    /// The test runs itself again in a child process, and the child crashes.
     #[test]
     fn an_abort_and_a_stack_overflow_reach_the_hook() {
         if let Ok(how) = std::env::var("JOBQ_TEST_CRASH") {

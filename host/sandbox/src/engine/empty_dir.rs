@@ -14,7 +14,8 @@ impl EmptyDir {
     ///
     /// # Errors
     ///
-    /// Fails if none can be created there, or if it can't be opened again by [`path`](Self::path).
+    /// Fails if no directory can be created in `parent`, or if the deleted directory can't be reopened through
+    /// [`path`](Self::path).
     pub(crate) fn create(parent: &Path) -> io::Result<Self> {
         let dir = tempfile::tempdir_in(parent)?;
         let open = Self(File::open(dir.path())?);
@@ -23,7 +24,7 @@ impl EmptyDir {
         Ok(open)
     }
 
-    /// A path by which this process can open it.
+    /// Returns a path under `/proc` through which this process can open the deleted directory.
     pub(crate) fn path(&self) -> PathBuf {
         format!("/proc/self/fd/{}", self.0.as_raw_fd()).into()
     }

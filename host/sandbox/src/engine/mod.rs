@@ -42,10 +42,10 @@ const INSTANCE_SIZE: usize = 1 << 20;
 /// The bytes that an instance needs for each function that is in a table.
 const FUNCTION_REFERENCE: usize = 32;
 
-/// The largest 32-bit memory. A 64-bit one has the same limit.
+/// The size of the largest 32-bit memory, in bytes. jobq applies the same limit to 64-bit memories.
 const LARGEST_MEMORY: usize = 4 << 30;
 
-/// The bytes of written pages that the slots share between attempts. Each gets at least 1 MiB regardless.
+/// The total bytes of guest memory that stay resident between attempts, divided among the slots. See [`keep_resident`].
 const RESIDENT_BUDGET: usize = 256 << 20;
 
 /// The capacity and features of a [`Sandbox`].
@@ -81,7 +81,7 @@ pub enum EngineError {
     Setup(String),
 }
 
-/// Runs guests. Share it in an [`Arc`].
+/// Runs guests under limits, in a fixed number of slots. Create one per process, and share it in an [`Arc`].
 pub struct Sandbox {
     options: SandboxOptions,
     pub(crate) ticker: Ticker,
@@ -92,20 +92,20 @@ pub struct Sandbox {
     placeholders: OnceLock<Option<Placeholders>>,
     fuel: OnceLock<EnginePool>,
     time: OnceLock<EnginePool>,
-    /// Held while an engine is created.
+    /// Held while an engine is created, so that two threads don't both reserve its address space.
     creating: Mutex<()>,
 }
 
-/// An engine and everything created once for it.
+/// An engine, with its linkers and its slots.
 pub(crate) struct EnginePool {
     pub(crate) engine: Engine,
-    /// What its code has to be compiled for.
+    /// The settings that code must be compiled with to run on this engine.
     code: CodeSettings,
-    /// For components.
+    /// The linker for components.
     pub(crate) linker: Linker<Host>,
-    /// For programs that are core modules.
+    /// The linker for programs that are core modules.
     pub(crate) preview1: wasmtime::Linker<Host>,
-    /// One permit for each slot, so that the pool never runs out.
+    /// One permit for each slot, so that wasmtime's instance pool never runs out.
     pub(crate) slots: Arc<Semaphore>,
 }
 
@@ -116,12 +116,12 @@ impl Sandbox {
     ///
     /// # Errors
     ///
-    /// Fails if its thread can't be started.
+    /// Fails if the thread that interrupts guests can't be started.
     pub fn new(options: SandboxOptions) -> Result<Self, EngineError> {
         let slots = options.slots.max(1);
         let files = Arc::new(SharedFiles::new(TmpDirs { preferred: options.tmp_dir.clone() }));
         let sweeping = Arc::clone(&files);
-        // If the thread can't start, the next sandbox sweeps.
+        // If the thread can't start, the stale directories stay until the next sandbox is created.
         _ = std::thread::Builder::new().name("jobq-sweep".into()).spawn(move || sweeping.tmp_dirs.sweep());
         Ok(Self {
             options: SandboxOptions { slots, max_memory: options.max_memory.min(LARGEST_MEMORY), ..options },
@@ -144,12 +144,12 @@ impl Sandbox {
 
     /// Sets the address at which jobq's own API accepts requests without a token, or `None` if it doesn't.
     ///
-    /// New HTTP requests and TCP connections to it are denied regardless of grants, even in running attempts.
+    /// New HTTP requests and TCP connections to that address are denied regardless of grants, even in running attempts.
     pub fn set_unauthenticated_api(&self, address: Option<SocketAddr>) {
         *self.network.unauthenticated_api.lock() = address;
     }
 
-    /// Returns the options that it was created with.
+    /// Returns the sandbox's options, with `slots` and `max_memory` clamped to the supported range.
     pub fn options(&self) -> &SandboxOptions {
         &self.options
     }
@@ -222,18 +222,19 @@ impl EnginePool {
     }
 }
 
-/// How address space is reserved for memories. With less of it guests run up to 9 % slower, and start up to 5 times
-/// slower.
+/// How address space is reserved for memories. With less than the full reservation, guests run up to 9 % slower and
+/// start up to 5 times slower.
 #[derive(Clone, Copy, Debug)]
 enum Reservation {
     /// 4 GiB for each memory of the pool, so that no access needs a bounds check.
     Full,
-    /// As much as a memory may grow to.
+    /// Each memory of the pool gets only as much as the largest memory limit.
     Minimal,
     /// No pool: each memory is mapped when it is created.
     OnDemand,
 }
 
+/// Creates an engine with the largest [`Reservation`] that the system allows.
 fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeSettings), EngineError> {
     let mut last_error = None;
     for reservation in [Reservation::Full, Reservation::Minimal, Reservation::OnDemand] {
@@ -266,15 +267,17 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
     Err(last_error.map_or_else(|| EngineError::Setup("no configuration".into()), setup))
 }
 
-/// Every total is the number of slots times the maximum per component, so that a guest with a slot has all it needs.
+/// Sizes wasmtime's instance pool. Every total is the number of slots times the maximum per component, so that a guest
+/// with a slot has everything it needs.
 fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     let slots = options.slots;
-    // Don't downgrade wasmtime: 48.0.8 misses written pages that are swapped out, and the next guest can read them.
+    // Don't downgrade wasmtime. In 48.0.8 the page scan misses written pages that are swapped out, so the next guest
+    // can read them. See https://github.com/bytecodealliance/wasmtime/pull/14357.
     let scan = PoolingAllocationConfig::is_pagemap_scan_available();
     let instance_size = options.max_table_elements.saturating_mul(FUNCTION_REFERENCE).saturating_add(INSTANCE_SIZE);
     let mut pool = PoolingAllocationConfig::new();
-    // Component instances aren't pooled, so this is only a count. Loading a program needs one in addition to those of
-    // the slots.
+    // Component instances take no pooled resources, so their number needn't be limited. Loading a core program briefly
+    // creates one outside any slot.
     pool.total_component_instances(u32::MAX)
         .total_stacks(slots)
         // A GC heap occupies a memory slot.
@@ -298,10 +301,12 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     pool
 }
 
-/// How many bytes of a memory are reset in place. The rest is released, and costs the next attempt a fault per page.
+/// Returns how many bytes of a memory wasmtime resets in place after an attempt. The rest is released, and costs the
+/// next attempt a page fault per page.
 ///
-/// A `scan` finds the written pages: nearly 1 MiB for the Python template, and over 2 MiB with asyncio. Without it, the
-/// start of the memory is overwritten whether it was used or not.
+/// If the kernel can `scan` for written pages, only those count: nearly 1 MiB for the Python template, and over 2 MiB
+/// with asyncio. Otherwise, wasmtime overwrites the start of the memory whether it was used or not, so the amount is
+/// kept small.
 fn keep_resident(slots: u32, scan: bool) -> usize {
     if scan { (RESIDENT_BUDGET / slots as usize).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
 }
@@ -312,6 +317,6 @@ fn setup(error: wasmtime::Error) -> EngineError {
 
 /// Returns the version of wasmtime in this build.
 pub fn wasmtime_version() -> &'static str {
-    // wasmtime doesn't export its version, but pins this crate to the same one.
+    // wasmtime doesn't export its version, but it requires exactly the same version of wasmtime-environ.
     wasmtime_environ::VERSION
 }

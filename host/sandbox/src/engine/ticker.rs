@@ -14,7 +14,7 @@ use wasmtime::{Engine, EngineWeak};
 /// How often each running guest calls its epoch callback.
 const TICK: Duration = Duration::from_millis(5);
 
-/// After this many ticks without a running guest, the thread sleeps until one starts.
+/// After this many ticks without a running guest, the ticker thread sleeps until a guest starts.
 const IDLE_TICKS: u32 = 100;
 
 /// Increments the epochs of its engines while guests run.
@@ -32,7 +32,7 @@ struct Shared {
     closed: AtomicBool,
 }
 
-/// Keeps the ticker running until it is dropped.
+/// A guard that keeps the ticker running while a guest runs.
 pub(crate) struct Ticking<'a>(&'a Shared);
 
 /// Tells one guest whether its time slice is over, without reading a clock.
@@ -54,7 +54,7 @@ impl Ticker {
         let shared = Arc::new(Shared::default());
         let thread = thread::Builder::new().name("epoch".into()).spawn({
             let shared = Arc::clone(&shared);
-            // Without ticks, no timeout could stop a guest, not even for a shutdown.
+            // Abort if the ticker panics. Without ticks, neither a timeout nor a shutdown could stop a guest.
             move || catch_unwind(AssertUnwindSafe(|| tick(&shared))).unwrap_or_else(|_| std::process::abort())
         })?;
         Ok(Self { shared, thread: thread.thread().clone() })
@@ -70,8 +70,8 @@ impl Ticker {
 
     /// Keeps the ticker running until the returned guard is dropped.
     pub(crate) fn wake(&self) -> Ticking<'_> {
-        // These operations and those in `sleep` are totally ordered: either the thread sees a guest, or we see it
-        // asleep.
+        // These operations and those in `sleep` are sequentially consistent, so no wake-up is lost: either the ticker
+        // thread sees the new guest, or this thread sees that the ticker is asleep.
         self.shared.running.fetch_add(1, Ordering::SeqCst);
         if self.shared.asleep.load(Ordering::SeqCst) {
             self.thread.unpark();

@@ -18,10 +18,11 @@ use super::error::LoadError;
 use super::missing_imports::MissingImports;
 use super::sections::{sections, unreadable};
 
-/// The maximum number of imports in a core module. They are indexed in this process before the module is validated.
+/// The maximum number of imports in a core module. The limit is needed because the daemon itself collects the imports,
+/// before the module is validated.
 const MAX_IMPORTS: usize = 10_000;
 
-/// Characters of a text file, or bytes of any other, that an error message shows.
+/// How much of a file that isn't WebAssembly the error shows: characters of a text file, or bytes of a binary one.
 const SHOWN: usize = 16;
 
 /// Converts a `.wasm` file to a component. If you change the output, increment `code_settings::COMPONENTIZE`.
@@ -67,7 +68,7 @@ fn convert<'a>(
     }
 }
 
-/// What parsing the file shows about it.
+/// The kind and the imports of a file, found by parsing it.
 struct Outline<'a> {
     kind: FileKind,
     /// The imports of a core module.
@@ -81,7 +82,7 @@ enum FileKind {
     World(&'static [u8]),
     /// A core module with a main function.
     Program,
-    /// A core module with neither.
+    /// A core module with neither a `component-type` section nor a main function.
     Library,
 }
 
@@ -122,7 +123,7 @@ fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
     Ok(Outline { kind, imports })
 }
 
-/// Makes a component of a module that says which world it is for.
+/// Converts a core module that has a `component-type` section to a component.
 fn adapt(module: &[u8], adapter: &[u8]) -> Result<Vec<u8>, LoadError> {
     ComponentEncoder::default()
         .module(module)
@@ -131,7 +132,7 @@ fn adapt(module: &[u8], adapter: &[u8]) -> Result<Vec<u8>, LoadError> {
         .map_err(|error| LoadError::Encode(format!("{error:#}")))
 }
 
-/// The error for a file that isn't WebAssembly: what it is instead.
+/// Returns the error for a file that isn't WebAssembly, which says what the file seems to be instead.
 fn not_wasm(bytes: &[u8]) -> LoadError {
     const NATIVE: [&[u8]; 5] = [b"\x7fELF", b"MZ", b"\xcf\xfa\xed\xfe", b"\xfe\xed\xfa\xcf", b"\xca\xfe\xba\xbe"];
     if bytes.is_empty() {

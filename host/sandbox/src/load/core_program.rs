@@ -1,8 +1,12 @@
-//! Programs that are core modules for WASI preview 1. They run as they are, not as components.
+//! Programs that are core modules for WASI preview 1. They run directly, without being adapted to components.
 //!
-//! An adapter would make components of them, but it keeps its state in pages that it adds to the program's memory, and
-//! the runtimes of Go and TinyGo claim all of that memory for their own heap. The compiler and the cache only handle
-//! components, so such a module travels through them in a component that does nothing but export it.
+//! The preview 1 adapter keeps its state in pages that it adds to the program's memory, and the runtimes of Go and
+//! TinyGo claim all of that memory for their heap (for TinyGo, see
+//! <https://github.com/bytecodealliance/wasm-tools/pull/2243>). Such programs could be adapted once both runtimes leave
+//! the adapter's pages alone.
+//!
+//! The compiler and the cache only handle components, so the module is wrapped in a *carrier*: a component that does
+//! nothing but export the module.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -18,23 +22,25 @@ use crate::imports::preview1::PREVIEW1;
 /// The function that runs a program.
 pub(crate) const START: &str = "_start";
 
-/// The name of the module in its component.
+/// The name under which a carrier exports its module.
 const NAME: &str = "program";
 
 /// The first bytes of a component.
 const PREAMBLE: &[u8] = b"\0asm\x0d\0\x01\0";
 
-/// The number of a section that holds a core module.
+/// The id of the component section that contains a core module.
 const CORE_MODULE: u8 = 1;
 
-/// The last bytes of the component: a section (11) of 14 bytes with one export, called `program`, the core module (0,
-/// 17) with the index 0.
+/// The last bytes of a carrier. They encode an export section (id 11, 14 bytes long) with one entry, which exports the
+/// core module (sort 0, 17) at index 0 as `program`.
 const EXPORT: &[u8] = b"\x0b\x0e\x01\0\x07program\0\x11\0\0";
 
-/// The component that carries a module.
+/// Wraps `module` in a carrier component.
 ///
-/// A component's modules can't import a name twice, but Go's do. The repeated ones get capital letters: after
-/// `fd_write` come `Fd_write`, `fD_write` and `FD_write`. [`link`] ignores them.
+/// A module inside a component can't import a name twice, but Go's modules do
+/// (<https://github.com/golang/go/issues/60525>). Each repeat is made unique with capital letters: after `fd_write`
+/// come `Fd_write`, `fD_write` and `FD_write`. [`link`] maps these names back. The renaming can go when no supported Go
+/// version repeats an import.
 pub(crate) fn carry(module: &[u8]) -> Vec<u8> {
     let mut component = Vec::with_capacity(PREAMBLE.len() + module.len() + EXPORT.len() + 6);
     component.extend(PREAMBLE);
@@ -62,7 +68,7 @@ pub(crate) fn carry(module: &[u8]) -> Vec<u8> {
     component
 }
 
-/// The imports of a module, as far as it is valid.
+/// Returns the imports of a module, up to the first parse error.
 fn imports(module: &[u8]) -> impl Iterator<Item = Import<'_>> {
     let sections = Parser::new(0).parse_all(module).map_while(Result::ok);
     let imports = sections.filter_map(|section| match section {
@@ -72,7 +78,7 @@ fn imports(module: &[u8]) -> impl Iterator<Item = Import<'_>> {
     imports.flatten()
 }
 
-/// Makes a letter a capital for each bit of `number` that is set.
+/// Encodes `number` in the case of `name`: the nth lower-case letter becomes a capital if bit n is set.
 fn capitalize(name: &mut [u8], mut number: usize) {
     for letter in name.iter_mut().filter(|letter| letter.is_ascii_lowercase()) {
         if number & 1 == 1 {
@@ -86,14 +92,14 @@ fn is_repeated(import: &ImportType<'_>) -> bool {
     import.name().bytes().any(|letter| letter.is_ascii_uppercase())
 }
 
-/// The names of the functions that a program imports, each once.
+/// Returns the names of the functions that a program imports, without repeats.
 pub(crate) fn functions(module: &Module) -> Vec<String> {
     let once = module.imports().filter(|import| !is_repeated(import));
     once.map(|import| import.name().to_owned()).collect()
 }
 
-/// Whether a component was made by [`carry`]. No other is instantiated to get at its modules: that could run guest
-/// code.
+/// Whether the component `wasm` was made by [`carry`]. Only a carrier may be instantiated while loading, because
+/// instantiating any other component could run guest code.
 fn carries_module(wasm: &[u8]) -> bool {
     let Some(Ok(Payload::ModuleSection { unchecked_range, .. })) = Parser::new(0).parse_all(wasm).nth(1) else {
         return false;
@@ -101,7 +107,8 @@ fn carries_module(wasm: &[u8]) -> bool {
     wasm.get(unchecked_range.end..) == Some(EXPORT)
 }
 
-/// The module that a component carries; `None` for any other component. `wasm` is the component before it was compiled.
+/// Returns the module inside a carrier, or `None` for any other component. `wasm` is what `component` was compiled
+/// from.
 pub(crate) fn carried(component: &Component, wasm: &[u8]) -> Result<Option<Module>, LoadError> {
     if !carries_module(wasm) {
         return Ok(None);
@@ -124,7 +131,7 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
     for import in module.imports().filter(is_repeated) {
         let module = import.module();
         let name = import.name();
-        // A failure is reported below.
+        // If the original name isn't defined, `instantiate_pre` reports that below.
         _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
     }
 
@@ -166,7 +173,7 @@ mod tests {
     fn a_component_that_would_run_code_is_not_taken_for_one_that_carries_a_module() {
         let module = wat::parse_str("(module (func $begin unreachable) (start $begin))").unwrap();
         let mut component = carry(&module);
-        // Instantiates the module (0) with index 0 without imports.
+        // An instance section that instantiates module 0 without arguments.
         let instance = b"\x02\x04\x01\0\0\0";
         component.splice(component.len() - EXPORT.len()..component.len() - EXPORT.len(), *instance);
         wasmparser::validate(&component).unwrap();

@@ -31,10 +31,10 @@ pub enum LoadError {
     /// The file is truncated.
     #[error("the file ends unexpectedly: it was truncated, or is still being written")]
     Truncated,
-    /// The text format of WebAssembly.
+    /// The file is in the WebAssembly text format.
     #[error("this is WebAssembly in text format; convert it with `wasm-tools parse`")]
     Wat,
-    /// Some other text.
+    /// The file is some other text, which starts with these characters.
     #[error("this is text, not WebAssembly; it starts with {0:?}")]
     Text(String),
     /// A native program or library, or code compiled by wasmtime.
@@ -43,7 +43,7 @@ pub enum LoadError {
          built from"
     )]
     Native,
-    /// Any other file.
+    /// The file is in an unknown binary format, and starts with these bytes, in hex.
     #[error("this is not WebAssembly; it starts with the bytes {0}")]
     NotWasm(String),
     /// A core module that is neither a program nor a handler.
@@ -53,21 +53,21 @@ pub enum LoadError {
          command-line build, or build it with the bindings of the world `job-handler` and don't strip that section"
     )]
     CoreModule,
-    /// It has imports that this host doesn't provide.
+    /// The file has imports that this host doesn't provide.
     #[error("{0}")]
     MissingImports(MissingImports),
-    /// It uses shared memory or atomic instructions.
+    /// The file uses shared memory or atomic instructions.
     #[error("it was built for threads, which this host does not support; build it without threads and atomics")]
     Threads,
-    /// It uses the exception handling instructions that preceded the standard ones.
+    /// The file uses the exception handling instructions that preceded the standard ones.
     #[error(
         "it uses legacy exceptions (`try` and `catch`), which this host does not support; convert it with `wasm-opt \
          --all-features --translate-to-exnref`, or build it for standard exceptions (clang: `-mllvm \
          -wasm-use-legacy-eh=false`)"
     )]
     LegacyExceptions,
-    /// It uses exceptions, GC or a 64-bit memory, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions) is
-    /// off.
+    /// The file uses exceptions, GC or a 64-bit memory, and [`SandboxOptions::wasm_extensions`](crate::SandboxOptions)
+    /// is off.
     #[error(
         "it uses exceptions, GC or 64-bit memory, which are turned off ({0}); set `wasm_extensions = true` under \
          `[plugins]` in jobq.toml, and restart the daemon"
@@ -76,7 +76,7 @@ pub enum LoadError {
     /// A core module with a `component-type` section that fails to become a component.
     #[error("cannot turn this core module into a component: {0}")]
     Encode(String),
-    /// It is invalid, or uses a proposal that isn't enabled.
+    /// The file is invalid, or uses a proposal that isn't enabled.
     #[error("this is not valid WebAssembly, or uses a feature this host does not have: {0}")]
     Invalid(String),
     /// The system doesn't let this process execute code that it has compiled.
@@ -85,18 +85,18 @@ pub enum LoadError {
          `MemoryDenyWriteExecute=` from the unit; under SELinux, allow `execmem`"
     )]
     NoExecutableMemory(String),
-    /// It was built for WASI 0.3.
+    /// The file was built for WASI 0.3.
     #[error(
         "it uses asynchronous functions of the component model (WASI 0.3), which stay off until wasmtime ships security \
          fixes for them; build it for WASI 0.2 (with componentize-qjs: `--sync`)"
     )]
     Async,
-    /// It was built for another version of the contract.
+    /// The file was built for another version of the contract.
     #[error(
         "it was built for the contract `{wanted}`, but this jobq serves `jobq:handler@0.1.x`; rebuild it for 0.1, or update jobq"
     )]
     Contract {
-        /// Name and version it was built for.
+        /// The package name and version that the file was built for.
         wanted: String,
     },
     /// A valid component that isn't a handler.
@@ -106,7 +106,7 @@ pub enum LoadError {
          function", exported(.exports)
     )]
     OtherWorld {
-        /// What it exports.
+        /// The names of the component's exports.
         exports: Vec<String>,
     },
     /// A program that is a core module imports a function of WASI with the wrong type.
@@ -117,13 +117,13 @@ pub enum LoadError {
     WrongProgramImport {
         /// The name of the function.
         what: String,
-        /// The difference.
+        /// How the type differs, in wasmtime's words.
         reason: String,
     },
     /// The entry point of a program can't be called.
     #[error("its export `_start` is not a function without parameters and results, so it cannot be run as a program")]
     WrongStart,
-    /// A program calls WASI, which can't reach its memory.
+    /// A program imports WASI, but doesn't export its memory.
     #[error(
         "it calls WASI, but does not export its memory, so WASI cannot exchange data with it; export it as `memory`, \
          as linkers do by default"
@@ -138,10 +138,10 @@ pub enum LoadError {
     WrongType {
         /// The name of the import or export.
         what: String,
-        /// The difference.
+        /// How the type differs, in wasmtime's words.
         reason: String,
     },
-    /// Its initial memory is over every limit.
+    /// The initial memory exceeds every job type's limit.
     #[error(
         "it needs {} of memory to start, more than any job type may have ({}); raise `memory` in jobq.toml",
         ByteSize::b(*.minimum), ByteSize::b(*.limit)
@@ -152,7 +152,7 @@ pub enum LoadError {
         /// The largest memory limit of any job type.
         limit: u64,
     },
-    /// One of its initial tables exceeds every job type's limit.
+    /// An initial table exceeds every job type's limit.
     #[error(
         "it needs a table of {minimum} elements, more than any job type may have ({limit}); {}",
         table_remedy(*.minimum, "its `[jobs.NAME]` in jobq.toml, and restart the daemon")
@@ -163,7 +163,7 @@ pub enum LoadError {
         /// The largest table limit of any job type.
         limit: u64,
     },
-    /// It has more imports, memories, tables or instances than a guest may have.
+    /// The file has more imports, memories, tables or instances than a guest may have.
     #[error("it exceeds the limits for a handler: {0}")]
     TooLarge(String),
     /// The engine can't be created.

@@ -1,6 +1,7 @@
 //! Limits how many component instances a plugin creates. Each has a handle table that the memory limit doesn't cover.
 //!
-//! wasmtime limits only core instances, and a few nested definitions can create thousands of component instances.
+//! wasmtime 48 limits only core instances, and a few nested definitions can create thousands of component instances. No
+//! upstream report is known. This check can go when wasmtime can limit the component instances in a store.
 
 use wasmparser::{ComponentAlias, ComponentExternalKind, ComponentInstance, ComponentOuterAliasKind};
 use wasmparser::{ComponentTypeRef, Payload};
@@ -17,9 +18,10 @@ pub(super) struct Instances(Vec<Definition>);
 #[derive(Default)]
 struct Definition {
     is_component: bool,
-    /// The number of nested instances that are created when it is instantiated.
+    /// The number of nested instances that instantiating this definition creates.
     nested: usize,
-    /// How many instances each component in its index space would create, or `None` for one defined elsewhere.
+    /// For each component in this definition's index space, the number of instances that it would create. The number is
+    /// `None` for a component that is imported, aliased or re-exported.
     components: Vec<Option<usize>>,
 }
 

@@ -5,6 +5,9 @@
 //! loop on every long path that follows a call prevents this. Most functions need none.
 //!
 //! Catching an exception counts as a return.
+//!
+//! This applies to wasmtime 48, and no upstream report is known. The empty loops can go when wasmtime bounds the code
+//! that runs between two epoch checks.
 
 use wasm_encoder::Encode;
 use wasmparser::{Catch, FunctionBody, Operator, Parser, Payload, Validator};
@@ -21,7 +24,7 @@ const MAX_UNCHECKED: usize = 500;
 /// interrupted.
 const MAX_CATCHES: usize = 1_000;
 
-/// The instructions `loop` and `end`.
+/// The encoding of `loop end`, which does nothing but make wasmtime check the epoch.
 const EMPTY_LOOP: [u8; 3] = [0x03, 0x40, 0x0b];
 
 /// Adds interruption points to a component from [`componentize`](crate::componentize). Compile the result.
@@ -57,7 +60,7 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
             }
             (_, Some((id, range))) => {
                 output.current.push(id);
-                // Out of range only in a truncated file, which the next payload reports.
+                // The range is out of bounds only in a truncated file, and the next payload reports that error.
                 wasm.get(range).unwrap_or_default().encode(&mut output.current);
             }
             (_, None) => {}
@@ -96,6 +99,7 @@ impl Nested {
     }
 }
 
+/// Returns the code of a function, with an empty loop inserted wherever a path after a call gets too long.
 fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     let bytes = body.as_bytes();
     let mut reader = body.get_operators_reader()?;
@@ -122,7 +126,8 @@ fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     Ok(output)
 }
 
-/// The length of the longest path from a call to some point, without a check. `None` if there is no such path.
+/// The most instructions that can have run since a call returned, without an epoch check in between. `None` if every
+/// path to this point has passed a check since its last call.
 type Unchecked = Option<usize>;
 
 /// Follows a function's control flow. One pass is enough, because every backward branch leads to a loop header.
@@ -136,9 +141,9 @@ struct Flow {
 
 #[derive(Default)]
 struct Block {
-    /// The paths that skip the first arm of an `if`.
+    /// The count on the path that skips the first arm of an `if`.
     to_else: Unchecked,
-    /// The paths that branch to this block.
+    /// The highest count on the paths that branch to this block's label.
     to_end: Unchecked,
     catches: usize,
 }

@@ -1,4 +1,4 @@
-//! From a compiled component to a plugin: checks its imports, its exports and the memory it starts with.
+//! Turns a compiled component into a plugin, after checking its imports, its exports and its initial memory.
 
 use std::sync::Arc;
 
@@ -20,13 +20,13 @@ use crate::engine::Sandbox;
 use crate::imports::preview1::PREVIEW1;
 use crate::limits::Metering;
 
-/// The prefix of all names of the contract.
+/// The prefix of every interface name in the handler contract.
 const CONTRACT: &str = "jobq:handler/";
 
-/// The versions of the contract that are served.
+/// The version prefix of the contract versions that this host supports.
 const SERVED: &str = "@0.1.";
 
-/// Bytes of a page of memory.
+/// The size of a WebAssembly memory page, in bytes.
 const PAGE: u64 = 64 << 10;
 
 impl Sandbox {
@@ -77,12 +77,12 @@ impl Sandbox {
     }
 }
 
-/// The entry point of a component, and the names of its imports.
+/// Links a component, and returns its entry point and the names of its imports.
 fn link_component(linker: &Linker<Host>, component: &Component) -> Result<(Entry, Vec<String>), LoadError> {
     let (imports, exports) = names(component);
     check_versions(&imports, &exports)?;
-    // This also refuses functions that are linked but have no listed bounds, such as those that a wasmtime upgrade
-    // adds.
+    // This check also refuses functions that the linker defines but `bounds.txt` doesn't list, such as those that a
+    // wasmtime upgrade adds.
     if let Some(missing) = MissingImports::of_component(component) {
         return Err(LoadError::MissingImports(missing));
     }
@@ -125,7 +125,8 @@ fn program_entry(linked: InstancePre<Host>, interface: &str) -> wasmtime::Result
     CommandPre::new(linked).map(Entry::Program)
 }
 
-/// Checks the type of an export now; wasmtime checks it only when it is called.
+/// Checks the type of an exported function while loading. wasmtime itself would check the type only when a job calls
+/// the function.
 fn check_type<Arguments, Return>(linked: &InstancePre<Host>, interface: &str, function: &str) -> wasmtime::Result<()>
 where
     Arguments: ComponentNamedList + Lower,

@@ -1,5 +1,5 @@
-//! What can be read from a `.wasm` without running it: its form, the tools that produced it, the names it has for
-//! traces.
+//! Reads the metadata of a `.wasm` file without running it: its form, the tools that produced it, and its debug
+//! information.
 
 use std::collections::BTreeSet;
 
@@ -24,18 +24,18 @@ pub enum Form {
 pub struct Tool {
     /// `language`, `processed-by` or `sdk`.
     pub role: String,
-    /// Its name.
+    /// The tool's name, such as `rustc`.
     pub name: String,
-    /// Its version; often empty.
+    /// The tool's version, which is often empty.
     pub version: String,
 }
 
 /// The metadata of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Metadata {
-    /// Component or core module.
+    /// Whether the file is a component or a core module.
     pub form: Form,
-    /// Up to 100 of the tools that produced it.
+    /// Up to 100 of the tools that produced the file.
     pub tools: BTreeSet<Tool>,
     /// Whether stack frames show function names.
     pub has_names: bool,

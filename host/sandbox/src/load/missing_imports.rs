@@ -11,7 +11,7 @@ use crate::bindings::CONTRACT;
 use crate::imports::preview1::PREVIEW1;
 use crate::imports::{bounds, config, logging};
 
-/// The list is truncated to this many bytes, so that a hostile file can't flood the log.
+/// The list of missing imports is truncated to this many bytes, so that a hostile file can't flood the log.
 const MAX_TEXT: usize = 16 << 10;
 
 /// Names are truncated to this many characters.
@@ -23,18 +23,19 @@ const MAX_RESOURCES: usize = 200;
 /// The imports of a file that this host doesn't provide. Displays as their names, followed by the cause and a remedy.
 #[derive(Debug)]
 pub struct MissingImports {
-    /// The functions of each module or interface.
+    /// The missing functions, grouped by module or interface.
     names: BTreeMap<String, BTreeSet<String>>,
     cause: String,
 }
 
-/// Another host, recognised by an import that it provides.
+/// A host other than jobq that a file may have been built for, recognized by an import that only that host provides.
 struct OtherHost {
     provides: fn(&Import<'_>) -> bool,
     cause: &'static str,
 }
 
-/// The first match wins. Several of these also use threads, but disabling threads wouldn't be enough.
+/// The known hosts, of which the first match is reported. Threads come late in the list, because files for several
+/// other hosts also use threads, and disabling threads wouldn't make those files load.
 const OTHER_HOSTS: &[OtherHost] = &[
     OtherHost {
         provides: |import| import.name.starts_with("napi_"),
@@ -47,7 +48,7 @@ const OTHER_HOSTS: &[OtherHost] = &[
         cause: "It was built with wasm-bindgen for a JavaScript host; build it with `--target wasm32-wasip2` instead",
     },
     OtherHost {
-        // Optimised builds shorten all names, and call the module `a`.
+        // Emscripten's optimized builds shorten all names, and call the import module `a`.
         provides: |import| {
             import.module == "a" || import.name.contains("emscripten_") || import.name.starts_with("__syscall_")
         },
@@ -104,7 +105,8 @@ impl MissingImports {
         let engine = component.engine();
         let mut names = BTreeMap::new();
         let mut resources = Vec::new();
-        // An interface may re-export a resource of an earlier one, which then needs no implementation.
+        // An interface may re-export a resource of an earlier interface. Only the first mention of a resource needs an
+        // implementation.
         let mut is_new = |resource| {
             let is_new = !resources.contains(&resource);
             if is_new && resources.len() < MAX_RESOURCES {
@@ -181,6 +183,7 @@ fn is_newer_contract(interface: &str) -> bool {
     interface.starts_with("jobq:handler/") && patch(interface, "@0.1.") > patch(CONTRACT, "0.1.")
 }
 
+/// Returns the patch version that follows `minor` in `name`, such as 6 for `@0.2.` in `wasi:io/poll@0.2.6`.
 fn patch(name: &str, minor: &str) -> Option<u32> {
     name.split_once(minor)?.1.parse().ok()
 }

@@ -1,4 +1,5 @@
-//! The parts of a plugin that wasmtime copies for each attempt, outside the memory limit.
+//! Limits the parts of a plugin that wasmtime copies for each attempt, because the memory limit doesn't cover the
+//! copies.
 
 use wasmparser::{CustomSectionReader, ElementItems, ElementKind, KnownCustom, Name, Payload};
 
@@ -31,7 +32,8 @@ impl PassiveElements {
     }
 }
 
-/// Returns whether `section` is a name section that should be dropped. Frames then show function numbers.
+/// Returns whether `section` is a name section with a name over [`MAX_NAME`] bytes. The caller drops such a section,
+/// and stack frames then show function numbers.
 pub(super) fn has_huge_name(section: &CustomSectionReader<'_>) -> bool {
     let KnownCustom::Name(names) = section.as_known() else { return false };
     names.map_while(Result::ok).any(|names| match names {

@@ -27,13 +27,13 @@ pub struct Plugin(Arc<Linked>);
 /// An interface that a plugin imports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interface {
-    /// Its name, such as `wasi:clocks/wall-clock@0.2.6`.
+    /// The interface's name, such as `wasi:clocks/wall-clock@0.2.6`.
     pub name: String,
     /// The functions that the plugin imports from it, in the plugin's order.
     pub functions: Vec<String>,
 }
 
-/// Everything known about a plugin.
+/// The data that the clones of a [`Plugin`] share.
 pub(crate) struct Linked {
     pub(crate) entry: Entry,
     pub(crate) metering: Metering,
@@ -68,17 +68,17 @@ impl Plugin {
         }
     }
 
-    /// Returns which engine it runs on.
+    /// Returns whether the plugin was compiled for the engine that counts fuel.
     pub fn metering(&self) -> Metering {
         self.0.metering
     }
 
-    /// Returns the names of its imports, in their original order.
+    /// Returns the names of the plugin's imports, in their original order.
     pub fn imports(&self) -> &[String] {
         &self.0.imports
     }
 
-    /// Returns its imported interfaces with their functions.
+    /// Returns the interfaces that the plugin imports, with their functions.
     pub fn interfaces(&self) -> Vec<Interface> {
         match &self.0.entry {
             Entry::Handler(handler) => interfaces(handler.instance_pre().component()),
@@ -92,8 +92,8 @@ impl Plugin {
         }
     }
 
-    /// Returns the contract version that it was built for, such as `0.1.0`; `None` for a program that imports none of
-    /// it.
+    /// Returns the contract version that the plugin was built for, such as `0.1.0`, or `None` if the plugin uses no
+    /// `jobq:handler` interface.
     pub fn contract(&self) -> Option<String> {
         let component = match &self.0.entry {
             Entry::Handler(handler) => handler.instance_pre().component(),
@@ -108,12 +108,13 @@ impl Plugin {
         versions.next().map(|(_, version)| version.to_owned())
     }
 
-    /// Whether it calls WASI preview 1.
+    /// Whether the plugin is a core module, which calls WASI preview 1 instead of 0.2.
     pub(crate) fn is_core_module(&self) -> bool {
         matches!(self.0.entry, Entry::CoreProgram(_))
     }
 
-    /// Returns its largest initial memory, in bytes. With a lower limit, every attempt runs out of memory.
+    /// Returns the size of the plugin's largest initial memory, in bytes. With a lower limit, every attempt runs out of
+    /// memory.
     pub fn minimum_memory(&self) -> u64 {
         self.0.minimum_memory
     }
@@ -157,7 +158,6 @@ impl Plugin {
     }
 }
 
-/// The imports of a component.
 fn interfaces(component: &Component) -> Vec<Interface> {
     let engine = component.engine();
     let component_type = component.component_type();

@@ -1,7 +1,8 @@
 //! Rewrites a component so that consecutive module instantiations become one.
 //!
-//! Instantiations are deferred until something needs their exports or could observe their effects. The core modules,
-//! instances and aliases of the input are dropped, and new ones are written as they are needed.
+//! Instantiations are collected until something needs their exports or could observe their effects, and are then
+//! written as one module. The input's core modules, instances and aliases are dropped, and new ones are written as they
+//! are needed.
 
 use std::collections::HashMap;
 
@@ -13,10 +14,10 @@ use wasmparser::{CanonicalFunction, Chunk, ComponentAlias, ExternalKind, Instanc
 use super::module::{self, Import, Instantiation};
 use super::{Item, PerKind, Result, UNSUPPORTED, Unsupported, next_index};
 
-/// How deeply components may be nested. It bounds the recursion.
+/// The maximum nesting depth of components, which bounds the recursion of [`rewrite`].
 const MAX_DEPTH: usize = 8;
 
-/// Rewrites `component`, which is nested in `depth` others, and the components in it.
+/// Rewrites `component` and the components nested in it. `depth` is the number of components around `component`.
 pub(super) fn rewrite(component: &[u8], depth: usize) -> Result<Vec<u8>> {
     let mut rewriter = Rewriter { output: Component::new().finish(), ..Rewriter::default() };
     let mut parser = Parser::new(0);
@@ -45,9 +46,9 @@ pub(super) fn rewrite(component: &[u8], depth: usize) -> Result<Vec<u8>> {
 
 /// A core instance of the input.
 enum CoreInstance<'a> {
-    /// The instance of a module, by its number.
+    /// An instance of a module. Module instances are numbered in order of creation.
     Module(usize),
-    /// A list of items.
+    /// An instance that only bundles existing items under export names.
     Inline(HashMap<&'a str, Item<'a>>),
 }
 
@@ -59,8 +60,9 @@ struct Rewriter<'a> {
     items: PerKind<Vec<Item<'a>>>,
     /// Whether a module is exported or given to another component, which would break because modules are renumbered.
     passes_modules: bool,
+    /// The instantiations that the next [`flush`](Self::flush) merges into one module.
     unwritten: Vec<Instantiation<'a>>,
-    /// For each module instance that is no longer deferred, the index of the instance that contains it in the output.
+    /// For each module instance that has been written, the output's index of the merged instance that contains it.
     merged_into: Vec<u32>,
     /// The output's index of each export that has been aliased.
     aliases: HashMap<Item<'a>, u32>,
@@ -75,10 +77,11 @@ impl<'a> Rewriter<'a> {
             Payload::InstanceSection(instances) => instances.into_iter().try_for_each(|one| self.add_instance(one?)),
             Payload::ComponentAliasSection(aliases) => aliases.into_iter().try_for_each(|one| self.add_alias(one?)),
             Payload::ComponentCanonicalSection(all) => all.into_iter().try_for_each(|one| self.add_canonical(one?)),
-            // Custom sections may refer to the old indices, and wasmtime needs none of a component's own.
+            // Custom sections may refer to the old indices, and wasmtime doesn't need those at the component level.
             Payload::Version { .. } | Payload::CustomSection(_) => Ok(()),
             payload => {
-                // These can run code, which must find the tables and memories initialized.
+                // Instantiating a component or calling its start function can run code, which must find the tables and
+                // memories initialized.
                 if matches!(payload, Payload::ComponentInstanceSection(_) | Payload::ComponentStartSection { .. }) {
                     self.flush()?;
                 }
@@ -125,7 +128,8 @@ impl<'a> Rewriter<'a> {
             }
         }
         self.unwritten.push(Instantiation { number, module, imports });
-        // A start function runs last, after all segments of the merged module have been applied.
+        // A merged module runs its start function after applying all of its segments. The group must end here, so that
+        // the segments of later modules don't take effect before this start function.
         if has_start {
             self.flush()?;
         }
@@ -162,7 +166,7 @@ impl<'a> Rewriter<'a> {
         Ok(())
     }
 
-    /// Writes the deferred instantiations as one module and its instance.
+    /// Writes the collected instantiations as one merged module and its instance.
     fn flush(&mut self) -> Result<()> {
         let group = std::mem::take(&mut self.unwritten);
         if group.is_empty() {
@@ -176,7 +180,7 @@ impl<'a> Rewriter<'a> {
             arguments.push((position.to_string(), self.export_kind(kind)?, self.output_index(kind, import.item)?));
         }
 
-        // Each module comes with two instances: its arguments, and its own.
+        // Each merged module adds two core instances to the output: one that bundles its arguments, and then its own.
         let module = next_index(&mut self.module_count);
         let arguments_index = 2 * module;
         let instance_index = 2 * module + 1;

@@ -1,8 +1,9 @@
 //! Links the shared libraries of a component into one core module, so that it can be instantiated quickly.
 //!
 //! The Python and JavaScript toolchains leave each library in its own module, which adds its functions to an imported
-//! table. wasmtime does that on every instantiation, and it takes longer than a small job. A table that a module
-//! defines itself is filled lazily.
+//! table. wasmtime 48 fills an imported table on every instantiation, which takes longer than a small job. It fills a
+//! table lazily only if the module defines the table itself. No upstream report is known. Merging can go when wasmtime
+//! fills imported tables lazily too.
 //!
 //! The code keeps its interruption points, and wasmtime validates the result like any other component.
 
@@ -16,7 +17,7 @@ use std::ops::{Index, IndexMut};
 use wasm_encoder::reencode;
 use wasmparser::{ExternalKind, Parser, Payload, Validator, WasmFeatures};
 
-/// The component uses modules in a way that linkers don't, and is left as it is.
+/// The component uses its modules in a way that no known linker does, so it is compiled without merging.
 #[derive(Debug)]
 struct Unsupported;
 
@@ -77,7 +78,7 @@ impl<T> IndexMut<ExternalKind> for PerKind<T> {
     }
 }
 
-/// Returns the next index of an index space that has `count` entries, and counts it.
+/// Allocates the next index in an index space that has `count` entries.
 fn next_index(count: &mut u32) -> u32 {
     std::mem::replace(count, *count + 1)
 }

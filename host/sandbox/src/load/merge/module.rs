@@ -13,7 +13,7 @@ use super::{Item, PerKind, Result, UNSUPPORTED, Unsupported, next_index};
 
 /// A module and what it is instantiated with.
 pub(super) struct Instantiation<'a> {
-    /// The number of the instance.
+    /// The position of this instance among the component's module instances.
     pub(super) number: usize,
     pub(super) module: &'a [u8],
     pub(super) imports: Vec<Import<'a>>,
@@ -37,13 +37,15 @@ impl Import<'_> {
     }
 }
 
-/// The name under which a merged module has an export of one of its parts.
+/// Returns the name under which the merged module exports what module instance `instance` exported as `name`.
 pub(super) fn export_name(instance: usize, name: &str) -> String {
     format!("{instance}/{name}")
 }
 
-/// Returns one module that does the work of consecutive instantiations, and its imports. Each import is named after its
-/// position, in the module `""`. Only the last instantiation may have a start function.
+/// Merges consecutive instantiations into one module, and returns that module and its imports.
+///
+/// Each import has the module name `""`, and its position as its name. Only the last instantiation may have a start
+/// function.
 pub(super) fn merge<'a>(group: &[Instantiation<'a>]) -> Result<(Module, Vec<Import<'a>>)> {
     let first = group.first().map_or(0, |instantiation| instantiation.number);
     let is_external = |import: &Import<'_>| !matches!(import.item, Item::Export { instance, .. } if instance >= first);
@@ -78,7 +80,7 @@ struct Merged<'a> {
     import_counts: PerKind<u32>,
     /// The size of each index space, including imports that are yet to be written.
     counts: PerKind<u32>,
-    /// The index of each export of the modules so far.
+    /// The merged index of each export of the modules that have been added so far.
     exported: HashMap<Item<'a>, u32>,
     indices: Indices,
 }
@@ -232,7 +234,8 @@ impl Indices {
 impl Reencode for Indices {
     type Error = Unsupported;
 
-    /// Inlines constants. A library's segment starts at a global, and wasmtime is lazy only if that is a literal.
+    /// Replaces reads of constant globals with their values. A library's element segment takes its offset from a
+    /// global, and wasmtime fills a table lazily only if the offset is a literal.
     fn instruction<'a>(&mut self, operator: Operator<'a>) -> Result<Instruction<'a>> {
         Ok(match utils::instruction(self, operator)? {
             Instruction::GlobalGet(index) if let Some(&value) = self.constants.get(&index) => {
