@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
-/// A guest counts as CPU-bound once it has been running at this many ticks.
+/// A guest counts as CPU-bound once this many ticks have found it computing.
 const CPU_BOUND_TICKS: u32 = 2;
 
 /// Where a line came from.
@@ -24,9 +24,9 @@ pub enum Source {
 /// One line that a guest wrote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// When it was written.
+    /// When the guest wrote the line.
     pub time: SystemTime,
-    /// Where it came from.
+    /// The stream that the line was written to.
     pub source: Source,
     /// `debug`, `info`, `warn` or `error`; `None` for stdout and stderr.
     pub level: Option<&'static str>,
@@ -38,7 +38,7 @@ pub struct Line {
 #[derive(Debug, Default)]
 pub struct AttemptHandle {
     output: Mutex<PendingOutput>,
-    /// When the guest will be stopped, once its job was cancelled.
+    /// The time at which the guest will be stopped. It is set when the job is cancelled.
     cancelled: OnceLock<Instant>,
     stop: CancellationToken,
     /// The number of ticks at which the guest was computing.
@@ -70,8 +70,10 @@ impl AttemptHandle {
         output.progress = output.progress.take().or(progress);
     }
 
-    /// Asks the guest to end, because it will be stopped at `until`: from now on `is-cancelled` returns true, and the
-    /// remaining time ends then. The caller must call [`stop`](Self::stop). Returns whether this was the first request.
+    /// Asks the guest to end before `until`, when the caller must [`stop`](Self::stop) it. Returns whether this was the
+    /// first request.
+    ///
+    /// From now on, `is-cancelled` returns true, and the guest's remaining time counts down to `until`.
     pub fn cancel(&self, until: Instant) -> bool {
         self.cancelled.set(until).is_ok()
     }
@@ -81,7 +83,7 @@ impl AttemptHandle {
         self.stop.cancel();
     }
 
-    /// Adds a line.
+    /// Adds a line to the attempt's log. No limit or redaction is applied.
     pub fn push(&self, line: Line) {
         self.output().lines.push(line);
     }

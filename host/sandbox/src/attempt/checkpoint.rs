@@ -1,11 +1,12 @@
 //! Interrupts a running guest to enforce its limits and let other tasks run.
 //!
 //! wasmtime checks the epoch only in loops and at function entries, so a straight run of host calls would never reach
-//! the epoch callback. A call hook covers those. It runs before every import, so a new import can't omit it.
+//! the epoch callback. A call hook covers host calls. The hook runs before every import, so a new import can't omit it.
 //!
-//! The hook also runs before wasmtime's own helper functions, and compiled code ignores a failure of the one that
-//! stores a function reference in a GC object. An error is therefore remembered, and repeated until it has stopped the
-//! guest.
+//! The hook also runs before wasmtime's own helper functions. In wasmtime 48, compiled code ignores a failure of the
+//! helper `intern_func_ref_for_gc_heap`. The error is therefore kept in `Host::halt`, and raised at every checkpoint
+//! until the guest has stopped. No upstream report is known. `Host::halt` can go when an error from the hook always
+//! traps.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -17,13 +18,16 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::halt::{Halt, Interrupt};
 use super::state::Host;
 
-/// Host memory is measured at every tick, and after this many host calls plus one per handle in the last measurement.
+/// Host memory is measured at every tick, and also after this many host calls. A measurement visits every handle, so
+/// the interval grows by one call for each handle that the last measurement found.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {
     store.set_epoch_deadline(1);
     store.epoch_deadline_callback(|mut store| {
-        // A plain `Yield` wakes itself immediately, which starves the runtime's timers and sockets.
+        // A plain `Yield` is rescheduled immediately, which starves tokio's timers and sockets. `YieldCustom` is
+        // wasmtime's answer to that, and is needed as long as `Yield` behaves this way:
+        // https://github.com/bytecodealliance/wasmtime/issues/10667
         Ok(match checkpoint(store.data_mut())? {
             Next::Yield => UpdateDeadline::YieldCustom(1, Box::pin(tokio::task::yield_now())),
             Next::Continue => UpdateDeadline::Continue(1),
@@ -92,7 +96,8 @@ impl CallHookHandler<Host> for BeforeHostCall {
         }
         Box::pin(async move {
             next?;
-            // If the attempt is dropped here, the resulting error may be ignored too.
+            // If the attempt is dropped during the yield, wasmtime resumes the guest with an error, which compiled code
+            // may ignore. Setting `halt` first makes the next checkpoint fail too.
             store.data_mut().halt = Some(Halt::Interrupt(Interrupt::Stopped));
             tokio::task::yield_now().await;
             store.data_mut().halt = None;

@@ -1,8 +1,9 @@
-//! File and line of a guest's code, from the debug information (DWARF) in its file.
+//! Maps a guest's stack frames to source files and lines, using the DWARF debug information in its file.
 //!
-//! wasmtime can look them up too, but it reads everything again for each frame, on a thread that runs other guests.
-//! This module scans only the line tables, once per trap, so the cost is linear in their size. Following the references
-//! in `.debug_info`, as addr2line does, would let a hostile file have the same table parsed and stored a million times.
+//! wasmtime can look up lines too, but it reads all debug information again for each frame, on a thread that runs other
+//! guests. This module scans only the line tables, once per trap, so the cost is linear in their size. Following the
+//! references in `.debug_info`, as addr2line does, would let a hostile file have the same table parsed and stored a
+//! million times.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,10 +15,10 @@ use wasmparser::{Name, NameSectionReader, Parser, Payload, TypeRef};
 /// The line tables, and the strings that they can refer to.
 const SECTIONS: [&str; 3] = [".debug_line", ".debug_line_str", ".debug_str"];
 
-/// Debug information is ignored if the combined size of those sections exceeds this.
+/// Debug information is ignored if the [`SECTIONS`] together have more bytes than this.
 const MAX_BYTES: usize = 32 << 20;
 
-/// It is also ignored if the line tables are larger than this.
+/// Debug information is ignored if `.debug_line` alone has more bytes than this.
 const MAX_LINES: usize = 2 << 20;
 
 /// The maximum length of a file or directory name, in bytes.
@@ -32,7 +33,7 @@ pub(crate) struct DebugInfo {
     /// The DWARF address of each function, by index. Imports have none.
     functions: Vec<Option<usize>>,
     sections: BTreeMap<String, Vec<u8>>,
-    /// Limits the memory in use when many guests trap at once.
+    /// Held during a lookup, to limit the memory in use when many guests trap at once.
     one_at_a_time: Mutex<()>,
 }
 
@@ -44,18 +45,18 @@ pub(crate) struct Address {
     pub(crate) offset: Option<usize>,
 }
 
-/// A module while its component is being parsed.
+/// What has been read of a module so far, while its component is being parsed.
 #[derive(Default)]
 struct Module {
     name: Option<String>,
-    /// The offset of its code section, which DWARF addresses are relative to.
+    /// The offset of the module's code section, which DWARF addresses are relative to.
     code: usize,
     functions: Vec<Option<usize>>,
     sections: BTreeMap<String, Vec<u8>>,
 }
 
 impl DebugInfo {
-    /// Reads it from a component; `None` if there is none or too much.
+    /// Reads the debug information of a component. Returns `None` if there is none, or if it exceeds the size limits.
     pub(crate) fn of(component: &[u8]) -> Option<Self> {
         let mut open: Vec<Module> = Vec::new();
         for payload in Parser::new(0).parse_all(component) {
@@ -95,8 +96,9 @@ impl DebugInfo {
         None
     }
 
-    /// The source location of each address, such as `src/lib.rs:12:5`, if known. Empty if `is_wanted` is false by the
-    /// time this lookup gets its turn.
+    /// Returns the source location of each address, such as `src/lib.rs:12:5`, where it is known.
+    ///
+    /// Lookups run one at a time. If `is_wanted` returns false once this lookup has its turn, the result is empty.
     pub(crate) fn locations(&self, addresses: &[Address], is_wanted: impl Fn() -> bool) -> Vec<Option<String>> {
         let _alone = self.one_at_a_time.lock();
         if !is_wanted() {
@@ -110,7 +112,7 @@ impl DebugInfo {
             Some((start + address.offset?) as u64)
         };
         let mut found = addresses.iter().filter_map(in_code).map(|address| (address, None)).collect();
-        // Whatever precedes a malformed table is still useful.
+        // A malformed line table ends the scan, but the locations found before it are still useful.
         _ = self.scan(&mut found);
 
         let location_of = |address: &Address| {
@@ -120,7 +122,7 @@ impl DebugInfo {
         addresses.iter().map(location_of).collect()
     }
 
-    /// Fills in the location of each address in `found`. It is empty if the row has no line.
+    /// Fills in the location of each address in `found`. An address whose row has no line number gets an empty string.
     fn scan(&self, found: &mut BTreeMap<u64, Option<String>>) -> gimli::Result<()> {
         let section = |id: SectionId| Bytes::new(self.sections.get(id.name()).map_or(&[], Vec::as_slice), LittleEndian);
         let dwarf = Dwarf::load(|id| gimli::Result::Ok(section(id)))?;

@@ -13,6 +13,7 @@ pub(crate) enum Interrupt {
     Stopped,
 }
 
+/// The reason that a checkpoint failed.
 #[derive(Clone, Copy)]
 pub(super) enum Halt {
     Interrupt(Interrupt),
@@ -27,8 +28,10 @@ impl Halt {
         }
     }
 
-    /// Replaces the result of a guest that ended by itself before the error reached it. The call that failed didn't do
-    /// its work, so that result can't be trusted.
+    /// Returns the error that ends a halted attempt, whatever the guest's `result` was.
+    ///
+    /// A guest can finish before the halt reaches it. The host call that failed didn't do its work, so the guest's
+    /// result can't be trusted. If `result` is the halt itself, it is kept, because it has a backtrace.
     pub(super) fn overrule<T>(self, result: wasmtime::Result<T>) -> wasmtime::Error {
         match result {
             Err(error) if error.is::<Interrupt>() || error.is::<HostMemoryExceeded>() => error,

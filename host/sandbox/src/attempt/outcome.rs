@@ -22,7 +22,8 @@ use crate::output::denials::table_of;
 use crate::output::stdout_file::StdoutFailed;
 use crate::output::{Output, Stdout};
 
-// wasmtime has no public error types for these limits.
+// wasmtime 48 has no public error types for these two limits, so their messages are matched instead. No upstream report
+// is known. Match on the types once they are exported.
 const TOO_MANY_HANDLES: &str = "store handle limit exceeded";
 const TOO_MUCH_DATA: &str = "too much data is being copied";
 
@@ -34,7 +35,7 @@ const SHOWN_BODY: usize = 4 << 10;
 /// The report on one attempt.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AttemptReport {
-    /// How it ended.
+    /// How the attempt ended.
     pub outcome: GuestOutcome,
     /// The wall-clock time since the guest started.
     pub duration: Duration,
@@ -63,15 +64,15 @@ pub enum GuestOutcome {
     Snoozed(Duration),
     /// The guest trapped; the text has the end of its stderr and its stack frames.
     Trapped(String),
-    /// It reached its time limit.
+    /// The guest reached its time limit.
     TimedOut(String),
-    /// It used up its fuel.
+    /// The guest used up its fuel.
     OutOfFuel(String),
-    /// It wanted more memory than its limit.
+    /// The guest wanted more memory than its limit allows.
     OutOfMemory(String),
-    /// The host had no memory, file descriptors or slot left for it. Not the guest's fault.
+    /// The host had no memory, file descriptors or slot left for the guest. This isn't the guest's fault.
     HostShortage(String),
-    /// It was stopped through its [`AttemptHandle`](crate::AttemptHandle).
+    /// The guest was stopped through its [`AttemptHandle`](crate::AttemptHandle).
     Stopped,
 }
 
@@ -133,7 +134,8 @@ impl Interrupt {
         }
     }
 
-    /// Whether it hit a guest in the middle of a computation. Its fuel is in a register then and can't be read.
+    /// Whether `error` interrupted a guest while it was executing WebAssembly. The remaining fuel is in a register at
+    /// that moment, so it can't be read.
     pub(crate) fn hit_computation(error: &wasmtime::Error) -> bool {
         error.is::<Self>() && error.is::<WasmBacktrace>()
     }
@@ -151,7 +153,7 @@ pub(crate) struct EndedAttempt<'a> {
     pub(crate) max_copy: usize,
     pub(crate) memory: &'a Memory,
     pub(crate) output: &'a Output,
-    /// The stack at the moment it ended, one line a frame.
+    /// The guest's stack when the attempt ended, with one line per frame.
     pub(crate) frames: &'a str,
 }
 
@@ -403,7 +405,7 @@ impl EndedAttempt<'_> {
         GuestOutcome::OutOfFuel(format!("it used up its fuel of {limit} (`fuel`):{}", self.frames))
     }
 
-    /// A handler that called `exit` instead of returning.
+    /// Returns the outcome for a handler that called `exit` instead of returning.
     fn handler_exited(&self, status: i32) -> GuestOutcome {
         let how = if status == 0 { "ok" } else { "an error" };
         let message = format!("the handler called `exit` with {how} instead of returning");
@@ -416,7 +418,8 @@ impl EndedAttempt<'_> {
         if tail.is_empty() { message } else { format!("{tail}\n{message}") }
     }
 
-    /// A return value that can't be read. The guest wasn't running any more, so there are no frames.
+    /// Returns the outcome if `error` says that the handler's return value can't be read. Such an error has no
+    /// backtrace, because the guest had already returned.
     fn bad_return(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
         if error.is::<WasmBacktrace>() {
             return None;
@@ -438,7 +441,8 @@ impl EndedAttempt<'_> {
         GuestOutcome::failed(format!("the result is {len} bytes, more than `max_result` allows ({limit}){remedy}"))
     }
 
-    /// The end of stderr, which has the trace of languages that print one, the cause of the trap, and the stack.
+    /// Formats a trap as the end of stderr, where many languages print their own trace, followed by the cause and the
+    /// stack.
     fn trap_message(&self, error: &wasmtime::Error) -> String {
         let tail = self.output.stderr_tail();
         let cause = explained(error);
@@ -455,13 +459,14 @@ impl EndedAttempt<'_> {
     }
 }
 
-/// Adds what an author can do about a trap that doesn't say it.
+/// Returns the cause of a trap, with advice for the handler's author where wasmtime's message gives none.
 fn explained(error: &wasmtime::Error) -> String {
     if error.is::<ThrownException>() {
         return "it threw an uncaught exception".to_owned();
     }
     let cause = error.root_cause().to_string();
-    // Interpreters start with the state they had when the component was built, but the handles of the build are gone.
+    // Interpreters resume from a snapshot taken when the component was built, but handles that were open during the
+    // build no longer exist.
     if cause.contains("unknown handle index") {
         format!(
             "{cause}: a file or socket that was opened while the component was built is not open in an attempt; \

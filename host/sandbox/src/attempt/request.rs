@@ -86,7 +86,7 @@ fn request(call: Call) -> http::Result<Request<impl http_body::Body<Data = Bytes
     let mut request = Request::post("http://localhost/")
         .header(CONTENT_TYPE, "application/json")
         .header(CONTENT_LENGTH, call.payload.len())
-        // A job that was inserted with SQL can have any id.
+        // The id is escaped, because a job that was inserted with SQL can have an id that isn't a valid header value.
         .header("jobq-job-id", call.id.escape_default().to_string())
         .header("jobq-job-type", call.job_type)
         .header("jobq-attempt", call.attempt)
@@ -99,7 +99,7 @@ fn request(call: Call) -> http::Result<Request<impl http_body::Body<Data = Bytes
     request.body(Full::from(call.payload).map_err(|never| match never {}))
 }
 
-/// Updates `seen` as the response arrives.
+/// Reads the response into `seen` as it arrives, so that the caller keeps a partial response if it drops this future.
 async fn read(
     receiver: oneshot::Receiver<Result<http::Response<HyperOutgoingBody>, ErrorCode>>,
     max_body: usize,

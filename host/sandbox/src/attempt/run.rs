@@ -1,4 +1,4 @@
-//! One attempt, from a free slot to its report.
+//! Runs one attempt: waits for a slot, builds the host's state, calls the guest, and reports the outcome.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -28,7 +28,8 @@ use crate::services::follow_ups::FollowUpGate;
 use crate::services::step_gate::StepGate;
 use crate::services::{Services, follow_ups};
 
-/// How long after its deadline a guest is stopped if no tick has reached it because it waits inside the host.
+/// How long after its deadline a guest is stopped if it is waiting in a host call, where ticks can't interrupt it. The
+/// delay lets a tick stop a computing guest first, which yields a backtrace.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// The minimum time allowed for renaming the `stdout` file, even past the deadline. A rename can't be undone, so it
@@ -38,10 +39,10 @@ const RENAME: Duration = Duration::from_secs(30);
 /// How long an attempt waits for its `/tmp` to be removed. After that, removal continues in the background.
 const TMP_REMOVAL: Duration = Duration::from_millis(500);
 
-/// A longer time limit is treated as this one.
+/// The longest time limit. Longer ones are clamped, so that computing the deadline can't overflow.
 const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-/// The number of bytes that one call may copy into the host, in addition to a value that has its own limit.
+/// The extra bytes that one call may copy into the host, to leave room for the arguments beside its largest value.
 const EXTRA_COPY: usize = 64 << 10;
 
 /// A guest that may have more memory than this counts as CPU-bound from its start. A single `memory.fill` or
@@ -216,8 +217,8 @@ async fn wait_for_slot<'a>(plugin: &'a Plugin, handle: &AttemptHandle) -> Option
     }
 }
 
-/// Runs `work` until it ends, the deadline passes or the attempt is stopped. Pin a large future instead of moving it
-/// here.
+/// Runs `work` until it ends, the deadline passes or the attempt is stopped. Pass a large future pinned, so that it
+/// isn't copied into this one.
 async fn until<T>(deadline: Instant, handle: &AttemptHandle, work: impl Future<Output = T>) -> Result<T, Interrupt> {
     tokio::select! {
         biased;
@@ -233,7 +234,7 @@ fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
     store.set_hostcall_fuel(max_copy(plugin, limits));
     store.set_max_component_handles(limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR));
     if plugin.metering() == Metering::Fuel {
-        // Only fails on an engine that counts no fuel; the guest would then end at once as out of fuel.
+        // Setting fuel fails only on an engine that doesn't count fuel, which the condition rules out.
         _ = store.set_fuel(limits.fuel.unwrap_or(u64::MAX));
     }
     checkpoint::install(&mut store);
@@ -242,8 +243,8 @@ fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
 
 /// Returns how many bytes one call may copy into the host before the guest traps.
 ///
-/// This leaves room for a body of twice its limit, so that an oversized body is an error instead of a trap. A core
-/// module reads and writes files in calls as large as its buffers, which are in its memory.
+/// A component gets room for an HTTP body of twice its limit, so that an oversized body is an error instead of a trap.
+/// A core module gets its whole memory limit, because it may read or write a file through a buffer of any size.
 fn max_copy(plugin: &Plugin, limits: &Limits) -> usize {
     if plugin.is_core_module() {
         return limits.memory;

@@ -49,18 +49,18 @@ pub(crate) struct Host {
     pub(crate) steps: StepGate,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
-    /// When the time limit ends.
+    /// When the attempt reaches its time limit.
     pub(crate) deadline: Instant,
     pub(super) ticks: Ticks,
-    /// Set once a checkpoint has failed.
+    /// The reason that a checkpoint failed, once one has. Every later checkpoint fails for the same reason.
     pub(super) halt: Option<Halt>,
     /// The number of host calls since memory was last measured.
     pub(super) unmeasured_calls: usize,
-    /// The number of handles at that time.
+    /// The number of handles that the last measurement of memory found.
     pub(super) measured_handles: usize,
 }
 
-/// Instants of the job and of its attempt, by the system's clock.
+/// The wall-clock times that a guest can read through the `context` interface.
 pub(crate) struct Times {
     pub(crate) enqueued_at: SystemTime,
     pub(crate) scheduled_at: SystemTime,

@@ -16,20 +16,20 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum length of a frame's name, in bytes. Generic Rust and C++ names can be very long.
 const MAX_NAME: usize = 200;
 
-/// Longer mangled names, in bytes, are not demangled.
+/// Mangled names with more bytes than this aren't demangled.
 const MAX_MANGLED: usize = 4 << 10;
 
 /// The maximum number of frames shown.
 const MAX_FRAMES: usize = 40;
 
-/// The start of the line of a function without a name.
+/// How the line of a frame starts if its function has no name.
 const UNNAMED: &str = "  at <wasm function ";
 
 /// Prefixes of the functions that only carry out a panic or an abort.
 const PANIC_MACHINERY: [&str; 5] = ["std::", "core::", "alloc::", "__rustc::", "runtime."];
 
-/// The functions that the guest was in, innermost first, one per line, with file and line if known. Empty without a
-/// backtrace. Lines are not looked up for an attempt that was stopped.
+/// Formats the backtrace of `error`, innermost frame first, with one line per frame. Returns an empty string if there
+/// is no backtrace. Source locations are included where known, unless the attempt was stopped.
 pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, handle: &AttemptHandle) -> String {
     let Some(backtrace) = error.downcast_ref::<WasmBacktrace>() else { return String::new() };
     let locations = match debug_info {
@@ -46,7 +46,7 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
     lines(shown)
 }
 
-/// One line per frame. Repeated frames of a recursion become one line with a count.
+/// Formats one line per frame. Three or more equal frames in a row, as in a recursion, become one line with a count.
 fn lines(frames: &[Frame]) -> String {
     let mut text = String::new();
     for run in frames.chunk_by(|one, next| one == next).take(MAX_FRAMES) {
@@ -59,7 +59,7 @@ fn lines(frames: &[Frame]) -> String {
     text
 }
 
-/// The frames without those of unnamed functions, which add nothing to the trace that a language prints itself.
+/// Removes the frames of unnamed functions, which add nothing when the guest's language has printed its own trace.
 pub(crate) fn named(frames: &str) -> String {
     let lines = frames.split_inclusive('\n').filter(|line| !line.starts_with(UNNAMED));
     let named: String = lines.collect();
@@ -76,8 +76,8 @@ async fn with_timeout<T: Default>(work: impl Future<Output = T>, handle: &Attemp
     }
 }
 
-/// Looks up source locations on a thread of its own. On the runtime it would hold up guests, and the runtime's blocking
-/// threads may all hang in a dead file system.
+/// Looks up source locations on a new thread. A runtime thread would delay other guests, and the runtime's blocking
+/// threads may all be stuck on an unresponsive file system.
 async fn locations(addresses: Vec<Address>, debug_info: Arc<DebugInfo>) -> Vec<Option<String>> {
     let (sender, locations) = oneshot::channel();
     let look_up = move || {
@@ -102,7 +102,6 @@ fn addresses(backtrace: &WasmBacktrace) -> Vec<Address> {
     backtrace.frames().iter().map(address).collect()
 }
 
-/// The readable name of a frame's function.
 fn name(frame: &FrameInfo) -> String {
     match frame.func_name() {
         Some(name) => readable(name),
@@ -131,8 +130,9 @@ impl Frame {
     }
 }
 
-/// Demangles Rust names, without the hashes that distinguish crates of the same name. Linkers demangle C++ names
-/// already; doing that here could take forever, because such a name can repeat parts of itself exponentially.
+/// Demangles a Rust name and removes its hashes.
+///
+/// C++ names are left alone. Linkers demangle them already, and a hostile C++ name can expand exponentially.
 fn readable(name: &str) -> String {
     let mangled = if name.len() > MAX_MANGLED { "" } else { name };
     match rustc_demangle::try_demangle(mangled) {

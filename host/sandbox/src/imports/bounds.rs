@@ -16,7 +16,8 @@ static LISTED: LazyLock<BTreeSet<(&str, &str, &str)>> = LazyLock::new(|| {
     listed
 });
 
-/// Takes names as a guest imports them, such as `wasi:io/poll@0.2.6` and `[method]pollable.ready`.
+/// Whether `bounds.txt` lists a function. The names are those that a guest imports, such as `wasi:io/poll@0.2.6` and
+/// `[method]pollable.ready`.
 pub(crate) fn is_listed(interface: &str, function: &str) -> bool {
     let interface = interface.split_once('@').map_or(interface, |(name, _version)| name);
     let (resource, function) = match function.split_once(']') {

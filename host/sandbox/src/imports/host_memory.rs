@@ -14,22 +14,23 @@ use wasmtime_wasi_http::p2::types::{
 
 use super::files::listing::Listing;
 
-/// The estimate for any handle, without its buffers.
+/// The estimated bytes of any handle, without its buffers.
 const HANDLE: usize = 1 << 10;
 
 /// A stream buffers at most one chunk of this size.
 const CHUNK: usize = 64 << 10;
 
-/// An unsent body holds two chunks and its trailers.
+/// The estimated bytes of an unsent HTTP body, which buffers two chunks and its trailers.
 const BODY: usize = 4 * CHUNK;
 
-/// One slot of a header map.
+/// The estimated bytes of one slot in a header map.
 const HEADER: usize = 128;
 
-/// An HTTP request in flight: its head, its buffers and its HTTP/2 window.
+/// The estimated bytes of an HTTP request in flight: its head, its buffers and its HTTP/2 window.
 const OPEN_REQUEST: usize = 512 << 10;
 
-/// Returns the bytes held for the handles in `table` and for `open_requests`. Buffers are assumed to be full.
+/// Returns the bytes of host memory that the handles in `table` and the `open_requests` use. Buffers are assumed to be
+/// full.
 pub(crate) fn estimate(table: &mut ResourceTable, open_requests: usize) -> usize {
     let handles: usize = table.iter_mut().map(|resource| HANDLE + buffers(resource)).sum();
     handles + open_requests * OPEN_REQUEST

@@ -1,4 +1,4 @@
-//! Replacements for two functions of `wasi:http` that have bugs in wasmtime-wasi-http 48, or return errors late.
+//! Replaces two `wasi:http` functions of wasmtime-wasi-http. Each says why, and when it can go.
 
 use wasmtime::StoreContextMut;
 use wasmtime::component::{Linker, Resource};
@@ -16,21 +16,28 @@ const MAX_REQUEST_LINE: usize = 128 << 10;
 
 type Sent = Result<Resource<HostFutureIncomingResponse>, ErrorCode>;
 
-/// Links them over the originals; `linker` must allow shadowing.
+/// Links the replacements over wasmtime-wasi-http's functions. `linker` must allow shadowing.
 pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.instance("wasi:http/outgoing-handler@0.2.12")?.func_wrap("handle", handle)?;
     linker.instance("wasi:http/types@0.2.12")?.func_wrap("http-error-code", error_code)
 }
 
-/// The original never removes the options from the table of handles, so a guest that sets timeouts runs out of handles.
-/// It returns a denial only with the response. A guest that sends a body first would see no more than a closed stream.
+/// Wraps `outgoing-handler.handle`, for three reasons.
+///
+/// First, wasmtime-wasi-http 48 never removes the request options from the handle table, so a guest that sets timeouts
+/// runs out of handles. No upstream report is known. The removal here must go when upstream deletes the options,
+/// because deleting them twice traps.
+///
+/// Second, upstream reports a denial only with the response, so a guest that sends a body first would see nothing but a
+/// closed stream. Third, upstream doesn't limit the request line. The wrapper can go when `WasiHttpHooks` can refuse a
+/// request immediately.
 fn handle(
     mut store: StoreContextMut<'_, Host>,
     (request, options): (Resource<HostOutgoingRequest>, Option<Resource<RequestOptions>>),
 ) -> wasmtime::Result<(Sent,)> {
     let mut http = store.data_mut().http();
     let options_handle = options.as_ref().map(Resource::rep);
-    // A request in flight is counted at a fixed size.
+    // The request line needs a limit, because a request in flight counts against the memory limit with a fixed size.
     let sent = if request_line(http.table.get(&request)?) > MAX_REQUEST_LINE {
         http.table.delete(request)?;
         Err(ErrorCode::HttpRequestUriTooLong.into())
@@ -53,7 +60,7 @@ fn handle(
     Ok((Ok(response),))
 }
 
-/// The code for a request that is refused before it is sent.
+/// Returns the `wasi:http` error code for a request that was refused before it was sent.
 fn code(failure: Failure) -> ErrorCode {
     match failure {
         Failure::Denied => ErrorCode::HttpRequestDenied,
@@ -64,7 +71,11 @@ fn code(failure: Failure) -> ErrorCode {
     }
 }
 
-/// The original looks for a type that response bodies never fail with, so it never returns a code.
+/// Replaces `http-error-code`, which returns the code of an error that a response body failed with.
+///
+/// Earlier releases of wasmtime-wasi-http looked only for an error type that response bodies never fail with, so they
+/// never returned a code. No upstream report is known, but 48.0.12 looks for both types. This function can go once the
+/// HTTP tests pass without it.
 fn error_code(
     mut store: StoreContextMut<'_, Host>,
     (error,): (Resource<wasmtime::Error>,),

@@ -1,4 +1,5 @@
-//! The functions a guest can call: our own interfaces (`jobq`), and WASI, one file for each package that we change.
+//! The functions that a guest can call: jobq's own interfaces, and WASI. Each WASI package that jobq changes has its
+//! own module.
 //!
 //! Everything is linked for every guest. A function that isn't granted fails when it is called.
 //! [`bounds`] lists every function and what limits it.
@@ -26,12 +27,12 @@ use crate::attempt::state::Host;
 use crate::bindings::JobHandler;
 use crate::bindings::jobq::handler::types;
 
-/// Links all functions. Slow (a quarter of a millisecond), so it is done once per engine.
+/// Builds the linker for components. This takes a quarter of a millisecond, so it is done once per engine.
 pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     let mut linker = Linker::new(engine);
     wasmtime_wasi::p2::add_to_linker_async(&mut linker)?;
 
-    // These replace some of the functions above, with our grants and a record of what is denied.
+    // The next definitions replace some of wasmtime-wasi's, to enforce grants and record what is denied.
     linker.allow_shadowing(true);
     preopens::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;
     filesystem::add_to_linker::<_, HasFiles>(&mut linker, Host::files)?;

@@ -1,4 +1,4 @@
-//! The open connections of one attempt: how many it may have, and which ones it waited for when it timed out.
+//! Tracks the open connections of one attempt, to limit their number and to name them if the attempt times out.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(super) struct OpenConnections(Mutex<Vec<String>>);
 
-/// One of them; it no longer counts once this is dropped.
+/// A guard that counts as one open connection until it is dropped.
 pub(super) struct OpenConnection {
     all: Arc<OpenConnections>,
     target: String,
@@ -31,7 +31,8 @@ impl OpenConnections {
         self.0.lock().len()
     }
 
-    /// Their targets and `waiting`, each once, as a list; `None` if there is none.
+    /// Returns the targets of the open connections and `waiting` as a comma-separated list without repeats, or `None`
+    /// if the list is empty.
     pub(super) fn names(&self, waiting: Option<String>) -> Option<String> {
         let mut names: Vec<String> = self.0.lock().iter().cloned().chain(waiting).collect();
         names.sort();

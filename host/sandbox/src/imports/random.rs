@@ -1,6 +1,7 @@
 //! Random bytes from the operating system.
 //!
-//! wasmtime-wasi generates them one at a time, which makes a large request a long call that can't be interrupted.
+//! wasmtime-wasi 48 generates random bytes one at a time, which makes a large request a long call that can't be
+//! interrupted. No upstream report is known. This module can go when wasmtime-wasi fills the buffer in bulk.
 
 use wasmtime::StoreContextMut;
 use wasmtime::component::Linker;

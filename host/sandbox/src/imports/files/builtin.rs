@@ -14,14 +14,14 @@ impl Builtin {
     /// The directories of a guest without grants.
     pub(crate) const ALL: Self = Self { root: true, tmp: true };
 
-    /// Returns the built-in directories for a guest granted `dirs`. This blocks.
+    /// Returns the built-in directories for a guest that is granted `dirs`. This may block on the file system.
     pub(crate) fn beside(dirs: &[DirGrant]) -> Self {
         let at = |guest| dirs.iter().find(|dir| dir.guest == guest);
         let root_has_tmp = at("/").is_some_and(|root| root.host.join("tmp").symlink_metadata().is_ok());
         Self { root: at("/").is_none(), tmp: at(tmp::TMP).is_none() && !root_has_tmp }
     }
 
-    /// Returns their guest paths.
+    /// Returns the guest paths of the built-in directories.
     ///
     /// `/tmp` is last because some runtimes use the first directory as their working directory. Output that went there
     /// by accident would be lost silently.

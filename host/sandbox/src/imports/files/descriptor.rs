@@ -1,8 +1,8 @@
 //! The descriptors of `wasi:filesystem`: the granted directories, their contents, `/tmp`, and an empty root directory.
 //!
-//! For a path in no granted directory, a guest's library returns "no such file" without asking the host. With a root
-//! directory, the host gets these calls: it returns the same error and records the path for the log. The root is only a
-//! handle, and so is `/tmp` until the guest uses it.
+//! For a path outside every directory that it was given, a guest's libc returns "no such file" without asking the host.
+//! Giving the guest a root directory sends these calls to the host, which returns the same error and records the path
+//! for the log. The root is only a handle with no directory behind it, and so is `/tmp` until the guest uses it.
 
 use wasmtime::component::{HasData, Resource};
 use wasmtime_wasi::filesystem::{Descriptor, WasiFilesystemCtxView};
@@ -23,7 +23,7 @@ use crate::limits::Limits;
 use crate::limits::write::Charge;
 use crate::output::denials::Denials;
 
-/// The handle of the root. The table of handles never reaches it.
+/// The handle of the root directory. Real handles never get this high.
 const ROOT: u32 = u32::MAX;
 
 /// The handle of `/tmp`.
@@ -56,7 +56,7 @@ impl Files<'_> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
 
-    /// Fails if `fd` is the root or `/tmp`. wasmtime-wasi refuses other directories itself.
+    /// Fails if `fd` is the root or `/tmp`, for calls that need a file. wasmtime-wasi refuses other directories itself.
     fn check_not_virtual(&self, fd: &Fd) -> FsResult<()> {
         if is_virtual(fd) { Err(ErrorCode::IsDirectory.into()) } else { Ok(()) }
     }
@@ -94,7 +94,7 @@ impl Files<'_> {
         self.real(fd).await
     }
 
-    /// Records a change that wasn't permitted.
+    /// Returns `result`, after recording a denial if it says that changing `path` wasn't permitted.
     fn record_if_denied<T>(&mut self, fd: u32, path: &str, result: FsResult<T>) -> FsResult<T> {
         let refused = |error: &FsError| matches!(error.downcast_ref(), Some(ErrorCode::NotPermitted));
         if result.as_ref().is_err_and(refused) {
@@ -108,7 +108,7 @@ impl Files<'_> {
     async fn size_before_open(&mut self, dir: u32, flags: PathFlags, path: &str) -> FsResult<Option<u64>> {
         let stat = self.gate.threads.scope(self.inner.stat_at(Resource::new_borrow(dir), flags, path.to_owned())).await;
         let DescriptorStat { type_, size, .. } = match stat {
-            // The open call creates the file or reports its own error.
+            // Leave these cases to the open call, which either creates the file or reports its own error.
             Err(error) if matches!(error.downcast_ref(), Some(ErrorCode::NoEntry | ErrorCode::NotPermitted)) => {
                 return Ok(None);
             }
@@ -136,7 +136,7 @@ impl Files<'_> {
     }
 }
 
-/// Refunds the charge for a directory entry that wasn't created.
+/// Returns `result`, after refunding the charge for a new directory entry if the call failed.
 fn refund_on_error<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
     if result.is_err()
         && let Some(charge) = charge

@@ -39,11 +39,11 @@ pub(crate) struct FileGate {
     pub(crate) shared: Arc<SharedFiles>,
     pub(crate) threads: FileThreads,
     pub(crate) builtin: Builtin,
-    /// `None` while nothing is writable.
+    /// The write budget, or `None` while the guest has no writable directory.
     budget: Option<Arc<WriteBudget>>,
-    /// The open files, by handle or preview 1 descriptor.
+    /// The write meter of each open file, by handle or preview 1 descriptor.
     meters: BTreeMap<u32, Arc<FileMeter>>,
-    /// `None` until the guest uses it.
+    /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
 }
 

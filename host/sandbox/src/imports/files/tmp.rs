@@ -14,20 +14,21 @@ use rustix::io::Errno;
 
 use super::path::open_subdir;
 
-/// The directory's guest path.
+/// The path at which a guest sees its temporary directory.
 pub(crate) const TMP: &str = "/tmp";
 
 /// Each directory's name is `PREFIX`, a random part and `SUFFIX`.
 const PREFIX: &str = "jobq-attempt-";
 const SUFFIX: &str = ".tmp";
 
-/// Where the directories are created: in `preferred` if it is usable, or else in the system's temporary directory.
+/// Creates the attempts' temporary directories: in `preferred` if it is usable, or else in the system's temporary
+/// directory.
 #[derive(Debug)]
 pub(crate) struct TmpDirs {
     pub(crate) preferred: Option<PathBuf>,
 }
 
-/// One attempt's directory. It is removed on drop.
+/// One attempt's temporary directory, which is removed on drop.
 pub(crate) struct TmpDir {
     pub(crate) path: PathBuf,
     locked: File,
@@ -55,6 +56,7 @@ impl TmpDirs {
         let is_ours = |name: &str| name.starts_with(PREFIX) && name.ends_with(SUFFIX);
         let entries = self.parents().flat_map(fs::read_dir).flatten().flatten();
         for entry in entries.filter(|entry| entry.file_name().to_str().is_some_and(is_ours)) {
+            // Locking succeeds only for an abandoned directory, and dropping the `TmpDir` removes it.
             drop(TmpDir::lock(entry.path()));
         }
     }
@@ -67,7 +69,7 @@ impl TmpDir {
             let builder = builder.prefix(PREFIX).suffix(SUFFIX).permissions(Permissions::from_mode(0o700));
             let path = builder.tempdir_in(parent)?.keep();
             match Self::lock(path.clone()) {
-                // Another process swept it before it was locked.
+                // Another process swept the new directory before this one could lock it, so try again.
                 Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::NotFound) => {}
                 Err(error) => {
                     _ = fs::remove_dir(path);
@@ -84,6 +86,7 @@ impl TmpDir {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
         locked.try_lock()?;
+        // Another process may have removed the directory between the open and the lock.
         fs::symlink_metadata(&path)?;
         Ok(Self { path, locked })
     }
@@ -112,7 +115,7 @@ impl TmpDir {
 
 impl Drop for TmpDir {
     fn drop(&mut self) {
-        // A file call that outlived its attempt can add an entry during the first try.
+        // Try twice, because a file call that outlived its attempt can add an entry during the first try.
         if let Err(error) = self.remove().or_else(|_| self.remove()) {
             tracing::warn!("cannot remove an attempt's {TMP} at `{}`: {error}", self.path.display());
         }

@@ -1,7 +1,10 @@
 //! Stops reading from a connection while its guest isn't reading the response.
 //!
-//! HTTP/2 flow control counts only body bytes, but each buffered frame keeps a whole read buffer alive. A server that
-//! surrounds one-byte data frames with other frames could fill hundreds of megabytes within one window.
+//! HTTP/2 flow control counts only body bytes, but in h2 0.4 each buffered frame keeps a whole read buffer alive. A
+//! server that surrounds one-byte data frames with other frames could fill hundreds of megabytes within one window.
+//!
+//! h2 limits the number of small frames (<https://github.com/hyperium/h2/pull/935>), but not the buffers that they keep
+//! alive, and no upstream report of that is known. This module can go when h2 bounds those buffers too.
 
 use std::io;
 use std::pin::Pin;
@@ -23,9 +26,11 @@ pub(super) struct ReadGate(Arc<Mutex<Received>>);
 
 #[derive(Default)]
 struct Received {
+    /// Whether any byte has arrived since the current request started.
     any: bool,
     /// Bytes received since the response body was last drained. `None` while there is no body to buffer.
     unread: Option<usize>,
+    /// Wakes the connection's task, if it is waiting for the guest to read.
     reader: Option<Waker>,
 }
 

@@ -41,7 +41,7 @@ pub(super) async fn connect(
     }
 }
 
-/// A connection to `origin`, and the address that its name led to.
+/// Connects to `origin` without a proxy. Also returns the peer's address, if it came from a DNS lookup.
 async fn direct(
     origin: &Origin,
     policy: &HttpPolicy,
@@ -70,7 +70,7 @@ pub(super) fn check_not_own_api(
     Ok(())
 }
 
-/// A connection to the proxy, which resolves the name of `origin`; with TLS, a tunnel through it.
+/// Connects to the proxy, which resolves the name of `origin` itself. For HTTPS, also opens a tunnel to `origin`.
 async fn to_proxy(
     proxy: &HttpProxy,
     origin: &Origin,
@@ -127,7 +127,8 @@ async fn permitted(
     Ok(interleaved(allowed))
 }
 
-/// The first connection that succeeds. The other attempts are aborted.
+/// Tries `addresses` in order, [`STAGGER`] apart, and returns the first connection that succeeds. The other tries are
+/// aborted.
 async fn connect_to_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
     let mut waiting = addresses.iter();
     let mut tries = JoinSet::new();
@@ -151,6 +152,7 @@ async fn connect_to_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream
     }
 }
 
+/// Starts TLS on `tcp`. Also returns whether the server chose HTTP/2.
 async fn secure(
     tcp: TcpStream,
     origin: &Origin,

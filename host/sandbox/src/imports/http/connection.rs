@@ -1,6 +1,6 @@
 //! A connection to a server, HTTP/1.1 or HTTP/2, with the tasks that drive it.
 //!
-//! It carries one request at a time, even over HTTP/2, so that everything it buffers belongs to one attempt.
+//! A connection carries one request at a time, even over HTTP/2, so that everything it buffers belongs to one attempt.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -19,13 +19,15 @@ use super::fields;
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
-/// Larger than a single stream needs, because h2 derives its limit on buffered small frames from this window.
+/// The HTTP/2 connection window, in bytes. It is larger than a single stream needs, because h2 derives its limit on
+/// buffered small frames from this window (<https://github.com/hyperium/h2/issues/944>). It can shrink to the stream
+/// window when jobq can set that limit through hyper.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
 /// The next chunk of an HTTP/2 request waits while this many bytes are unsent. Tiny chunks have a high memory overhead.
 const SEND_BUFFER: usize = 1 << 10;
 
-/// How long a connection may take to become ready for the next request. It needs only to be scheduled.
+/// How long to wait for a pooled connection to become ready. A healthy connection only needs its task to be scheduled.
 const READY: Duration = Duration::from_millis(50);
 
 /// A byte stream, with or without TLS.
@@ -33,14 +35,14 @@ pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// What a stream leads to.
+/// A newly connected stream, before the HTTP handshake.
 pub(super) struct Opened {
     pub(super) stream: Box<dyn Stream>,
-    /// The address that the name of the origin led to, if it was resolved here.
+    /// The peer's address, if it came from a DNS lookup by this host.
     pub(super) address: Option<IpAddr>,
     /// Whether the server has chosen HTTP/2.
     pub(super) http2: bool,
-    /// Whether it leads to a proxy that reads whole URLs.
+    /// Whether the peer is a proxy, which needs the absolute URL in each request line.
     pub(super) absolute: bool,
 }
 
@@ -59,12 +61,12 @@ enum Sender {
     Http2(http2::SendRequest<RequestBody>),
 }
 
-/// A request without a response.
+/// The failure of a request that got no response.
 pub(super) struct NoResponse {
     pub(super) error: hyper::Error,
-    /// The request, if nothing of it was written.
+    /// The request, if none of it was written to the connection.
     pub(super) unsent: Option<Request<RequestBody>>,
-    /// Whether the server has sent any response.
+    /// Whether the server sent any part of a response.
     pub(super) received: bool,
 }
 
@@ -76,7 +78,8 @@ impl Connection {
         let _tasks = tasks.0.clone().drop_guard();
         let io = TokioIo::new(GatedStream { stream, gate: gate.clone() });
 
-        // A failure reaches the guest through the response or its body.
+        // The result of the connection's task is ignored, because a failure reaches the guest through the response or
+        // its body.
         let sender = if http2 {
             let mut builder = http2::Builder::new(tasks.clone());
             builder
@@ -123,14 +126,14 @@ impl Connection {
         }
     }
 
-    /// HTTP/1.1 wants only the path in the request line, and the checked origin in `Host`. HTTP/2 and proxies want a
-    /// URL.
+    /// Rewrites the URI and `Host` header of `request` for this connection. HTTP/1.1 needs the path in the request line
+    /// and the checked origin in `Host`. HTTP/2 and proxies need the absolute URL.
     fn fitted(&self, mut request: Request<RequestBody>, origin: &Origin) -> Request<RequestBody> {
         // Unlike `as_str`, `to_string` adds the slash before a query that has no path.
         let path = request.uri().path_and_query().map_or_else(|| "/".to_owned(), ToString::to_string);
         let whole = self.is_http2() || self.absolute;
         let uri = if whole { Uri::try_from(format!("{origin}{path}")) } else { Uri::try_from(path) };
-        // Both consist of parts of a URI that was parsed before.
+        // Parsing can't fail, because the text consists of parts of a URI that was parsed before.
         *request.uri_mut() = uri.unwrap_or_default();
         *request.version_mut() = if self.is_http2() { Version::HTTP_2 } else { Version::HTTP_11 };
         request.headers_mut().remove(HOST);
@@ -157,7 +160,7 @@ impl Connection {
         }
     }
 
-    /// Whether it can take a request now.
+    /// Whether the connection can take a request, after waiting up to [`READY`] for it.
     pub(super) async fn is_ready(&mut self) -> bool {
         let ready = async {
             match &mut self.sender {

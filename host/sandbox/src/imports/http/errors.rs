@@ -11,10 +11,10 @@ use wasmtime_wasi_http::Error as WasiError;
 use super::fields::{MAX_BYTES, TooLarge};
 use crate::grants::origin::Origin;
 
-/// What failed.
+/// The category of a failed request, which decides the error code that the guest gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Failure {
-    /// It isn't granted, or the attempt has sent too many requests.
+    /// The request isn't granted, or the attempt has sent too many requests.
     Denied,
     /// A granted name leads only to reserved addresses.
     Reserved,
@@ -33,13 +33,13 @@ pub(crate) enum Failure {
     HandshakeTimeout,
     /// The certificate authorities of the system can't be loaded.
     Authorities,
-    /// The pause between two bytes is longer than the guest allows.
+    /// The server was silent for longer than the guest's first-byte or between-bytes timeout.
     ReadTimeout,
-    /// The limit.
+    /// The request body exceeds this limit, in bytes.
     RequestTooLarge(u64),
-    /// The limit.
+    /// The response body exceeds this limit, in bytes.
     ResponseTooLarge(u64),
-    /// The fields of a message are its headers or trailers.
+    /// The request's headers or trailers exceed their limits.
     RequestFieldsTooLarge,
     ResponseFieldsTooLarge,
     Incomplete,
@@ -60,7 +60,7 @@ impl SendError {
         Self { failure, text: text.into() }
     }
 
-    /// No connection to `target` could be made.
+    /// Returns the error for a failure to connect to `target`.
     pub(super) fn connect(target: impl std::fmt::Display, error: &io::Error) -> Self {
         let failure = match error.kind() {
             io::ErrorKind::ConnectionRefused => Failure::Refused,
@@ -85,7 +85,7 @@ impl SendError {
         Self::new(Failure::ResponseTooLarge(max), text)
     }
 
-    /// A connection failed during an exchange.
+    /// Classifies an error that hyper reported during an exchange with `origin`.
     pub(super) fn hyper(error: &hyper::Error, origin: &Origin) -> Self {
         if let Some(WasiError::HttpRequestBodySize(Some(limit))) = cause(error) {
             return Self::new(Failure::RequestTooLarge(*limit), format!("a request to {origin} is too large"));

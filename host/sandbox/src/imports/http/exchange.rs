@@ -23,11 +23,10 @@ use crate::imports::open_connections::OpenConnection;
 /// The default connect timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How much longer than its attempt a request may take. The time limit of the attempt ends it first, so that the log
-/// can name the open request.
+/// How far a request's timeouts may extend past the attempt's deadline. The attempt's own time limit then fires first,
+/// so that the log can name the open request.
 pub(super) const EXTRA: Duration = Duration::from_secs(1);
 
-/// The timeouts of an exchange.
 struct Timeouts {
     connected: Instant,
     first_byte: Duration,
@@ -47,7 +46,8 @@ impl Timeouts {
     }
 }
 
-/// Sends `request` to `origin`, which is granted, and returns the response as soon as its head is there.
+/// Sends `request` to `origin`, which the caller has checked against the grants. Returns as soon as the head of the
+/// response has arrived.
 pub(super) async fn exchange(
     request: Request<RequestBody>,
     origin: Origin,
@@ -64,7 +64,8 @@ pub(super) async fn exchange(
     Ok(Response::from_parts(head, body))
 }
 
-/// The head of the response, with its connection.
+/// Sends `request` over a pooled connection if there is one, and otherwise over a new one. Returns the head of the
+/// response and the connection that carries its body.
 async fn await_response(
     mut request: Request<RequestBody>,
     origin: &Origin,
@@ -89,7 +90,7 @@ async fn await_response(
     Ok((response.map_err(|no_response| SendError::hyper(&no_response.error, origin))?, checkout))
 }
 
-/// Waits for the head of the response.
+/// Sends `request` and waits up to `first_byte` for the head of the response. The outer error is that timeout.
 async fn send_with_timeout(
     checkout: &mut Checkout,
     request: Request<RequestBody>,
@@ -99,7 +100,7 @@ async fn send_with_timeout(
     timeout_at(Instant::now() + first_byte, checkout.send(request)).await.map_err(|_| SendError::silence(origin))
 }
 
-/// The request for a second try, if repeating it is harmless.
+/// Returns a copy of `request` for a second try, or `None` if repeating the request could do harm.
 fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
     if !request.method().is_idempotent() {
         return None;
@@ -112,8 +113,8 @@ fn copy_of(request: &Request<RequestBody>) -> Option<Request<RequestBody>> {
     Some(copy)
 }
 
-/// Returns the request to retry on a new connection. Servers close idle connections at any time, and a request can race
-/// with that.
+/// Returns the request to retry on a new connection after a pooled connection failed, or the error if a retry isn't
+/// safe. A server can close an idle connection just as a request is sent on it.
 fn request_to_retry(
     no_response: NoResponse,
     copy: Option<Request<RequestBody>>,

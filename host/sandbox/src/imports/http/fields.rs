@@ -14,7 +14,7 @@ pub(super) const MAX_LINES: usize = 200;
 #[error("the fixed limits are {} KiB and {MAX_LINES} lines", MAX_BYTES >> 10)]
 pub(crate) struct TooLarge;
 
-/// Checks fields, given the length of each one's name plus value.
+/// Checks the limits on headers or trailers, given the combined length of each field's name and value.
 pub(crate) fn check_lengths(lengths: impl Iterator<Item = usize>) -> Result<(), TooLarge> {
     let mut lines = 0;
     let mut bytes = 0;
@@ -25,7 +25,10 @@ pub(crate) fn check_lengths(lengths: impl Iterator<Item = usize>) -> Result<(), 
     if lines > MAX_LINES || bytes > MAX_BYTES { Err(TooLarge) } else { Ok(()) }
 }
 
-/// Checks fields as they are sent. wasmtime-wasi-http counts a repeated name only once, so its limit allows 25 MB.
+/// Checks the size of `fields` as they are sent.
+///
+/// wasmtime-wasi-http 48 has its own limit, but counts a repeated name only once, which lets 25 MB through. No upstream
+/// report is known. Outgoing fields can rely on that limit once it counts every repeat.
 pub(super) fn check(fields: &HeaderMap) -> Result<(), TooLarge> {
     check_lengths(fields.iter().map(|(name, value)| name.as_str().len() + value.len()))
 }

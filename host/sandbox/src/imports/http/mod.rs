@@ -1,4 +1,4 @@
-//! Outgoing HTTP requests, for `wasi:http` and for the interface `http`: to the granted origins and to no others.
+//! Outgoing HTTP requests, for both `wasi:http` and jobq's own `http` interface. Only granted origins can be reached.
 //!
 //! `wasi:http` is linked for every guest, because many toolchains import it without need. Redirects are not followed
 //! here: each hop is a request of its own, which is checked again.
@@ -76,11 +76,12 @@ pub(crate) struct HttpGate {
     secrets: Secrets,
     max_request: usize,
     sent: usize,
-    /// The origin that the current `send` call is waiting for. It stays set if the attempt ends during the call.
+    /// The origin that the current `send` call is waiting for. It stays set if the attempt ends during the call, so
+    /// that the log can name it.
     waiting: Option<Origin>,
     /// Why the last request of `wasi:http` was refused before it was sent.
     refused: Option<SendError>,
-    /// The header of requests that have none of their own.
+    /// The `traceparent` header to add to requests that don't have one.
     trace_parent: Option<HeaderValue>,
 }
 
@@ -88,7 +89,7 @@ pub(crate) struct HttpGate {
 #[derive(Clone, Copy)]
 pub(crate) struct CrossOrigin;
 
-/// A request on its way.
+/// A request in flight, which resolves to the head of its response.
 pub(crate) type Sending = Pin<Box<dyn Future<Output = Result<Response<ResponseBody>, SendError>> + Send>>;
 
 type Transmission = Box<dyn Future<Output = Result<(), Error>> + Send>;
@@ -119,7 +120,7 @@ impl HttpGate {
         }
     }
 
-    /// Lets requests continue this trace, unless they name one themselves.
+    /// Sets the `traceparent` header for the requests that don't set their own.
     pub(crate) fn continue_trace(&mut self, trace_parent: Option<&str>) {
         self.trace_parent = trace_parent.and_then(|trace_parent| HeaderValue::from_str(trace_parent).ok());
     }
@@ -148,7 +149,7 @@ impl HttpGate {
         })
     }
 
-    /// Logs the open requests of an attempt that has timed out: it may have waited for them.
+    /// Logs the requests that are still open. Call it when the attempt has timed out, because they may be the reason.
     pub(crate) fn log_open_requests(&self) {
         self.policy.log_open(self.waiting.as_ref());
     }
@@ -163,8 +164,8 @@ impl HttpGate {
         self.policy.max_response
     }
 
-    /// The deadline for a request without its own timeout. It is slightly after the attempt's, whose error is more
-    /// informative.
+    /// Returns the deadline for a request without its own timeout. It is slightly after the attempt's deadline, so that
+    /// the attempt's more informative timeout fires first.
     pub(crate) fn latest(&self) -> Instant {
         self.policy.deadline + exchange::EXTRA
     }
@@ -186,7 +187,7 @@ impl HttpGate {
         Ok(sending)
     }
 
-    /// The guest has got its response, or an error.
+    /// Records that the request started by [`send`](Self::send) has ended, with a response or an error.
     pub(crate) fn on_response(&mut self) {
         self.waiting = None;
     }
@@ -196,7 +197,8 @@ impl HttpGate {
         self.refused.take()
     }
 
-    /// Starts a request of `wasi:http`. `send` checks its headers earlier, before the host adds its own.
+    /// Starts a `wasi:http` request. The size of the headers is checked here and not in `start`, because the callers of
+    /// `send` check it earlier, before the host adds its own headers.
     fn start_streamed(&mut self, request: Request<WasiBody>, options: RequestOptions) -> Result<Sending, SendError> {
         if let Err(limits) = fields::check(request.headers()) {
             let text = format!("denied a request whose headers are too large: {limits}");
@@ -235,7 +237,7 @@ impl HttpGate {
         Ok(Box::pin(exchange(request, origin, options, policy, network, slot)))
     }
 
-    /// The origin of a request, if it is allowed.
+    /// Checks a request against the grants and limits, counts it, and returns its origin.
     fn admit(&mut self, request: &Request<RequestBody>) -> Result<Origin, SendError> {
         let origin = Origin::of(request.uri()).map_err(|error| self.refuse(request, error))?;
         if !self.policy.allows(&origin) {
@@ -261,12 +263,13 @@ impl HttpGate {
     }
 
     fn add_secret_headers(&self, request: &mut Request<RequestBody>, origin: &Origin) -> Result<(), SendError> {
-        // Otherwise, another server could choose what the credentials are used for.
+        // A request that was redirected from another origin gets no secret headers. Otherwise, that origin's server
+        // could choose what the credentials are used for.
         if request.extensions().get::<CrossOrigin>().is_some() {
             return Ok(());
         }
         for header in self.policy.headers.iter().filter(|header| header.origin.allows(origin)) {
-            // TRACK is the name of TRACE in IIS.
+            // TRACE echoes the request's headers back to the guest. TRACK is the same method in IIS.
             if ["TRACE", "TRACK"].iter().any(|echo| request.method().as_str().eq_ignore_ascii_case(echo)) {
                 return Err(self.policy.deny(Failure::Denied, origin, "TRACE would reveal the `headers` of its grant"));
             }
@@ -277,7 +280,7 @@ impl HttpGate {
 
     fn refuse(&self, request: &Request<RequestBody>, error: OriginError) -> SendError {
         let mut address = request.uri().authority().map_or("an empty address", |authority| authority.as_str());
-        // A password may precede the @.
+        // Leave out everything before an `@`, because it may contain a password.
         address = address.rsplit_once('@').map_or(address, |(_, host)| host);
         let address = &address[..address.floor_char_boundary(MAX_ADDRESS)];
         let reason = match error {
@@ -304,7 +307,8 @@ impl WasiHttpHooks for HttpGate {
         match self.start_streamed(request, options.unwrap_or_default()) {
             Ok(sending) => Box::new(async {
                 let response = sending.await?.map(|body| body.map_err(Error::from).boxed_unsync());
-                // The connection belongs to the body.
+                // wasmtime-wasi-http expects a future that drives the connection. The response body does that here, so
+                // the future has nothing to do.
                 let transmission: Transmission = Box::new(async { Ok(()) });
                 Ok((response, transmission))
             }),

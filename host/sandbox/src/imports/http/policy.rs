@@ -18,7 +18,7 @@ use crate::output::Output;
 use crate::output::denials::table_of;
 use crate::output::warnings::Warnings;
 
-/// Shared by the requests of one attempt.
+/// The grants, limits and warnings that the requests of one attempt share.
 pub(super) struct HttpPolicy {
     granted: Vec<HttpGrant>,
     pub(super) headers: Vec<SecretHeader>,
@@ -66,18 +66,20 @@ impl HttpPolicy {
         self.granted.iter().any(|grant| grant.allows(origin))
     }
 
-    /// Whether the name of `origin` may lead to `address`: it is public, or granted itself.
+    /// Whether a request to `origin` may connect to `address`, which its name resolved to. The address must be public,
+    /// or have a grant of its own.
     ///
     /// Anyone may control a name that only `*` allows, so its address must be public, even if that address is granted.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
         reserved(address).is_none() || (self.is_granted_by_name(origin) && self.allows(&at(origin, address)))
     }
 
+    /// Whether a grant other than `*` allows `origin`.
     fn is_granted_by_name(&self, origin: &Origin) -> bool {
         self.granted.iter().any(|grant| !grant.is_any_public_host() && grant.allows(origin))
     }
 
-    /// Logs the line of the settings that would allow `origin`.
+    /// Denies a request to an origin that isn't granted, and logs the setting that would allow it.
     pub(super) fn refuse(&self, origin: &Origin) -> SendError {
         // With `*`, the URL probably comes from a customer, so suggesting a grant for a private address would be
         // dangerous.
@@ -90,7 +92,7 @@ impl HttpPolicy {
         self.deny(Failure::Denied, origin, &format!("it needs {}", self.setting_with(origin)))
     }
 
-    /// The same for an address that a granted name resolves to.
+    /// Denies a request to a granted name that resolves to the reserved `address`, and logs why.
     pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
         let what = reserved(address).unwrap_or_default();
         let address = at(origin, address);
@@ -99,7 +101,8 @@ impl HttpPolicy {
         let reason = if self.is_granted_by_name(origin) {
             format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
         } else {
-            // The guest chooses these names, so the address would tell it about the internal network.
+            // Leave out the address. With `*` the guest can choose any name, and could use the addresses to map the
+            // internal network.
             format!("its name resolves to {what}, and `*` grants only public hosts")
         };
         self.deny(Failure::Reserved, origin, &reason)
@@ -122,14 +125,15 @@ impl HttpPolicy {
         format!("`http = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
     }
 
-    /// Logs the requests that were still open when the attempt timed out, `waiting` among them.
+    /// Logs the requests that were still open when the attempt timed out. `waiting` is the origin of an interrupted
+    /// `send` call.
     pub(super) fn log_open(&self, waiting: Option<&Origin>) {
         if let Some(names) = self.open.names(waiting.map(ToString::to_string)) {
             self.log(format!("requests still open at the time limit: {names}"));
         }
     }
 
-    /// Adds a warning to the log of the attempt, each only once.
+    /// Adds a warning to the attempt's log, unless the same warning is already there.
     pub(super) fn log(&self, message: impl Display) {
         self.warnings.add(message);
     }

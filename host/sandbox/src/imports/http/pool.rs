@@ -1,7 +1,6 @@
 //! Idle connections, kept for the next request of the same job type to the same origin.
 //!
-//! A connection is never shared between job types: what one type has sent over it, such as credentials that the server
-//! ties to the connection, must not serve another.
+//! A connection is never shared between job types, because a server may tie one type's credentials to the connection.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -26,17 +25,17 @@ const MAX_PER_KEY: usize = 8;
 /// How long an idle connection is kept. Many servers close them after a minute.
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
-/// Older connections aren't kept, so that a change in DNS takes effect.
+/// A connection older than this isn't reused, so that a change in DNS takes effect.
 const MAX_AGE: Duration = Duration::from_secs(300);
 
-/// What a connection is kept for.
+/// Identifies the requests that may reuse a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Key {
     pub(super) job_type: Arc<str>,
     pub(super) origin: Origin,
 }
 
-/// The connections of a daemon.
+/// The idle connections of all job types, ordered from the longest idle to the most recently used.
 #[derive(Default)]
 pub(in crate::imports) struct Pool {
     kept: Mutex<Vec<Kept>>,
@@ -56,7 +55,7 @@ impl Kept {
 }
 
 impl Pool {
-    /// A connection that was used before, if there is one and its address is still permitted.
+    /// Takes an idle connection for `key` that is ready and whose address is still `permitted`.
     pub(super) async fn take(self: &Arc<Self>, key: &Key, permitted: impl Fn(IpAddr) -> bool) -> Option<Checkout> {
         loop {
             let mut connection = self.pop(key)?;
@@ -66,12 +65,12 @@ impl Pool {
         }
     }
 
-    /// Wraps a connection in a checkout, so that it can be returned to the pool after use.
+    /// Wraps a connection so that it can be returned to the pool after use.
     pub(super) fn check_out(self: &Arc<Self>, key: Key, connection: Connection) -> Checkout {
         Checkout { pool: Arc::clone(self), connection, key, upload: Upload::default() }
     }
 
-    /// The connection that was idle for the shortest time.
+    /// Removes and returns the most recently used connection for `key`.
     fn pop(&self, key: &Key) -> Option<Connection> {
         let mut kept = self.kept.lock();
         kept.retain(|kept| !kept.has_expired());
@@ -100,7 +99,7 @@ impl Pool {
         self.sweep_later();
     }
 
-    /// Starts the task that closes connections that were idle for too long. It ends when there are none.
+    /// Starts the task that closes expired connections, unless it is running. The task ends when the pool is empty.
     fn sweep_later(self: &Arc<Self>) {
         let mut sweeper = self.sweeper.lock();
         if sweeper.as_ref().is_some_and(|sweeper| !sweeper.is_finished()) {
@@ -123,7 +122,7 @@ impl Pool {
     }
 }
 
-/// A connection in use. It closes unless it is checked in.
+/// A connection in use. Dropping it closes the connection; [`check_in`](Self::check_in) returns it to the pool instead.
 pub(super) struct Checkout {
     pool: Arc<Pool>,
     connection: Connection,
@@ -141,7 +140,8 @@ impl Checkout {
         self.connection.gate.clone()
     }
 
-    /// Keeps the connection for the next request, now that the response has been read.
+    /// Returns the connection to the pool after its response has been read. It is closed instead if the request body
+    /// wasn't sent completely.
     pub(super) fn check_in(self) {
         if self.upload.is_complete() {
             self.pool.keep(self.key, self.connection);

@@ -1,4 +1,5 @@
-//! Reaches an origin through a proxy: over TLS through a tunnel, otherwise by sending the proxy whole URLs.
+//! Opens a `CONNECT` tunnel through a proxy, for HTTPS. Plain HTTP needs no tunnel, because the proxy gets the absolute
+//! URL.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -19,7 +20,7 @@ pub(super) async fn tunnel(tcp: &mut TcpStream, proxy: &HttpProxy, origin: &Orig
     tcp.write_all(request.as_bytes()).await.map_err(|error| failed(&error))?;
 
     let mut head = Vec::new();
-    // Byte by byte, because what follows belongs to the tunnel.
+    // Read one byte at a time, because anything after the head belongs to the tunnel.
     while !head.ends_with(b"\r\n\r\n") {
         if head.len() == MAX_HEAD {
             return Err(failed(&"its response is too long"));

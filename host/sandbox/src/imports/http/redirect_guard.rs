@@ -1,7 +1,7 @@
 //! Prevents a server from using a redirect to trigger a request with another origin's secret headers.
 //!
 //! With `wasi:http` the guest follows redirects, so the host can't tell the next request from one that the handler
-//! meant to send. It therefore blocks the redirect response.
+//! meant to send. The host therefore refuses the redirect response itself.
 
 use http::header::LOCATION;
 use http::{Response, Uri};

@@ -17,10 +17,10 @@ use super::policy::HttpPolicy;
 /// The maximum size of a streamed request body, in bytes.
 const MAX_STREAMED: u64 = 256 << 20;
 
-/// Bytes of a whole body that are handed to the connection at once.
+/// A buffered body is handed to the connection in chunks of this many bytes.
 const CHUNK: usize = 64 << 10;
 
-/// A body that is sent.
+/// The body of an outgoing request, which reports its progress through an [`Upload`].
 pub(super) struct RequestBody {
     content: Content,
     upload: Upload,
@@ -46,7 +46,7 @@ impl Upload {
 }
 
 enum Content {
-    /// What is left of it.
+    /// The unsent part of a body that the guest passed in one call.
     Whole(Bytes),
     Streamed(Streamed),
 }
@@ -54,7 +54,7 @@ enum Content {
 /// A body that the guest writes.
 struct Streamed {
     body: WasiBody,
-    /// Bytes that it may still write.
+    /// The number of bytes that the guest may still write.
     left: u64,
     guest_returned: Pin<Box<WaitForCancellationFutureOwned>>,
     attempt_ended: CancellationToken,
@@ -63,11 +63,13 @@ struct Streamed {
 impl Streamed {
     /// Fails if the guest can no longer finish the body, so that the server doesn't treat a partial body as complete.
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        // Checked first: a guest that returns after the poll below may have written more.
+        // Check this before polling the body. In the other order, the guest could write more and return in between, and
+        // a complete body would look abandoned.
         let has_returned = self.guest_returned.as_mut().poll(cx).is_ready();
         let is_abandoned = match Pin::new(&mut self.body).poll_frame(cx) {
             Poll::Ready(Some(frame)) => return Poll::Ready(Some(frame.and_then(|frame| self.admit(frame)))),
-            // wasmtime also reports a clean end if the guest's store is dropped.
+            // wasmtime also reports a clean end when the guest's store is dropped, so an end after the attempt's
+            // doesn't count.
             Poll::Ready(None) => self.attempt_ended.is_cancelled(),
             // A task that has used up its coop budget gets `Pending` even if data is available.
             Poll::Pending if has_returned && has_budget_remaining() => true,
@@ -103,7 +105,8 @@ impl RequestBody {
         body
     }
 
-    /// The same body for a second try; `None` if it is streamed. Call it before the body is sent.
+    /// Returns a copy of the body for a second try, or `None` if the body is streamed and not empty. Call it before the
+    /// body is sent.
     pub(super) fn try_clone(&self) -> Option<Self> {
         match &self.content {
             Content::Whole(bytes) => Some(Self::whole(bytes.clone())),

@@ -22,18 +22,22 @@ use super::pool::Checkout;
 use crate::grants::origin::Origin;
 use crate::imports::open_connections::OpenConnection;
 
-/// A body that is being received. Its connection goes back to the pool at its end; if it is dropped before, the
-/// connection closes.
+/// The body of an incoming response. Reading it to the end returns the connection to the pool, and dropping it earlier
+/// closes the connection.
 pub(crate) struct ResponseBody {
     incoming: Incoming,
     status: StatusCode,
     origin: Origin,
     policy: Arc<HttpPolicy>,
     gate: ReadGate,
+    /// The number of bytes that `max_response` still allows.
     left: u64,
+    /// How long the server may be silent between two chunks.
     max_silence: Duration,
-    /// Set while the guest waits for bytes. The time it takes to process them doesn't count.
+    /// The timer for the server's silence. It runs only while the guest waits, so the time that the guest spends
+    /// processing a chunk doesn't count.
     waiting: Option<Pin<Box<Sleep>>>,
+    /// The connection, and its place among the attempt's open connections. `None` once the body has ended or failed.
     connection: Option<(Checkout, OpenConnection)>,
     /// Finishes sending the request, if the server responded with 2xx before receiving all of it.
     upload: Option<JoinHandle<()>>,

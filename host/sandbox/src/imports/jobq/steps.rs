@@ -1,4 +1,4 @@
-//! The interface `steps`.
+//! The host's side of the `steps` interface: durable steps, sleeps and waits.
 
 use std::time::{Duration, SystemTime};
 
@@ -60,7 +60,7 @@ impl StepsHost for Host {
     }
 }
 
-/// Returns the outcome of a wait to the guest, or ends its attempt if there is none yet.
+/// Returns the outcome of a wait to the guest. If the wait isn't over, ends the attempt with a snooze instead.
 fn return_or_suspend<T>(waited: Result<Waited<T>, StepError>) -> wasmtime::Result<Result<T, WitError>> {
     match waited {
         Ok(Waited::Done(outcome)) => Ok(Ok(outcome)),

@@ -22,13 +22,13 @@ use super::http::pool::Pool;
 use crate::grants::address::reaches;
 use crate::grants::origin::{Host, HttpProxy};
 
-/// Why a connection to the daemon itself is denied.
+/// The reason given when a connection to the daemon's own API is denied.
 pub(super) const OWN_ADDRESS: &str = "it is the daemon's own address, which gives full control while no tokens are set; create one with `jobq token new NAME`";
 
 /// How guests reach the network.
 #[derive(Clone)]
 pub struct NetworkOptions {
-    /// Resolves names.
+    /// The resolver for host names. Default: the system's.
     pub resolver: Arc<dyn Resolver>,
     /// The proxy for HTTP requests, or `None` to connect directly. Proxy environment variables are ignored.
     pub proxy: Option<HttpProxy>,
@@ -55,7 +55,7 @@ pub(crate) struct Network {
     pub(super) pool: Arc<Pool>,
     lookups: Lookups,
     pub(crate) unauthenticated_api: Mutex<Option<SocketAddr>>,
-    /// Loaded for the first TLS connection, because the system's store has hundreds of certificates.
+    /// The TLS configurations. They are loaded on first use, because the system's store has hundreds of certificates.
     tls: OnceCell<TlsConfigs>,
 }
 
@@ -80,7 +80,7 @@ impl Network {
         self.unauthenticated_api.lock().is_some_and(|listener| reaches(address, listener))
     }
 
-    /// Starts TLS with `host` before `end`; its certificate must be for that name or address.
+    /// Performs a TLS handshake before `end`. The server's certificate must be valid for `host`.
     pub(super) async fn secure(
         &self,
         protocol: Protocol,

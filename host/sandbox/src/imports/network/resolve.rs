@@ -1,4 +1,4 @@
-//! Resolves names.
+//! Resolves host names, with a limit on the concurrent lookups of each job type.
 
 use std::collections::HashMap;
 use std::io;
@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 /// The maximum number of concurrent lookups per job type. A lookup occupies a thread and can't be cancelled.
 const MAX_LOOKUPS: usize = 16;
 
-/// Addresses of one name that are tried.
+/// The maximum number of addresses to try for one name.
 const MAX_ADDRESSES: usize = 8;
 
 /// Finds the addresses of a name.
@@ -64,8 +64,8 @@ impl Lookups {
     }
 }
 
-/// Interleaves IPv6 and IPv4 addresses and truncates the list, so that a family that doesn't work can't use up every
-/// attempt.
+/// Alternates IPv6 and IPv4 addresses and keeps the first [`MAX_ADDRESSES`], so that a broken address family can't fill
+/// the whole list.
 pub(in crate::imports) fn interleaved(addresses: Vec<IpAddr>) -> Vec<IpAddr> {
     let first_is_v6 = addresses.first().is_some_and(IpAddr::is_ipv6);
     let (first, second): (Vec<_>, Vec<_>) = addresses.into_iter().partition(|address| address.is_ipv6() == first_is_v6);
@@ -88,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    /// Never resolves `slow`, and counts those lookups.
+    /// A resolver that never answers for the name `slow`, and counts the lookups of that name.
     #[derive(Default)]
     struct Stalling(AtomicUsize);
 

@@ -18,23 +18,23 @@ use crate::grants::origin::Host;
 /// The variables that replace the system's certificate store with a file or a directory.
 const VARIABLES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
 
-/// The name of HTTP/2 in the handshake.
+/// The ALPN identifier of HTTP/2.
 pub(in crate::imports) const HTTP2: &[u8] = b"h2";
 
-/// The configurations of all TLS connections. They share the authorities.
+/// The client configurations for all TLS connections. Both trust the same certificate authorities.
 pub(super) struct TlsConfigs {
-    /// Offers HTTP/2 and HTTP/1.1.
+    /// The configuration for HTTPS, which offers HTTP/2 and HTTP/1.1 through ALPN.
     http: Arc<ClientConfig>,
-    /// Names no protocol.
+    /// The configuration for TCP grants, which offers no protocol through ALPN.
     other: Arc<ClientConfig>,
 }
 
-/// What is spoken through TLS.
+/// The protocol that a TLS connection carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::imports) enum Protocol {
     /// HTTP/2 or HTTP/1.1, as the server chooses.
     Http,
-    /// Anything else.
+    /// The guest's own protocol, over a TCP grant.
     Other,
 }
 
@@ -63,8 +63,8 @@ pub(super) async fn load(more: Vec<Vec<u8>>) -> Result<TlsConfigs, String> {
     loading.await.unwrap_or_else(|error| Err(error.to_string()))
 }
 
-/// The certificate authorities of the system. On a system without any, such as an empty container, those of Mozilla's
-/// list.
+/// Loads the system's certificate authorities. A system without any, such as an empty container, gets Mozilla's list
+/// instead.
 fn roots() -> Result<RootCertStore, String> {
     let mut store = RootCertStore::empty();
     store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -82,13 +82,13 @@ fn roots() -> Result<RootCertStore, String> {
 pub(in crate::imports) enum TlsFailure {
     /// The certificate authorities of the system can't be loaded.
     Authorities(String),
-    /// The server's name can't be in a certificate.
+    /// The server's name isn't valid as a TLS server name.
     Name,
     /// The server's certificate isn't accepted.
     Certificate(String),
     /// The handshake took too long.
     Timeout,
-    /// Anything else.
+    /// The handshake failed for another reason.
     Protocol(String),
 }
 
@@ -101,7 +101,7 @@ impl TlsFailure {
         }
     }
 
-    /// The failure as a sentence about `server`.
+    /// Describes the failure in a sentence that names `server`.
     pub(in crate::imports) fn about(&self, server: impl Display) -> String {
         match self {
             Self::Authorities(reason) => format!("cannot use TLS with {server}: {reason}"),

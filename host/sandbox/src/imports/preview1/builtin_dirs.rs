@@ -1,7 +1,7 @@
 //! The empty root directory and the private `/tmp` of a core module.
 //!
-//! wasmtime-wasi assigns the descriptors itself, so both must be real directories. Both start as the same empty,
-//! read-only one. The first use of `/tmp` swaps the directory behind its descriptor.
+//! wasmtime-wasi assigns preview 1 descriptors itself, so the root and `/tmp` must be real directories. They both start
+//! as the same empty, read-only placeholder. The first use of `/tmp` swaps a new directory in behind its descriptor.
 
 use wasmtime_wasi::filesystem::{WasiFilesystemCtx, WasiFilesystemView as _};
 use wasmtime_wasi::p1::WasiP1Ctx;
@@ -13,21 +13,21 @@ use crate::imports::files::builtin::Builtin;
 use crate::imports::files::tmp::TMP;
 use crate::output::denials::Denials;
 
-/// The descriptor of the first directory. Those before it are stdin, stdout and stderr.
+/// The descriptor of the first directory. Descriptors 0 to 2 are stdin, stdout and stderr.
 pub(super) const FIRST_DIR: u32 = 3;
 
 /// The descriptors of the built-in directories.
 #[derive(Default)]
 pub(crate) struct BuiltinDirs {
     root: Option<u32>,
-    /// `None` once `/tmp` has been created.
+    /// The descriptor of `/tmp` while it is still the placeholder, and `None` afterwards.
     unused_tmp: Option<u32>,
 }
 
 /// The initial built-in directories, shared by all attempts.
 pub(crate) struct Placeholders {
     empty: EmptyDir,
-    /// Both directories, already open, so that an attempt without grants needs no system call.
+    /// A context with the root and `/tmp` already open, so that an attempt without grants needs no system call.
     without_grants: WasiFilesystemCtx,
 }
 
@@ -37,7 +37,7 @@ impl Placeholders {
         Ok(Self { empty, without_grants })
     }
 
-    /// Builds `wasi`, which already has `dirs`, with the built-in directories after them.
+    /// Adds the built-in directories to `wasi`, which must already contain the granted `dirs`, and builds the context.
     pub(crate) fn build(
         &self,
         wasi: &mut WasiCtxBuilder,
@@ -61,7 +61,8 @@ fn open(empty: &EmptyDir, wasi: &mut WasiCtxBuilder, builtin: Builtin) -> wasmti
 }
 
 impl BuiltinDirs {
-    /// Returns the descriptors that a program starts with, and tells `denials` those of `dirs`.
+    /// Works out which descriptor each directory gets when a program starts. Returns those of the built-in directories,
+    /// and registers those of the granted `dirs` with `denials`.
     pub(crate) fn assign(dirs: &[DirGrant], builtin: Option<Builtin>, denials: &mut Denials) -> Self {
         let mut assigned = Self::default();
         let mut descriptors = FIRST_DIR..;

@@ -9,7 +9,8 @@ use crate::attempt::state::Host;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
 
-/// The number of leading empty buffers at which a read or write fails. This is `IOV_MAX` on Linux.
+/// A read or write fails if it has more buffers than this and the first this many are all empty. The value is `IOV_MAX`
+/// on Linux.
 const MAX_BUFFERS: u32 = 1024;
 
 /// What a call does, as far as limits and denials are concerned.
@@ -169,6 +170,7 @@ impl<'a> FileCall<'a> {
         charge.map_err(|refused: WriteRefused| Error::trap(refused.into()))
     }
 
+    /// Updates the denials, meters and descriptors after the call has returned `errno`.
     pub(super) fn end(self, host: &mut Host, memory: &mut GuestMemory<'_>, errno: i32) -> wasmtime::Result<()> {
         if errno == Errno::Perm as i32 && self.effect.needs_write_access() {
             for path in self.paths {
@@ -226,7 +228,8 @@ async fn size_before_open(
     host.preview1().set_hostcall_fuel(MAX_PATH);
     let stat = match host.preview1().path_filestat_get(memory, path.dir.into(), follow, path.text).await {
         Ok(stat) => stat,
-        // The open call creates the file or reports its own error. A trap means a bad pointer or a socket.
+        // Leave these cases to the open call, which either creates the file or reports its own error. An error without
+        // an errno is a trap, caused by a bad pointer or a socket.
         Err(error) if matches!(error.downcast_ref(), None | Some(Errno::Noent | Errno::Perm | Errno::Badf)) => {
             return Ok(None);
         }

@@ -17,7 +17,8 @@ pub(super) async fn prepare(host: &mut Host, fd: u32) -> wasmtime::Result<()> {
     }
     let tmp = host.files.create_tmp(host.follow_ups.job_type(), &host.limits).await?;
 
-    // This makes wasmtime-wasi put the program's directories into the table, if it hasn't yet.
+    // wasmtime-wasi adds a program's directories to the handle table on the first call that uses a descriptor. Make
+    // such a call, so that the placeholder is in the table.
     host.preview1().fd_prestat_get(&mut GuestMemory::Unshared(&mut []), fd.into())?;
 
     let mut filesystem = host.preview1().filesystem();

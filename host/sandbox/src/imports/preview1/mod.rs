@@ -18,7 +18,7 @@ use self::file_call::{Effect, FileCall, Path};
 use super::random;
 use crate::attempt::state::Host;
 
-/// The name under which modules import it.
+/// The module name under which programs import WASI preview 1.
 pub(crate) const PREVIEW1: &str = "wasi_snapshot_preview1";
 
 /// Wraps each `function(parameters) => effect, paths;` in a [`FileCall`], and runs it on the job type's threads.
@@ -48,13 +48,14 @@ macro_rules! wrap {
     )+};
 }
 
-/// Links all functions.
+/// Builds the linker for programs that are core modules.
 pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     let mut linker = Linker::new(engine);
     add_to_linker_async(&mut linker, Host::preview1)?;
     linker.allow_shadowing(true);
 
-    // wasmtime-wasi traps for a status over 125, such as that of `exit(-1)`.
+    // wasmtime-wasi traps on an exit status over 125, such as that of `exit(-1)`. This override can go when it accepts
+    // any status: https://github.com/WebAssembly/WASI/issues/551
     linker.func_wrap(PREVIEW1, "proc_exit", |status: i32| -> wasmtime::Result<()> { Err(I32Exit(status).into()) })?;
     linker.func_wrap(PREVIEW1, "random_get", |mut caller: Caller<'_, Host>, buffer: u32, len: u32| {
         let (mut memory, _) = parts(&mut caller)?;
@@ -111,7 +112,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     Ok(linker)
 }
 
-/// The memory of the program and the host's state for it.
+/// Returns the calling program's memory and the host's state for it.
 fn parts<'a>(caller: &'a mut Caller<'_, Host>) -> wasmtime::Result<(GuestMemory<'a>, &'a mut Host)> {
     let Some(Extern::Memory(memory)) = caller.get_export("memory") else { wasmtime::bail!("it exports no memory") };
     let (bytes, host) = memory.data_and_store_mut(caller);

@@ -1,6 +1,7 @@
 //! `poll_oneoff`, with one file system call in progress at a time.
 //!
-//! wasmtime-wasi starts a read for every subscribed file at once, and abandons the rest when the first is ready.
+//! wasmtime-wasi 48 starts a read for every subscribed file at once, and abandons the other reads when the first is
+//! ready. No upstream report is known. Polling one file at a time can go when wasmtime-wasi bounds those reads.
 
 use wasmtime_wasi::p1::types::{Errno, Error, Event, Subscription, SubscriptionU};
 use wasmtime_wasi::p1::wasi_snapshot_preview1::WasiSnapshotPreview1 as _;
@@ -11,7 +12,8 @@ use crate::attempt::state::Host;
 /// The maximum number of subscriptions in one call.
 const MAX_SUBSCRIPTIONS: u32 = 1024;
 
-/// A program has only files and standard streams, which are always ready. Clocks matter only if it polls neither.
+/// Polls each file or stream in turn, because they always become ready. Waits for the clock subscriptions only if there
+/// are no others.
 pub(super) async fn poll_oneoff(
     host: &mut Host,
     memory: &mut GuestMemory<'_>,

@@ -21,13 +21,13 @@ use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, Stream
 use super::gate::Shared;
 use crate::imports::open_connections::OpenConnection;
 
-/// Bytes that are received at once.
+/// The maximum number of bytes to read from the socket at once.
 const MAX_READ: usize = 16 << 10;
 
-/// Bytes that the guest may write at once.
+/// The maximum number of bytes that the guest may write at once.
 const MAX_WRITE: usize = 64 << 10;
 
-/// How long a guest that closes a connection waits until the peer has taken what was written before.
+/// How long closing an output stream waits for unsent data to reach the socket.
 const LINGER: Duration = Duration::from_secs(5);
 
 /// A TCP connection, or TLS over one.
@@ -47,12 +47,12 @@ impl Transport for TlsStream<TcpStream> {
     }
 }
 
-/// A connection of a guest.
+/// A guest's TCP connection, with at most one buffered chunk in each direction.
 pub(super) struct Connection {
     stream: Box<dyn Transport>,
-    /// Received, but not read by the guest yet.
+    /// Bytes that have been received, but that the guest hasn't read yet.
     received: Bytes,
-    /// Written by the guest, but not sent yet.
+    /// Bytes that the guest has written, but that haven't been sent yet.
     unsent: Bytes,
     receiving: Direction,
     sending: Direction,
@@ -60,17 +60,18 @@ pub(super) struct Connection {
     _open: OpenConnection,
 }
 
-/// One direction of a connection.
+/// The state of one direction of a connection.
 enum Direction {
     Open,
-    /// It closes once everything has been sent.
+    /// The guest has shut down sending. The direction closes once the unsent bytes are gone.
     Closing,
     Failed(io::Error),
     Closed,
 }
 
 impl Direction {
-    /// The error for the guest, which gets the reason of a failure once.
+    /// Returns the error for a direction that isn't open. The cause of a failure is reported once, and later calls
+    /// report a closed stream.
     fn error(&mut self) -> StreamError {
         let Self::Failed(reason) = self else { return StreamError::Closed };
         let reason = std::mem::replace(reason, ErrorKind::BrokenPipe.into());
@@ -92,13 +93,13 @@ impl Connection {
         self.stream.tcp()
     }
 
-    /// Discards what is received from now on.
+    /// Discards the unread bytes and stops reading from the socket.
     pub(super) fn stop_receiving(&mut self) {
         self.receiving = Direction::Closed;
         self.received = Bytes::new();
     }
 
-    /// Tells the peer that nothing follows what has been written.
+    /// Shuts down the sending direction, once the bytes that the guest has written are sent.
     pub(super) fn stop_sending(&mut self) {
         if matches!(self.sending, Direction::Open) {
             self.sending = Direction::Closing;
@@ -106,9 +107,9 @@ impl Connection {
         }
     }
 
-    /// Ready once there is something to read, or nothing will follow.
+    /// Returns `Ready` once there are bytes to read, or receiving has ended.
     fn poll_received(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        // The peer may wait for the rest before it responds.
+        // Keep sending while the guest reads, because the peer may need the unsent bytes before it responds.
         _ = self.poll_sent(context);
         if !self.received.is_empty() || !matches!(self.receiving, Direction::Open) {
             return Poll::Ready(());
@@ -126,7 +127,7 @@ impl Connection {
         Poll::Ready(())
     }
 
-    /// Ready once everything that was written has been sent, or can't be.
+    /// Returns `Ready` once everything that the guest wrote has been sent, or sending has failed.
     fn poll_sent(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if !matches!(self.sending, Direction::Open | Direction::Closing) {
             return Poll::Ready(());
@@ -174,7 +175,8 @@ impl Connection {
     }
 }
 
-/// For calls that don't wait. Whoever waits polls again.
+/// Returns a context for polling without waiting. Losing the wake-up is harmless, because a guest that wants to wait
+/// polls again through `ready`.
 fn no_wait() -> Context<'static> {
     Context::from_waker(Waker::noop())
 }
@@ -183,10 +185,10 @@ fn transfer_limit_error() -> io::Error {
     io::Error::new(ErrorKind::QuotaExceeded, "more than `max_transfer` allows")
 }
 
-/// What the guest reads.
+/// The input stream of a connection.
 pub(super) struct Reader(pub(super) Arc<Mutex<Connection>>);
 
-/// What the guest writes.
+/// The output stream of a connection.
 pub(super) struct Writer(pub(super) Arc<Mutex<Connection>>);
 
 #[async_trait]
@@ -225,7 +227,7 @@ impl OutputStream for Writer {
     }
 
     fn flush(&mut self) -> StreamResult<()> {
-        // Everything is sent as soon as the peer takes it.
+        // There is nothing to flush, because written bytes are sent as soon as the socket accepts them.
         self.0.lock().check_sending()
     }
 

@@ -30,7 +30,7 @@ pub(crate) struct SocketGate {
     opened: usize,
 }
 
-/// What its connections and lookups need while they run.
+/// The state that an attempt's connections and lookups share while they run.
 pub(super) struct Shared {
     pub(super) network: Arc<Network>,
     pub(super) warnings: Warnings,
@@ -56,7 +56,8 @@ impl SocketGate {
         Self { policy, shared: Arc::new(shared), open: Arc::default(), opened: 0 }
     }
 
-    /// Logs the open connections of an attempt that has timed out: it may have waited for them.
+    /// Logs the connections that are still open. Call it when the attempt has timed out, because they may be the
+    /// reason.
     pub(crate) fn log_open_connections(&self) {
         if let Some(names) = self.open.names(None) {
             self.shared.warnings.add(format!("TCP connections still open at the time limit: {names}"));
@@ -69,7 +70,8 @@ impl SocketGate {
         ErrorCode::AccessDenied
     }
 
-    /// The grant for a connection to `address`, which counts from now on.
+    /// Checks a connection to `address` against the grants and limits. Returns the grant that allows it, and a guard
+    /// that counts it as open.
     pub(super) fn admit(&mut self, address: SocketAddr) -> Result<(TcpGrant, OpenConnection), ErrorCode> {
         let peer = self.policy.peer(address).map_err(|reason| self.deny(&reason))?;
         if self.shared.network.is_own_api(address) {
@@ -92,7 +94,7 @@ impl SocketGate {
 }
 
 impl Shared {
-    /// Counts bytes that were received or are about to be sent; `false` once there are too many.
+    /// Counts bytes that were received or are about to be sent. Returns `false` once the total exceeds `max_transfer`.
     pub(super) fn count_transfer(&self, bytes: usize) -> bool {
         let before = self.transferred.fetch_add(bytes, Ordering::Relaxed);
         let fits = before.saturating_add(bytes) <= self.max_transfer;

@@ -6,18 +6,18 @@ use std::time::Duration;
 use rustix::net::sockopt;
 use tokio::net::TcpStream;
 
-/// The longest time that Linux accepts.
+/// The longest idle time or probe interval that Linux accepts.
 const MAX_DURATION: Duration = Duration::from_secs(32_767);
 
-/// The options as the guest sees them, at first those of Linux.
+/// A socket's keep-alive options, as the guest sees them. The defaults are those of Linux.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct KeepAlive {
     pub(super) enabled: bool,
-    /// The silence before the first probe.
+    /// How long the connection must be idle before the first probe.
     pub(super) idle: Duration,
-    /// Between two probes.
+    /// The time between two probes.
     pub(super) interval: Duration,
-    /// Unanswered probes before the connection is broken.
+    /// The number of unanswered probes after which the connection counts as broken.
     pub(super) count: u32,
 }
 

@@ -20,7 +20,8 @@ use super::gate::{Shared, SocketGate};
 use crate::grants::origin::Host;
 use crate::imports::network::interleaved;
 
-/// The lookup of a name, and then its addresses.
+/// The state of a name lookup. `Ended` has the resolver's answer, which becomes `Addresses` or `Failed` once it has
+/// been checked against the grants.
 enum Lookup {
     Running(Host, Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>),
     Ended(Host, io::Result<Vec<IpAddr>>),
@@ -50,7 +51,7 @@ impl Lookup {
         Poll::Ready(())
     }
 
-    /// The next address that the guest may know; `None` after the last.
+    /// Returns the next address that the guest is permitted to see, or `None` after the last.
     fn next(&mut self, gate: &mut SocketGate) -> Result<Option<IpAddr>, ErrorCode> {
         if self.poll(&mut Context::from_waker(Waker::noop())).is_pending() {
             return Err(ErrorCode::WouldBlock);
@@ -91,7 +92,7 @@ impl Pollable for Lookup {
     }
 }
 
-/// The lookup behind a resource of the bindings.
+/// Converts a handle from the type in wasmtime-wasi's bindings to [`Lookup`], which is what the table contains.
 fn lookup_of(stream: &Resource<ResolveAddressStream>) -> Resource<Lookup> {
     Resource::new_borrow(stream.rep())
 }
@@ -105,7 +106,8 @@ impl ip_name_lookup::Host for Sockets<'_> {
         let lookup = if let Ok(address) = name.parse() {
             Lookup::Addresses(vec![address].into_iter())
         } else {
-            // Python's smtplib asks for the host's own name, `(none)`, and only expects that nobody knows it.
+            // An invalid name is reported as unresolvable, not as an invalid argument. Python's smtplib looks up the
+            // machine's own name, which is `(none)` under WASI, and handles only that error.
             let name = Host::parse(&name).map_err(|_| ErrorCode::NameUnresolvable)?;
             self.gate.policy.check_name(&name).map_err(|reason| self.gate.deny(&reason))?;
             Lookup::start(name, self.gate.policy.job_type.clone(), Arc::clone(&self.gate.shared))

@@ -33,7 +33,7 @@ impl HasData for HasSockets {
     type Data<'a> = Sockets<'a>;
 }
 
-/// Links them over the originals; `linker` must allow shadowing.
+/// Links jobq's socket functions over wasmtime-wasi's. `linker` must allow shadowing.
 pub(super) fn add_to_linker<T: Send + 'static>(
     linker: &mut Linker<T>,
     sockets: fn(&mut T) -> Sockets<'_>,

@@ -7,14 +7,16 @@ use crate::grants::origin::Host;
 use crate::grants::tcp::TcpGrant;
 use crate::output::denials::table_of;
 
-/// Addresses that are remembered. A guest may look up a name again and again.
+/// The maximum number of resolved addresses to remember. Without a limit, repeated lookups could fill the host's
+/// memory.
 const MAX_FOUND: usize = 256;
 
-/// The grants of one attempt, and where their names have led so far. Errors are lines for its log.
+/// The TCP grants of one attempt, and the addresses that their names have resolved to so far. The methods' errors are
+/// messages for the attempt's log.
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
     pub(super) job_type: String,
-    /// The permitted addresses of granted names, the latest last.
+    /// The permitted addresses of granted names, with the most recently resolved at the end.
     found: Vec<(Host, IpAddr)>,
 }
 
@@ -23,7 +25,7 @@ impl TcpPolicy {
         Self { granted, job_type, found: Vec::new() }
     }
 
-    /// Whether a port of `name` is granted.
+    /// Fails unless a grant has the host `name`, with any port.
     pub(super) fn check_name(&self, name: &Host) -> Result<(), String> {
         if self.granted.iter().any(|grant| grant.host == *name) {
             return Ok(());
@@ -32,7 +34,7 @@ impl TcpPolicy {
         Err(format!("denied the lookup of {name}: it needs {needs}; HTTP requests use the grant `http` instead"))
     }
 
-    /// Remembers where a granted name leads, and returns the addresses that the guest may know.
+    /// Remembers the permitted `addresses` of a granted name, and returns them. Fails if none of them is permitted.
     pub(super) fn add(&mut self, name: &Host, addresses: Vec<IpAddr>) -> Result<Vec<IpAddr>, String> {
         let grants = || self.granted.iter().filter(|grant| grant.host == *name);
         let (permitted, refused): (Vec<_>, Vec<_>) =
@@ -53,8 +55,8 @@ impl TcpPolicy {
         Ok(permitted)
     }
 
-    /// The grant for a connection to `address`. If granted names share an address, the one that was looked up last
-    /// counts.
+    /// Returns the grant that allows a connection to `address`. If several granted names share the address, the name
+    /// that was looked up last wins.
     pub(super) fn peer(&self, address: SocketAddr) -> Result<TcpGrant, String> {
         let ip = address.ip();
         let port = address.port();
@@ -73,7 +75,8 @@ impl TcpPolicy {
         Err(format!("denied a connection to {wanted}: it needs {}", self.setting_with(&wanted)))
     }
 
-    /// Whether the name of `grant` may lead to `address`: it is public, or granted itself.
+    /// Whether the name in `grant` may resolve to `address`. The address must be public, have a grant of its own, or be
+    /// a loopback address of `localhost`.
     fn permits(&self, grant: &TcpGrant, address: IpAddr) -> bool {
         let is_local = grant.host.is_localhost() && address.is_loopback();
         is_local || reserved(address).is_none() || self.granted.contains(&grant.at(address))

@@ -23,10 +23,10 @@ use super::keep_alive::KeepAlive;
 /// The buffer size reported to a guest. The system chooses the real one.
 const BUFFER: u64 = 64 << 10;
 
-/// The hop limit of the system.
+/// The hop limit reported to a guest, which is Linux's default.
 const HOP_LIMIT: u8 = 64;
 
-/// A socket of a guest. It is a file descriptor only while it is connected.
+/// A guest's TCP socket. It has a file descriptor only once it starts to connect.
 struct Socket {
     family: IpAddressFamily,
     keep_alive: KeepAlive,
@@ -36,7 +36,7 @@ struct Socket {
 enum State {
     New,
     Connecting(Pin<Box<dyn Future<Output = Result<Connection, ErrorCode>> + Send>>),
-    /// The guest hasn't asked for the result yet.
+    /// Connecting has ended, but the guest hasn't called `finish-connect` yet.
     Ended(Result<Connection, ErrorCode>),
     Connected(Arc<Mutex<Connection>>),
     Failed,
@@ -103,7 +103,7 @@ impl Pollable for Socket {
 
 type This = Resource<TcpSocket>;
 
-/// The socket behind a resource of the bindings.
+/// Converts a handle from the type in wasmtime-wasi's bindings to [`Socket`], which is what the table contains.
 fn socket_of(this: &This) -> Resource<Socket> {
     Resource::new_borrow(this.rep())
 }
@@ -118,7 +118,7 @@ impl Sockets<'_> {
     }
 }
 
-/// A number of nanoseconds or probes, which must not be 0.
+/// Returns `value`, or the error that WASI specifies for setting a socket option to 0.
 fn not_zero<T: PartialEq + Default>(value: T) -> Result<T, ErrorCode> {
     if value == T::default() { Err(ErrorCode::InvalidArgument) } else { Ok(value) }
 }
@@ -130,7 +130,7 @@ fn nanos(time: Duration) -> u64 {
 impl tcp_create_socket::Host for Sockets<'_> {
     fn create_tcp_socket(&mut self, family: IpAddressFamily) -> SocketResult<This> {
         let socket = Socket { family, keep_alive: KeepAlive::default(), state: State::New };
-        // A guest can handle that there are too many; most other calls would trap.
+        // Report a full handle table as an error code, which the guest can handle. Most other calls trap in that case.
         let socket = self.inner.table.push(socket).map_err(|_| ErrorCode::NewSocketLimit)?;
         Ok(Resource::new_own(socket.rep()))
     }

@@ -9,21 +9,25 @@ use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 /// The number of bytes to decode before yielding to other tasks.
 const CHUNK: usize = 64 << 10;
 
-/// Bytes of the input that the brotli decoder buffers.
+/// The number of input bytes that a decoder gets at a time, which is also the size of the brotli decoder's buffer.
 const BUFFER: usize = 4 << 10;
 
-/// The first byte of a brotli stream that may ask for a 1 GiB window. RFC 7932 doesn't allow it, but the decoder does.
+/// The first byte of a large-window brotli stream, which can make the decoder allocate 1 GiB.
+///
+/// RFC 7932 doesn't allow such streams, but `Decompressor` in brotli-decompressor 6.3 accepts them (see
+/// <https://github.com/dropbox/rust-brotli-decompressor/pull/50>). The check can go when `Decompressor` refuses them.
 const LARGE_WINDOW: u8 = 0x11;
 
 /// Why a body can't be decoded.
 pub(super) enum DecodeError {
-    /// It is larger than the limit.
+    /// The decoded body is larger than the limit.
     TooLarge,
-    /// It isn't what its header says.
+    /// The body isn't valid in this encoding, which its `content-encoding` header names.
     Malformed(&'static str),
 }
 
-/// Decodes gzip and brotli and removes the headers about it. Other encodings stay, as do empty bodies.
+/// Decodes a gzip or brotli body, and removes the `content-encoding` and `content-length` headers. An empty body, or
+/// one with any other encoding, is returned unchanged.
 pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> Result<Vec<u8>, DecodeError> {
     let mut encodings = headers.get_all(CONTENT_ENCODING).iter();
     let Some(encoding) = encodings.next() else { return Ok(body.into()) };
@@ -60,7 +64,8 @@ pub(super) async fn decode(headers: &mut HeaderMap, body: Bytes, max: usize) -> 
     Ok(decoded)
 }
 
-/// Interrupts a decoder after each piece of input. Otherwise, input that decodes to nothing would be one long call.
+/// A reader that returns `WouldBlock` after each piece of input, so that the decoder returns and the task can yield.
+/// Otherwise, input that decodes to nothing would be consumed in one long call.
 struct Paced {
     rest: Bytes,
     must_yield: bool,

@@ -1,6 +1,6 @@
 //! The interface `http`: a whole request in one call, with redirects followed and the response decoded.
 //!
-//! Each hop goes through the [`HttpGate`](crate::imports::http::HttpGate), like a request of `wasi:http`.
+//! Each hop goes through the [`HttpGate`], like a `wasi:http` request.
 
 mod decode;
 mod redirect;
@@ -26,7 +26,7 @@ const MAX_REDIRECTS: u32 = 5;
 /// A redirect's body is drained if it has at most this many bytes, so that its connection can be reused.
 const MAX_DRAINED: u64 = 16 << 10;
 
-/// How long that may take.
+/// How long draining a redirect's body may take.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
 impl HttpHost for Host {
@@ -65,7 +65,7 @@ async fn send(gate: &mut HttpGate, request: Request) -> Result<Response, HttpErr
     }
 }
 
-/// Reads the rest of a short body.
+/// Reads and discards a short body, so that its connection can be reused.
 async fn drain(body: ResponseBody) {
     if body.size_hint().upper().is_some_and(|bytes| bytes <= MAX_DRAINED) {
         _ = timeout(DRAIN_TIMEOUT, body.read_to_end()).await;

@@ -1,4 +1,5 @@
-//! Follows redirects as RFC 9110 and the Fetch standard say: which method, body and headers the next request has.
+//! Decides the method, body and headers of the request that follows a redirect, as RFC 9110 and the Fetch standard
+//! specify.
 
 use http::header::{
     AUTHORIZATION, CONTENT_ENCODING, CONTENT_LANGUAGE, CONTENT_LOCATION, CONTENT_TYPE, COOKIE, HeaderName, LOCATION,
@@ -14,7 +15,7 @@ const OF_BODY: [HeaderName; 4] = [CONTENT_ENCODING, CONTENT_LANGUAGE, CONTENT_LO
 /// Headers with credentials for one origin.
 const CREDENTIALS: [HeaderName; 2] = [AUTHORIZATION, COOKIE];
 
-/// Where a response redirects to; `None` if it doesn't.
+/// Returns the URL that a response redirects to, or `None` if the response isn't a redirect.
 pub(super) fn target(url: &Uri, status: StatusCode, headers: &HeaderMap) -> Option<Result<Uri, String>> {
     if !matches!(status.as_u16(), 301 | 302 | 303 | 307 | 308) {
         return None;

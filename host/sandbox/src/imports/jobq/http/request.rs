@@ -9,24 +9,24 @@ use crate::bindings::jobq::handler::http::{HttpError, Request};
 use crate::grants::header::CONNECTION_HEADERS;
 use crate::imports::http::{CrossOrigin, fields};
 
-/// Bytes of a header name that are quoted in an error.
+/// An invalid header name is truncated to this many bytes in the error.
 const SHOWN: usize = 100;
 
-/// A request that can be sent.
+/// A guest's request that has been validated and given its default headers.
 #[derive(Clone, Debug)]
 pub(super) struct Prepared {
     pub(super) method: Method,
     pub(super) url: Uri,
     pub(super) headers: HeaderMap,
     pub(super) body: Option<Bytes>,
-    /// Whether the guest expects the body without its encoding.
+    /// Whether the host decompresses the response, which it does unless the guest set `accept-encoding` itself.
     pub(super) decodes: bool,
     /// Whether any redirect so far has changed the origin.
     pub(super) is_cross_origin: bool,
 }
 
 impl Prepared {
-    /// Checks a request; a body may have `max` bytes.
+    /// Validates a guest's request. `max` is the maximum size of its body, in bytes.
     pub(super) fn new(request: Request, max: usize) -> Result<Self, HttpError> {
         let Request { method, url, headers, body, timeout_ms: _, max_redirects: _ } = request;
         let method = Method::from_bytes(method.as_bytes()).map_err(|_| {
@@ -58,7 +58,7 @@ impl Prepared {
         Ok(Self { method, url, headers, body: body.map(Bytes::from), decodes, is_cross_origin: false })
     }
 
-    /// The request to send.
+    /// Builds the HTTP request for the next hop.
     pub(super) fn request(&self) -> http::Request<Bytes> {
         let mut request = http::Request::new(self.body.clone().unwrap_or_default());
         *request.method_mut() = self.method.clone();

@@ -1,7 +1,8 @@
 //! The URL of a request, and where a redirect leads.
 //!
-//! Requests use [`Uri`], because [`Url`] normalises what it parses. It turns hosts that grants refuse, such as
-//! `2130706433`, into ones that they allow, and rewrites `..` in a path and `'` in a query, which breaks signed URLs.
+//! Requests use [`Uri`] instead of [`Url`], because `Url` normalizes what it parses. `Url` turns hosts that grants
+//! refuse, such as `2130706433`, into hosts that grants allow. It also rewrites `..` in a path and `'` in a query,
+//! which breaks signed URLs.
 
 use http::Uri;
 use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
@@ -14,7 +15,7 @@ const MAX_LEN: usize = 64 << 10;
 const ESCAPED: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'\\').add(b'^').add(b'`').add(b'{').add(b'|').add(b'}');
 
-/// Characters that play no part in joining paths.
+/// The characters that [`join_paths`] hides from [`Url`]: everything except letters, digits, `/` and `.`.
 const OPAQUE: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.');
 
 /// Parses an absolute URL; the error says what is wrong, and quotes nothing, because URLs may contain secrets.
@@ -42,7 +43,7 @@ pub(super) fn parse(text: &str) -> Result<Uri, String> {
     Uri::try_from(url).map_err(|error| format!("the URL is malformed: {error}"))
 }
 
-/// Where `location`, which may be relative, leads from `base`.
+/// Resolves a redirect's `location`, which may be relative, against `base`.
 pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     let location = location.trim_matches([' ', '\t']);
     let scheme = base.scheme_str().unwrap_or_default();
@@ -60,7 +61,7 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
         "" => base.path().to_owned(),
         path => join_paths(base.path(), path).map_err(|error| format!("the URL is malformed: {error}"))?,
     };
-    // An empty reference, and one with only a fragment, keep the query.
+    // An empty location, or one with only a fragment, keeps the query of `base` (RFC 3986, section 5.2.2).
     let keeps_query = location.is_empty() || location.starts_with('#');
     let query = match base.query() {
         Some(query) if keeps_query => format!("?{query}"),
@@ -69,7 +70,8 @@ pub(super) fn resolve(base: &Uri, location: &str) -> Result<Uri, String> {
     parse(&format!("{scheme}://{authority}{path}{query}{suffix}"))
 }
 
-/// Joins two paths and resolves `.` and `..`. Everything else is escaped meanwhile, so that [`Url`] leaves it as it is.
+/// Joins two paths and resolves `.` and `..`. Other punctuation is escaped during the join, so that [`Url`] can't
+/// normalize it.
 fn join_paths(base: &str, path: &str) -> Result<String, ParseError> {
     let base = utf8_percent_encode(base, OPAQUE).to_string();
     let path = utf8_percent_encode(path, OPAQUE).to_string();
