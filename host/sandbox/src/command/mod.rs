@@ -34,7 +34,7 @@ pub struct Command {
 /// A [`Command`] expanded for one payload.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Invocation {
-    /// Includes `argv[0]`.
+    /// The program's arguments, starting with `argv[0]`.
     pub(crate) args: Vec<String>,
     pub(crate) stdin: String,
     pub(crate) stdout: Option<Destination>,
@@ -120,7 +120,7 @@ fn destination(template: &Template, payload: &str, dirs: &[DirGrant]) -> Result<
     })
 }
 
-/// Expands an argument or a path.
+/// Expands an argument or a path. Fails if a payload value contains a NUL or would move a path out of its directory.
 fn checked<'a>(template: &'a Template, payload: &str, dirs: &[DirGrant]) -> Result<Expanded<'a>, FieldError> {
     let expanded = template.expand(payload)?;
     if let Some((field, _)) = expanded.values.iter().find(|(_, value)| expanded.text[value.clone()].contains('\0')) {

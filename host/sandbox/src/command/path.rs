@@ -70,7 +70,7 @@ impl Template {
     ///
     /// # Errors
     ///
-    /// Fails if it doesn't, or if the grant would depend on the payload.
+    /// Fails if the template names anything else, or if the payload could choose the grant.
     pub fn check_as_stdout(&self, dirs: &[DirGrant]) -> Result<(), StdoutError> {
         let Ok(example) = self.fill(|_| Ok::<_, Infallible>("x".to_owned()));
         Destination::new(&example.text, dirs)?;
@@ -81,9 +81,9 @@ impl Template {
     }
 }
 
-/// Fails if a value changes which grant a path is in.
+/// Fails if a payload value would put `..` into a path, or move the path into another grant.
 ///
-/// Only text after a literal `/` is checked. Without one, the template names no directory.
+/// Only values after a literal `/` are checked, because a template without a slash names no directory.
 pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result<(), FieldError> {
     let text = expanded.text.as_str();
     let is_literal = |at: &usize| expanded.values.iter().all(|(_, value)| !value.contains(at));
@@ -99,6 +99,8 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
             return Err(FieldError::new(field, "would put `..` into a path"));
         }
 
+        // The path is the text between the nearest literal separators. It must stay in the directory that the text
+        // before the value names.
         let start = literal(SEPARATORS).rfind(|at| *at < value.start).map_or(0, |at| at + 1);
         let end = literal(SEPARATORS).find(|at| *at >= value.end).unwrap_or(text.len());
         let named = mount_of(&text[start..value.start], dirs);
@@ -127,7 +129,8 @@ fn grant_of<'a>(path: &str, dirs: &'a [DirGrant]) -> Option<&'a DirGrant> {
     dirs.iter().filter(|dir| is_inside(path, &dir.guest)).max_by_key(|dir| dir.guest.len())
 }
 
-/// A relative `path` starts at the root, which is a guest's usual working directory.
+/// Whether `path` is `dir` or lies below it. A relative path starts at the root, which is a guest's usual working
+/// directory.
 fn is_inside(path: &str, dir: &str) -> bool {
     names(dir).eq(names(path).take(names(dir).count()))
 }

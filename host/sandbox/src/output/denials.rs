@@ -7,22 +7,22 @@ use crate::grants::DirGrant;
 use crate::grants::secrets::Secrets;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH};
 
-/// The maximum number of denials logged per kind. The first ones matter most, because after an error, runtimes look for
-/// source files to print a traceback.
+/// The maximum number of denials logged per kind. The first ones are kept, because later ones often come from a runtime
+/// that looks for source files to print a traceback.
 const MAX_DENIALS: usize = 3;
 
-/// Bytes of a path that are logged.
+/// A path in the log is truncated to this many bytes.
 const MAX_PATH: usize = 200;
 
 /// The denials of one attempt, except those of the network, which are logged as they occur.
 #[derive(Default)]
 pub(crate) struct Denials {
-    /// Replaced in paths before those are truncated.
+    /// The secrets to redact from a path before it is truncated, so that truncation can't leave half of one.
     secrets: Secrets,
     dirs: Vec<OpenDir>,
     /// Paths outside all granted directories.
     ungranted: Vec<String>,
-    /// Paths that can't be changed, each with the name of its read-only directory.
+    /// Paths that the guest tried to change in a read-only grant, each with the guest path of that grant.
     read_only: Vec<(String, String)>,
     /// Paths of FIFOs, sockets and devices.
     special_files: Vec<String>,
@@ -43,24 +43,25 @@ impl Denials {
         Self { secrets, ..Self::default() }
     }
 
-    /// The guest got a directory of `dirs` under this handle.
+    /// Records that `handle` refers to the granted directory at the path `guest`.
     pub(crate) fn add_dir(&mut self, handle: u32, guest: &str, dirs: &[DirGrant]) {
         let is_writable = dirs.iter().any(|dir| dir.guest == guest && dir.write);
         self.dirs.push(OpenDir { handle, guest_path: guest.to_owned(), is_writable });
     }
 
-    /// The guest dropped this handle, which may be reused.
+    /// Forgets a handle that the guest has closed, because its number may be reused.
     pub(crate) fn remove_dir(&mut self, handle: u32) {
         self.dirs.retain(|dir| dir.handle != handle);
     }
 
-    /// No directory was found for `path`, which starts at the root.
+    /// Records that `path`, which is relative to the root, is in no granted directory.
     pub(crate) fn deny_path(&mut self, path: &str) {
         let path = self.joined("/", path);
         remember(&mut self.ungranted, path);
     }
 
-    /// A change of `path` wasn't permitted. If its directory is writable, the grant isn't the reason.
+    /// Records a refused change to `path` in the directory `handle`, if that directory is a read-only grant. In a
+    /// writable grant, the refusal has another cause.
     pub(crate) fn deny_change(&mut self, handle: u32, path: &str) {
         if let Some(dir) = self.dirs.iter().find(|dir| dir.handle == handle && !dir.is_writable) {
             let entry = (self.joined(&dir.guest_path, path), dir.guest_path.clone());
@@ -68,23 +69,23 @@ impl Denials {
         }
     }
 
-    /// `path` is a FIFO, socket or device. Opening or reading one can block forever.
+    /// Records that `path` was refused as a FIFO, socket or device. Opening or reading such a file can block forever.
     pub(crate) fn deny_special_file(&mut self, path: &str) {
         let path = self.joined(".", path);
         remember(&mut self.special_files, path);
     }
 
-    /// A path, or the target of a symbolic link, was too long or too deep.
+    /// Records that a path, or the target of a symbolic link, was too long or too deep.
     pub(crate) fn deny_long_path(&mut self) {
         self.has_long_path = true;
     }
 
-    /// A follow-up job was denied.
+    /// Records why a follow-up job was denied.
     pub(crate) fn deny_follow_up(&mut self, reason: &str) {
         remember(&mut self.follow_ups, reason.to_owned());
     }
 
-    /// `path` as the guest sees it, truncated to fit a line.
+    /// Joins `dir` and `path` for the log, after redacting and truncating `path`.
     fn joined(&self, dir: &str, path: &str) -> String {
         let (path, _) = self.secrets.redact_truncated(path.to_owned(), MAX_PATH);
         match path.as_str() {
@@ -93,8 +94,8 @@ impl Denials {
         }
     }
 
-    /// Writes them to the log of the attempt. Missing files are logged only if the attempt failed, because most guests
-    /// look for some files that don't exist.
+    /// Writes the denials to the attempt's log. Ungranted paths are logged only if the attempt `failed`, because most
+    /// guests look for some files that don't exist.
     pub(crate) fn log(&self, job_type: &str, failed: bool, output: &Output) {
         let table = table_of(job_type);
         for (path, guest) in &self.read_only {
@@ -146,8 +147,8 @@ fn remember<T: PartialEq>(list: &mut Vec<T>, entry: T) {
     }
 }
 
-/// The directory to grant for `path`. A name directly below the root is itself the directory, unless it looks like a
-/// file.
+/// Returns the directory to suggest granting for `path`. That is usually its parent, but a top-level name without an
+/// extension, such as `/data`, is taken to be a directory itself.
 fn directory(path: &str) -> &str {
     match path.rsplit_once('/') {
         Some(("", name)) if Path::new(name).extension().is_some() => "/",
@@ -156,14 +157,14 @@ fn directory(path: &str) -> &str {
     }
 }
 
-/// Whether componentize-py has modules there while it builds a component: the standard library, the bindings, or a
-/// directory of its option `-p`.
+/// Whether `path` is in a directory that componentize-py mounts only while it builds a component: the standard library,
+/// the bindings, or one of the numbered directories for its `-p` option.
 fn is_python_module(path: &str) -> bool {
     let top = path.trim_start_matches('/').split('/').next().unwrap_or_default();
     matches!(top, "python" | "world" | "bundled") || (!top.is_empty() && top.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// The table of a job type in the settings file.
+/// Returns the header of a job type's table in jobq.toml, such as `[jobs.resize]`.
 pub(crate) fn table_of(job_type: &str) -> String {
     if job_type.contains('.') { format!("[jobs.\"{job_type}\"]") } else { format!("[jobs.{job_type}]") }
 }

@@ -1,4 +1,5 @@
-//! What a guest writes: split into lines, limited, and passed on to the attempt's handle.
+//! Collects a guest's log, stdout and stderr: splits them into lines, applies `max_log`, and passes the lines to the
+//! attempt's handle.
 
 pub(crate) mod denials;
 pub(crate) mod sink;
@@ -22,10 +23,10 @@ use crate::limits::Limits;
 /// Every line counts as at least this many bytes, so that empty lines can't fill the host's memory.
 const MIN_LINE: usize = 16;
 
-/// Longer lines of stdout or stderr are split.
+/// A line of stdout or stderr with more bytes than this is split.
 const MAX_LINE: usize = 16 << 10;
 
-/// Bytes of a progress message that are kept.
+/// A progress message is truncated to this many bytes.
 const MAX_PROGRESS: usize = 1 << 10;
 
 /// The output of one attempt, shared by its log, its stdout and its stderr.
@@ -38,12 +39,16 @@ pub(crate) struct Output {
 
 #[derive(Default)]
 struct Kept {
+    /// The bytes of `max_log` that haven't been used yet.
     left: usize,
+    /// The bytes that were dropped because of `max_log`.
     dropped: u64,
+    /// The current line of stdout, until its newline arrives.
     stdout: Vec<u8>,
+    /// The current line of stderr, until its newline arrives.
     stderr: Vec<u8>,
     stderr_tail: Tail,
-    /// Empty unless the guest is a program.
+    /// The end of a program's stdout, for error messages. It stays empty for other guests.
     stdout_tail: Tail,
     /// Collects stdout if it is the result of the job.
     result: Option<CollectedStdout>,
@@ -92,7 +97,7 @@ impl Output {
         kept.add_line(&self.handle, Source::Log, Some(level), message);
     }
 
-    /// Adds a warning of the host itself. There are few of them, so the limit doesn't apply.
+    /// Logs a warning from the host. `max_log` doesn't apply, because the host writes only a few.
     pub(crate) fn warn(&self, message: String) {
         let message = self.secrets.redact(message);
         self.handle.push(Line { time: SystemTime::now(), source: Source::Log, level: Some("warn"), message });
@@ -124,7 +129,7 @@ impl Output {
         self.kept().stdout_tail.push(bytes, &self.secrets);
     }
 
-    /// Adds the last lines without a newline, and a warning if output was dropped.
+    /// Logs any final lines that lack a newline, and a warning if output was dropped.
     pub(crate) fn finish(&self) {
         let mut kept = self.kept();
         for source in [Source::Stdout, Source::Stderr] {
@@ -166,7 +171,7 @@ impl Output {
 
         Stdout::Whole(match String::from_utf8(bytes) {
             Ok(result) => self.secrets.redact_result(result).into_bytes(),
-            // Not a result, so it isn't shown.
+            // Output that isn't UTF-8 fails the attempt and is never shown, so it needs no redaction.
             Err(error) => error.into_bytes(),
         })
     }
@@ -228,7 +233,7 @@ fn lossy(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Where to split a line that is too long: not inside a character and not inside a secret.
+/// Returns where to split an overlong line, so that neither a character nor a secret is cut in two.
 fn split_point(bytes: &[u8], secrets: &Secrets) -> usize {
     match bytes.len() - secrets.partial_at_end_of(bytes) {
         // The whole line could be the beginning of a secret.
@@ -237,6 +242,7 @@ fn split_point(bytes: &[u8], secrets: &Secrets) -> usize {
     }
 }
 
+/// Returns the length of `bytes` without an incomplete UTF-8 character at the end.
 fn whole_characters(bytes: &[u8]) -> usize {
     match std::str::from_utf8(bytes) {
         Err(error) if error.error_len().is_none() => error.valid_up_to(),

@@ -14,10 +14,10 @@ use wasmtime_wasi::p2::{OutputStream, Pollable, StreamResult};
 use super::Output;
 use crate::attempt_handle::Source;
 
-/// Bytes accepted in one write.
+/// The number of bytes that a guest may pass in one write.
 const CHUNK: usize = 64 << 10;
 
-/// One of the two streams of a guest.
+/// A guest's stdout or stderr, which forwards everything to the attempt's [`Output`].
 #[derive(Clone)]
 pub(crate) struct Sink {
     pub(crate) output: Arc<Output>,

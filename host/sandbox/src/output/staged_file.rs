@@ -21,7 +21,7 @@ pub(super) struct StagedFile {
     pub(super) file: File,
     /// The destination's deepest existing ancestor.
     dir: OwnedFd,
-    /// The directories below it that [`publish`](Self::publish) creates.
+    /// The directories below `dir` that don't exist yet. [`publish`](Self::publish) creates them.
     pub(super) missing: Vec<String>,
     name: String,
 }

@@ -40,7 +40,7 @@ pub(crate) struct StdoutFile {
     stream: Stream,
 }
 
-/// A handle to the stream. A guest can open several, which share one buffer.
+/// A handle to a program's redirected stdout. A guest can open several handles, which share one buffer.
 #[derive(Clone)]
 pub(crate) struct Stream {
     output: Arc<Output>,
@@ -67,6 +67,7 @@ impl StdoutFile {
         let guest_path = destination.guest_path();
         let staged = threads.run(move || StagedFile::create(&destination)).await?.map_err(at(&guest_path))?;
 
+        // Charge for the file itself and for each directory that publishing will create.
         for _ in 0..=staged.missing.len() {
             files.create()?;
         }

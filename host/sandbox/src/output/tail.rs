@@ -2,10 +2,10 @@
 
 use crate::grants::secrets::Secrets;
 
-/// The maximum number of bytes shown.
+/// The maximum number of bytes of a stream that an error message shows.
 const SHOWN: usize = 4 << 10;
 
-/// The number of bytes that may be skipped to reach the start of a line.
+/// The maximum number of bytes to skip so that the shown text starts at the beginning of a line.
 const MAX_SKIPPED: usize = 256;
 
 /// The last bytes of a stream. They are kept regardless of `max_log`.

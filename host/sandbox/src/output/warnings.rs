@@ -10,7 +10,7 @@ use super::Output;
 /// The maximum number of warnings of one kind per attempt. A guest may retry in a loop.
 const MAX_LINES: usize = 20;
 
-/// Adds each warning once, as soon as it occurs.
+/// Writes warnings to the attempt's log as they occur, leaving out repeats.
 pub(crate) struct Warnings {
     output: Arc<Output>,
     logged: Mutex<Vec<String>>,
