@@ -10,7 +10,7 @@ pub enum Admission {
     /// Any version that loads.
     #[default]
     Every,
-    /// Only the one with this SHA-256.
+    /// Only the version with this SHA-256.
     Pinned([u8; 32]),
     /// The versions passed to [`Registry::admit`](super::Registry::admit). Until then, the previous version keeps
     /// serving.
@@ -24,23 +24,23 @@ pub struct Admitted {
     pub newest: [u8; 32],
     /// The SHA-256 of each version that may serve, in order of preference. The first that loads is used.
     pub versions: Vec<[u8; 32]>,
-    /// Why the newest isn't among them.
+    /// Why the newest version isn't in `versions`, if it was refused.
     pub refusal: Option<String>,
 }
 
 impl Admitted {
-    /// Only this version.
+    /// Returns a decision that admits only `version`.
     pub(super) fn only(version: Digest) -> Self {
         Self { newest: version, versions: vec![version], refusal: None }
     }
 }
 
-/// What may serve a type now.
+/// The versions that may currently serve a type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     /// The versions that may serve, the preferred one first.
     pub(super) versions: Vec<Digest>,
-    /// What is known about the newest one.
+    /// Whether the newest version has been admitted.
     pub(super) newest: Newest,
 }
 
@@ -48,14 +48,14 @@ pub(super) struct Choice {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Newest {
     Admitted,
-    /// Nobody has decided yet.
+    /// The registry's owner hasn't decided about this version yet.
     Undecided,
-    /// It may not, for this reason.
+    /// The version may not serve, for this reason.
     Refused(String),
 }
 
 impl Admission {
-    /// Decides about a type whose file holds the version `newest`.
+    /// Decides which versions may serve a type whose file contains the version `newest`.
     pub(super) fn choose(self, newest: Digest, admitted: Option<&Admitted>) -> Choice {
         match (self, admitted) {
             (Self::Every, _) => Choice { versions: vec![newest], newest: Newest::Admitted },

@@ -14,10 +14,10 @@ pub(super) struct EarlierVersions {
 }
 
 enum Earlier {
-    /// It is being loaded from its copy in the cache.
+    /// The version is being loaded from its copy in the cache.
     Loading,
     Loaded(Arc<Version>),
-    /// There is no copy of it that loads.
+    /// The cache has no copy of the version, or the copy doesn't load.
     Missing,
 }
 
@@ -28,13 +28,14 @@ impl EarlierVersions {
         self.versions.insert(key, Earlier::Loaded(version));
     }
 
-    /// A copy was loaded, or could not be.
+    /// Records the result of loading a copy from the cache. `version` is `None` if loading failed.
     pub(super) fn loaded(&mut self, digest: Digest, metering: Metering, version: Option<Version>) {
         let version = version.map_or(Earlier::Missing, |version| Earlier::Loaded(Arc::new(version)));
         self.versions.insert((digest, metering), version);
     }
 
-    /// A version; one on another engine, if it isn't loaded for this one.
+    /// Returns the loaded version with this digest. It prefers the engine for `metering`, and falls back to the other
+    /// engine.
     pub(super) fn get(&self, digest: Digest, metering: Metering) -> Option<&Arc<Version>> {
         let others = [Metering::Fuel, Metering::Time].into_iter().filter(|other| *other != metering);
         for metering in std::iter::once(metering).chain(others) {
@@ -45,8 +46,8 @@ impl EarlierVersions {
         None
     }
 
-    /// Takes up to `count` of `digests` that aren't known to be missing, and returns those that still have to be
-    /// loaded.
+    /// Selects the first `count` of `digests` that aren't known to be missing. Marks the selected versions that are new
+    /// as loading, and returns them for the caller to load.
     pub(super) fn prepare(&mut self, digests: &[Digest], metering: Metering, count: usize) -> Vec<Digest> {
         let is_missing = |digest: &&Digest| matches!(self.versions.get(&(**digest, metering)), Some(Earlier::Missing));
         let wanted: Vec<Digest> = digests.iter().filter(|digest| !is_missing(digest)).take(count).copied().collect();
@@ -58,12 +59,12 @@ impl EarlierVersions {
         new
     }
 
-    /// Whether one is being loaded.
+    /// Whether any earlier version is still being loaded.
     pub(super) fn is_loading(&self) -> bool {
         self.versions.values().any(|version| matches!(version, Earlier::Loading))
     }
 
-    /// Those that are loaded.
+    /// Returns the earlier versions that are loaded.
     pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Version>> {
         self.versions.values().filter_map(|version| match version {
             Earlier::Loaded(version) => Some(version),
@@ -71,7 +72,7 @@ impl EarlierVersions {
         })
     }
 
-    /// Forgets all but these.
+    /// Forgets every version that isn't in `digests`.
     pub(super) fn retain(&mut self, digests: &BTreeSet<Digest>) {
         self.versions.retain(|(digest, _), _| digests.contains(digest));
     }

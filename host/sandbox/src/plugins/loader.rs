@@ -25,21 +25,22 @@ use super::version::Version;
 use crate::load::componentize::prepare;
 use crate::{LoadError, Metering, Sandbox};
 
-/// The largest plugin file.
+/// The maximum size of a plugin file, in bytes.
 const MAX_FILE: u64 = 256 << 20;
 
 /// A file up to this size is small: on a free core it compiles in a second or two.
 const SMALL: u64 = 1 << 20;
 
-/// The threads that compile. Big files take up to a minute. They have threads of their own, so that small files don't
-/// wait for them.
+/// The lane of each loader thread. Big files take up to a minute to compile, so they have their own threads and small
+/// files don't wait for them.
 const THREADS: [CompileLane; 4] = [CompileLane::SMALL, CompileLane::SMALL, CompileLane::BIG, CompileLane::BIG];
 
 /// Which files a thread compiles, and its priority.
 #[derive(Clone, PartialEq)]
 struct CompileLane {
     sizes: RangeInclusive<u64>,
-    /// With the lowest priority, 19, a thread hardly runs on a busy machine: seconds of work took half a minute.
+    /// The thread's nice value. It stays well below the maximum of 19, at which seconds of work took half a minute on a
+    /// busy machine.
     nice: i32,
 }
 
@@ -51,23 +52,23 @@ impl CompileLane {
 /// Why a file can't be loaded.
 #[derive(Debug, Error)]
 pub enum LoadFileError {
-    /// It can't be read.
+    /// The file can't be read.
     #[error("cannot read `{}`: {source}", path.display())]
     Unreadable {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// It is too large.
+    /// The file is larger than 256 MiB.
     #[error(
         "`{}` is {}, but a plugin can be at most {}; strip its debug information, or remove data from it",
         path.display(), bytesize::ByteSize::b(*.len), bytesize::ByteSize::b(MAX_FILE)
     )]
     TooLarge {
-        /// The file.
+        /// The path of the file.
         path: PathBuf,
-        /// Its size.
+        /// The size of the file, in bytes.
         len: u64,
     },
     /// The copy of an earlier version can't be read.
@@ -75,19 +76,19 @@ pub enum LoadFileError {
     NoCopy {
         /// SHA-256 of the version.
         digest: [u8; 32],
-        /// Why.
+        /// Why reading the copy failed.
         source: io::Error,
     },
-    /// It changed while it was being read. It is loaded again once it stops changing.
+    /// The file changed while it was being read. The registry loads it again once it stops changing.
     #[error("`{}` changed while it was read", .0.display())]
     Unsettled(PathBuf),
-    /// It isn't a handler that this host can run.
+    /// The file isn't a handler that this host can run.
     #[error(transparent)]
     Invalid(#[from] LoadError),
-    /// It can't be compiled.
+    /// The file can't be compiled.
     #[error(transparent)]
     NotCompiled(#[from] CompileError),
-    /// Loading it panicked, which is a bug in jobq or wasmtime.
+    /// Loading the file panicked, which is a bug in jobq or wasmtime.
     #[error("jobq panicked while loading it; please report this bug: {0}")]
     Panicked(String),
 }
@@ -96,7 +97,7 @@ pub enum LoadFileError {
 ///
 /// # Errors
 ///
-/// Fails if it can't be read or loaded.
+/// Fails if the file can't be read, compiled or linked.
 pub fn load_file(
     path: &Path,
     metering: Metering,
@@ -147,7 +148,7 @@ fn key(digest: [u8; 32], metering: Metering, sandbox: &Sandbox) -> Result<String
 ///
 /// # Errors
 ///
-/// Fails if it can't be read, isn't a regular file, is too large, or changes while it is read.
+/// Fails if the file can't be read, isn't a regular file, is too large, or changes while it is read.
 pub fn read(path: &Path) -> Result<Vec<u8>, LoadFileError> {
     let unreadable = |source| LoadFileError::Unreadable { path: path.to_path_buf(), source };
     let before = Fingerprint::of(path).map_err(unreadable)?;
@@ -177,7 +178,7 @@ pub(super) enum LoadFrom {
     File {
         name: FileName,
         fingerprint: Fingerprint,
-        /// Whether to keep a copy, so that the version can be loaded when the file holds another one.
+        /// Whether to keep a copy in the cache, so that this version can still be loaded after the file is replaced.
         keeps_copy: bool,
     },
     /// The copy of the version with this SHA-256.
@@ -195,7 +196,8 @@ impl LoadRequest {
         is_same && self.metering == other.metering
     }
 
-    /// Bytes of the file. A copy counts as small: its compiled code is most likely in the cache.
+    /// Returns the size of the file in bytes, which decides its lane. A copy counts as 0, because its compiled code is
+    /// most likely in the cache.
     fn len(&self) -> u64 {
         match &self.from {
             LoadFrom::File { fingerprint, .. } => fingerprint.len,
@@ -233,7 +235,8 @@ struct Queue {
 }
 
 impl Loader {
-    /// Starts the threads; `done` gets the result of every request. They end when the loader is dropped.
+    /// Starts the loader threads, which run until the loader is dropped. They call `done` with the result of every
+    /// request.
     pub(super) fn start(
         dir: PathBuf,
         sandbox: Arc<Sandbox>,
@@ -251,12 +254,12 @@ impl Loader {
         Ok(Self { shared: start_threads(Box::new(load), done)?, cache, compiler })
     }
 
-    /// Requests a version to be loaded. Replaces an earlier request for it that no thread has started.
+    /// Queues a request. It replaces any request for the same file or copy and engine that no thread has started yet.
     pub(super) fn request(&self, request: LoadRequest) {
         self.shared.add(request);
     }
 
-    /// Deletes unused entries from the cache; `keys` are in use.
+    /// Deletes unused entries from the cache. `keys` are the entries that are in use.
     pub(super) fn evict(&self, keys: &BTreeSet<&str>) {
         self.cache.evict(keys);
     }
@@ -315,7 +318,8 @@ impl Shared {
         self.changed.notify_all();
     }
 
-    /// Waits for the smallest file with one of these sizes; `None` once the loader is dropped.
+    /// Waits for a request whose file size is in `sizes`, and takes the smallest. Returns `None` once the loader is
+    /// dropped.
     fn next(&self, sizes: &RangeInclusive<u64>) -> Option<LoadRequest> {
         let find = |queue: &Queue| smallest(queue.requests.iter().map(LoadRequest::len), sizes);
         let idle = |queue: &mut Queue| !queue.closed && find(queue).is_none();
@@ -333,7 +337,7 @@ impl Shared {
     }
 }
 
-/// The index of the smallest file among those with one of `sizes`.
+/// Returns the index of the smallest size in `files` that is within `sizes`.
 fn smallest(files: impl Iterator<Item = u64>, sizes: &RangeInclusive<u64>) -> Option<usize> {
     files.enumerate().filter(|(_, size)| sizes.contains(size)).min_by_key(|(_, size)| *size).map(|(at, _)| at)
 }
@@ -349,7 +353,6 @@ fn work(shared: &Shared, lane: &CompileLane, done: impl Fn(Loaded)) {
     }
 }
 
-/// The message of a panic.
 fn message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no reason given")
@@ -364,7 +367,7 @@ mod tests {
 
     use super::*;
 
-    /// Generous: a slow machine must pass.
+    /// The timeout is generous, so that the tests pass on a slow machine.
     const TIMEOUT: Duration = Duration::from_secs(120);
 
     #[test]

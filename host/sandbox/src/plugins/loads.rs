@@ -10,15 +10,15 @@ use super::state::State;
 /// The result of loading a type's new file, or of an admission decision about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LoadResult {
-    /// It is the first version to serve the type.
+    /// The file is the first version to serve the type.
     Loaded,
-    /// It replaced the active version.
+    /// The file replaced the active version.
     Reloaded,
-    /// It doesn't load.
+    /// The file doesn't load.
     Failed,
-    /// It was active, and was replaced by an earlier version.
+    /// The file was active, and was replaced by an earlier version.
     RolledBack,
-    /// It may not serve.
+    /// The file loads, but may not serve.
     Refused,
 }
 
@@ -34,7 +34,8 @@ impl LoadResult {
         }
     }
 
-    /// What a change of a type means: its state, and the version that serves it.
+    /// Classifies a change in a type's entry, or returns `None` if the change isn't counted. `old` and the new entry
+    /// are each given as the file's state and the digest of the serving version.
     fn of(old: Option<(&State, Option<Digest>)>, (state, serving): (&State, Option<Digest>)) -> Option<Self> {
         let before = old.and_then(|(_, serving)| serving);
         let is_replaced = serving.is_some() && serving != before;
@@ -50,7 +51,7 @@ impl LoadResult {
     }
 }
 
-/// The counts by type.
+/// The number of loads, by job type and result.
 #[derive(Debug, Default)]
 pub(super) struct LoadCounts(Mutex<BTreeMap<(String, LoadResult), u64>>);
 

@@ -30,7 +30,7 @@ pub struct PluginOptions {
 pub struct Source {
     /// A file name in the plugin directory, without a path.
     pub file: String,
-    /// The engine it needs.
+    /// The engine that the type's limits need.
     pub metering: Metering,
     /// Which versions of the file may serve.
     pub admission: Admission,

@@ -26,7 +26,7 @@ use super::version::Version;
 use super::watch::Watch;
 use crate::{Metering, Sandbox};
 
-/// How often the directory is scanned without an event; not every file system sends events.
+/// How often the directory is scanned even without an event, because not every file system sends events.
 const SCAN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a file must be unchanged before it is loaded; also the pause between two scans while a file is changing.
@@ -39,13 +39,13 @@ const EVICTION_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 /// The number of versions kept loaded per type: the active one, and one to roll back to.
 const VERSIONS: usize = 2;
 
-/// Added to the message if a file can't be loaded but an earlier version serves.
+/// The end of the log message for a file that doesn't load while an earlier version is serving.
 const STILL_SERVING: &str = "the previous version keeps serving";
 
-/// One type and what serves it.
+/// The plugin file and the active version of one job type.
 #[derive(Clone)]
 pub struct Entry {
-    /// The file that should serve it.
+    /// The file that should serve the type.
     pub file: FileName,
     /// The state of that file.
     pub state: State,
@@ -54,12 +54,12 @@ pub struct Entry {
     /// The active version. While the file is compiling, broken or refused, this is an earlier version of it, or of the
     /// file that the settings named before.
     pub version: Option<Arc<Version>>,
-    /// SHA-256 of the version that the file holds, if [`Registry::admit`] decides whether it may serve.
+    /// The SHA-256 of the version in the file. It is set only for a type with [`Admission::Named`].
     pub newest: Option<[u8; 32]>,
 }
 
 impl Entry {
-    /// Its state, and the SHA-256 of the version that serves.
+    /// Returns the file's state and the SHA-256 of the active version.
     fn served(&self) -> (&State, Option<Digest>) {
         (&self.state, self.version.as_ref().map(|version| version.digest()))
     }
@@ -72,9 +72,10 @@ pub struct Registry {
     table: Arc<ArcSwap<Table>>,
     messages: Sender<Message>,
     changes: Arc<watch::Sender<u64>>,
-    /// Closed when the thread ends.
+    /// A channel that closes when the registry's thread ends.
     thread_alive: watch::Receiver<()>,
     loads: Arc<LoadCounts>,
+    /// Whether a [`Message::Scan`] is waiting, so that a burst of file events causes only one scan.
     scan_requested: Arc<AtomicBool>,
 }
 
@@ -166,7 +167,7 @@ impl Registry {
         self.changes.subscribe()
     }
 
-    /// Completes if the thread that loads plugins has panicked. No further change would be noticed.
+    /// Completes if the registry's thread has panicked, after which no change to the plugins would be noticed.
     pub async fn stopped(&self) {
         _ = self.thread_alive.clone().changed().await;
     }
@@ -194,19 +195,19 @@ impl Drop for Registry {
     }
 }
 
-/// A file compiled for one engine.
+/// A plugin file and the engine that it is compiled for. Several job types can share one unit.
 type Unit = (FileName, Metering);
 
 #[derive(Default)]
 struct UnitState {
-    /// The file that this state is about; `None` once it is gone.
+    /// The fingerprint of the file that was last sent to the loader. `None` makes the next scan load the file again.
     fingerprint: Option<Fingerprint>,
     state: Option<(State, SystemTime)>,
     version: Option<Arc<Version>>,
 }
 
 impl UnitState {
-    /// Returns whether that is a change.
+    /// Sets the state, and returns whether it differs from the previous state.
     fn set(&mut self, state: State) -> bool {
         let is_new = self.state.as_ref().is_none_or(|(old, _)| *old != state);
         if is_new {
@@ -216,16 +217,17 @@ impl UnitState {
     }
 }
 
-/// The source of a type, and what serves the type until that is loaded.
+/// The file that should serve a job type, and the versions that may serve the type instead.
 struct TypeSource {
     source: Source,
-    /// The version of the previous source, until this source is loaded or its file is removed.
+    /// The version that served before the settings named this source. It keeps serving until the new source is loaded
+    /// or its file is removed.
     previous: Option<Arc<Version>>,
     /// The latest decision of [`Registry::admit`].
     admitted: Option<Admitted>,
 }
 
-/// The thread of the registry. It owns the state of every file.
+/// The state of the registry's thread, which alone tracks the files and their versions.
 struct RegistryThread {
     options: PluginOptions,
     loader: Loader,
@@ -278,7 +280,7 @@ impl RegistryThread {
         }
     }
 
-    /// Whether no version is waiting to be loaded, or to be admitted.
+    /// Whether every version has finished loading and none is waiting for an admission decision.
     fn is_loaded(&self) -> bool {
         !self.earlier.is_loading() && !self.table.load().values().any(|entry| entry.state == State::Compiling)
     }
@@ -346,19 +348,21 @@ impl RegistryThread {
         }
     }
 
-    /// The newest version of a type: that of its source, or the previous one until that is loaded.
+    /// Returns the newest loaded version of a type. While its source isn't loaded, that is the version of the previous
+    /// source.
     fn newest_of<'a>(&'a self, wanted: &'a TypeSource) -> Option<&'a Arc<Version>> {
         let unit = self.units.get(&unit_of(&wanted.source));
         unit.and_then(|unit| unit.version.as_ref()).or(wanted.previous.as_ref())
     }
 
-    /// Whether previous versions serve all types of a unit.
+    /// Whether every type that uses `unit` still has a version of its previous source to fall back on.
     fn has_previous(&self, unit: &Unit) -> bool {
         let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == *unit);
         types.all(|wanted| wanted.previous.is_some())
     }
 
-    /// Requests a file to be loaded if it has changed. Returns false while it is being written.
+    /// Asks the loader to load the file of `unit` if the file has changed. Returns false while the file is being
+    /// written.
     fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
         let has_previous = self.has_previous(&unit);
         let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == unit);
@@ -396,7 +400,7 @@ impl RegistryThread {
         true
     }
 
-    /// Takes the loader's result. Returns false if the file is being written.
+    /// Records a result from the loader. Returns false if the file was still being written.
     fn loaded(&mut self, Loaded { request, result }: Loaded) -> bool {
         match request.from {
             LoadFrom::File { name, fingerprint, .. } => {
@@ -412,7 +416,8 @@ impl RegistryThread {
         }
     }
 
-    /// Takes the version of a file, unless the file has changed again.
+    /// Records the result of loading a file, unless the file has changed since. Returns false if the file was still
+    /// being written.
     fn file_loaded(&mut self, unit: Unit, fingerprint: &Fingerprint, result: Result<Version, LoadFileError>) -> bool {
         let has_previous = self.has_previous(&unit);
         let name = unit.0.clone();
@@ -445,7 +450,8 @@ impl RegistryThread {
         true
     }
 
-    /// All types: those in the settings, and those of files that no setting names.
+    /// Returns the source of every type: the types in the settings, and one type for each file that the settings don't
+    /// name.
     fn sources(&self) -> BTreeMap<String, Source> {
         types::sources(&self.options, self.files.keys().map(String::as_str))
     }
@@ -499,7 +505,7 @@ impl RegistryThread {
         Some(Entry { file, state, since, version, newest })
     }
 
-    /// Requests the earlier versions that may have to serve, and drops the others.
+    /// Loads the earlier versions that a type may have to roll back to, and drops those that no type needs.
     fn load_earlier(&mut self) {
         let mut needed = BTreeSet::new();
         for wanted in self.types.values() {
@@ -518,7 +524,7 @@ impl RegistryThread {
     }
 }
 
-/// Logs which version serves a type now, or why its newest one may not.
+/// Logs which version now serves a type, or why the type's newest version was refused.
 fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
     let serving = |entry: &Entry| entry.version.as_ref().map(|version| version.digest());
     match (&new.state, serving(new)) {
@@ -543,7 +549,7 @@ fn short(digest: Digest) -> String {
 
 fn differs(old: &Table, new: &Table) -> bool {
     let same = |a: &Entry, b: &Entry| {
-        // Two versions with one digest may run on different engines.
+        // Compare versions by pointer, because two versions with the same digest may run on different engines.
         let version = |entry: &Entry| entry.version.as_ref().map(Arc::as_ptr);
         a.state == b.state && a.file == b.file && a.newest == b.newest && version(a) == version(b)
     };

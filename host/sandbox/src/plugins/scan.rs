@@ -11,7 +11,8 @@ use std::{fmt, io};
 /// A file name in the plugin directory, without a path.
 pub type FileName = String;
 
-/// The metadata of a file. As long as it stays the same, so does the content.
+/// The metadata that identifies a file's content. While the fingerprint stays the same, the content is assumed to as
+/// well.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Fingerprint {
     real_path: PathBuf,
@@ -57,7 +58,8 @@ impl Fingerprint {
     }
 }
 
-/// The `.wasm` files in `dir`, each with its fingerprint or the reason why there is none. A missing directory is empty.
+/// Returns the `.wasm` files in `dir`, each with its fingerprint or the error from reading its metadata. A missing
+/// directory counts as empty.
 ///
 /// # Errors
 ///
@@ -90,9 +92,9 @@ pub fn stem(name: &str) -> Option<&str> {
 /// A file in the plugin directory that looks like a plugin and is never loaded.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Ignored {
-    /// Its name; bytes that aren't UTF-8 are escaped.
+    /// The file's name, with bytes outside printable ASCII escaped.
     pub name: String,
-    /// Why it is ignored.
+    /// Why the file is ignored, and what to do about it.
     pub reason: &'static str,
 }
 
@@ -110,7 +112,7 @@ pub fn ignored(dir: &Path) -> Vec<Ignored> {
     ignored
 }
 
-/// Endings that were meant to be `.wasm`.
+/// File extensions that are probably typos of `wasm`.
 const MISTYPED: [&str; 4] = ["wsm", "wam", "was", "wams"];
 
 fn ignored_name(name: &OsStr) -> Option<Ignored> {

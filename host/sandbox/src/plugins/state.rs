@@ -3,15 +3,15 @@
 /// The state of a type's newest file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
-    /// It is being read or compiled, or is waiting for an admission decision.
+    /// The file is being read or compiled, or is waiting for an admission decision.
     Compiling,
-    /// It is serving its type.
+    /// The file is serving its type.
     Serving,
-    /// It loads, but may not serve, for this reason.
+    /// The file loads, but may not serve, for this reason.
     Refused(String),
-    /// It can't be loaded, for this reason.
+    /// The file can't be loaded, for this reason.
     Broken(String),
-    /// It doesn't exist.
+    /// The file doesn't exist.
     Missing,
 }
 

@@ -12,7 +12,8 @@ pub fn is_type(text: &str) -> bool {
     (1..=64).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-'))
 }
 
-/// The types of `options`, and for each file that none of them names, the type of its file name.
+/// Returns the source of every type. These are the types in `options`, plus a type named after each of `files` that
+/// `options` doesn't mention.
 pub(super) fn sources<'a>(
     options: &PluginOptions,
     files: impl IntoIterator<Item = &'a str>,
@@ -33,7 +34,7 @@ pub struct PluginTypes {
     options: PluginOptions,
     sources: BTreeMap<String, Source>,
     files: BTreeSet<String>,
-    /// Files that aren't there yet.
+    /// The files that aren't in the directory yet, but that a daemon will fetch when it starts.
     to_be_fetched: BTreeSet<String>,
 }
 
@@ -44,14 +45,14 @@ pub enum NotServed {
     Unknown,
     /// `TYPE.wasm` is there, but serves only the types whose settings name it.
     ServesOthers {
-        /// The file.
+        /// The name of the file.
         file: String,
-        /// The types that name it, at least one.
+        /// The types whose settings name the file. There is at least one.
         types: Vec<String>,
     },
     /// The settings name the type, but its file is missing. A daemon serves the type once the file is there.
     FileMissing {
-        /// Where it should be.
+        /// The path at which the file is expected.
         path: PathBuf,
     },
 }
@@ -103,7 +104,7 @@ impl PluginTypes {
     ///
     /// # Errors
     ///
-    /// Fails if no plugin serves it.
+    /// Fails if no plugin serves the type.
     pub fn serving(&self, job_type: &str) -> Result<&Source, NotServed> {
         if let Some(source) = self.sources.get(job_type) {
             if !self.files.contains(&source.file) {

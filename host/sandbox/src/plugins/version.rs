@@ -9,10 +9,11 @@ use crate::Plugin;
 /// One loaded version of a plugin. An attempt keeps the version that it started with.
 pub struct Version {
     digest: [u8; 32],
-    /// The key of its compiled code in the cache.
+    /// The cache key of this version's compiled code.
     key: String,
     plugin: Plugin,
-    /// The number of attempts started on it, by job type: several types may share a file.
+    /// The number of attempts started on this version. They are counted by job type, because several types may share a
+    /// file.
     attempts: Mutex<BTreeMap<String, u64>>,
 }
 

@@ -10,14 +10,15 @@ use notify::{Config, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 pub(super) struct Watch {
     dir: PathBuf,
     watcher: Option<RecommendedWatcher>,
+    /// The device and inode of the directory that is being watched.
     watched: Option<(u64, u64)>,
 }
 
 impl Watch {
-    /// Watches `dir`; `hint` is called on a thread of the watcher. Without a watcher (no inotify instance left), only
-    /// the regular scans remain.
+    /// Watches `dir`, and calls `hint` on the watcher's thread for each event. If no watcher can be created, for
+    /// example because the inotify instances are used up, only the regular scans notice changes.
     pub(super) fn new(dir: PathBuf, hint: impl Fn() + Send + 'static) -> Self {
-        // Reading the directory is an event too, and would make each scan cause the next.
+        // Leave out the events for opening and reading, because otherwise each scan would trigger the next.
         let changes = Config::default().with_event_kinds(EventKindMask::CORE | EventKindMask::ACCESS_CLOSE);
         let watcher = match RecommendedWatcher::new(move |_| hint(), changes) {
             Ok(watcher) => Some(watcher),

@@ -1,7 +1,7 @@
 //! Copies of plugin files in the cache, by digest, so that an earlier version can be loaded after its file was
 //! replaced.
 //!
-//! They are deleted like the compiled code beside them: when they haven't been used for long, or when there is no room.
+//! Copies are evicted like compiled code: when they haven't been used for a long time, or when the cache is full.
 
 use std::{fs, io};
 
@@ -11,7 +11,8 @@ use super::{Cache, copy_path, replace};
 use crate::plugins::admission::Digest;
 
 impl Cache {
-    /// Keeps a copy of a plugin file, if there is none. Without one, a restarted daemon can't go back to this version.
+    /// Stores a copy of a plugin file, unless an intact copy exists. A restarted daemon needs the copy to roll back to
+    /// this version.
     pub(crate) fn keep_copy(&self, digest: Digest, bytes: &[u8]) {
         let Some(dir) = self.dir() else { return };
         if self.read_copy(digest).is_ok() {
@@ -27,11 +28,11 @@ impl Cache {
         }
     }
 
-    /// The copy of the plugin file with this SHA-256.
+    /// Reads the copy of the plugin file with this SHA-256.
     ///
     /// # Errors
     ///
-    /// Fails if there is none, or it is damaged.
+    /// Fails if there is no copy, or if the copy is damaged.
     pub(crate) fn read_copy(&self, digest: Digest) -> io::Result<Vec<u8>> {
         let dir = self.dir().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "there is no cache"))?;
         let bytes = fs::read(copy_path(dir, &hex::encode(digest)))?;

@@ -1,8 +1,8 @@
 //! Compiled functions on disk: a changed component compiles only the functions that changed.
 //!
-//! Most of a component in Python, JavaScript or Go is a runtime that stays the same. Each compilation writes what it
-//! had to compile into one file, a segment, and takes functions from the segments of earlier ones with the same
-//! settings.
+//! Most of a component in Python, JavaScript or Go is a runtime that stays the same. Each compilation writes the
+//! functions that it had to compile into one file, called a *segment*. It reuses functions from the segments of earlier
+//! compilations with the same settings.
 //!
 //! A function is found by Cranelift's key, a SHA-256 of its intermediate code and of everything its compilation depends
 //! on. Segments are trusted like other code in the cache, because only this user can write to the directory. Each
@@ -27,17 +27,19 @@ pub(crate) const EXTENSION: &str = "functions";
 /// The maximum number of segments. The least recently used are deleted first.
 const MAX_SEGMENTS: usize = 32;
 
-/// Fewer bytes of new functions aren't written: compiling them again takes a tenth of a second.
+/// A compilation writes no segment if its new functions have fewer bytes than this. Compiling them again takes only a
+/// tenth of a second.
 const MIN_WRITE_BYTES: u64 = 256 << 10;
 
-/// The last bytes of a segment: the size of its index, the SHA-256 of its index, and this.
+/// The last bytes of a segment, which identify its format.
 const MAGIC: &[u8; 8] = b"jobqfn01";
 
+/// The size of a segment's footer, in bytes: the length of the index, the SHA-256 of the index, and [`MAGIC`].
 const FOOTER: u64 = 8 + 32 + 8;
 
 type Sum = [u8; 32];
 
-/// Where a function is.
+/// The position and SHA-256 of a function in its segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Location {
     offset: u64,
@@ -45,10 +47,10 @@ struct Location {
     sum: Sum,
 }
 
-/// Bytes of a function in an index: its key and its place.
+/// The size of one index record, in bytes: a function's key, followed by its [`Location`].
 const RECORD: usize = 32 + 8 + 4 + 32;
 
-/// The functions that compiling one component finds and adds.
+/// The function cache for one compilation. It reads from earlier segments, and collects new functions in a new segment.
 #[derive(Debug)]
 pub(crate) struct FunctionStore {
     dir: PathBuf,
@@ -102,7 +104,8 @@ impl FunctionStore {
         Ok(Self { dir: dir.to_path_buf(), settings: settings.to_owned(), segments: matching, new: Mutex::new(new) })
     }
 
-    /// Writes the new functions, if they are worth it, and deletes the segments that were least recently used.
+    /// Writes the new functions as a segment, if they have at least [`MIN_WRITE_BYTES`], and deletes the least recently
+    /// used segments beyond [`MAX_SEGMENTS`].
     ///
     /// # Errors
     ///
@@ -284,7 +287,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let long_ago = SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(1);
         for key in 0..=MAX_SEGMENTS as u8 {
-            // Written by other settings, so that all are kept until the end.
+            // These segments have other settings, so they fill the cache without ever being used.
             fs::write(dir.path().join(format!("{key}.{EXTENSION}")), b"").unwrap();
         }
         write(dir.path(), "a", 1, 10);

@@ -1,8 +1,8 @@
 //! Compiled code on disk, so that a component is compiled only once per content and engine settings.
 //!
-//! The directory belongs to jobq alone (mode 0700), and no other user can replace it: its files are native code that
-//! will be run. Each entry is the code and, in a second file, its SHA-256. An entry that doesn't match is compiled
-//! again.
+//! The directory belongs to jobq alone (mode 0700), and no other user can replace it, because its files are native code
+//! that will be run. Each entry is a file of code and a second file with the code's SHA-256. If the two don't match,
+//! the component is compiled again.
 //!
 //! Daemons may share a directory without locks. Entries are replaced by rename, the code is the same whoever compiled
 //! it, an entry that is deleted by another daemon is compiled again, and code in use stays mapped after its file is
@@ -38,20 +38,20 @@ const MAX_BYTES: u64 = 1 << 30;
 /// plugin.
 const COPY: &str = "wasm-copy";
 
-/// Bytes written to see whether the directory has room.
+/// The bytes that are written to test whether the directory is writable and has room.
 static PROBE: [u8; 64 << 10] = [0; 64 << 10];
 
 /// A directory of compiled components.
 #[derive(Debug)]
 pub struct Cache {
     dir: Option<PathBuf>,
-    /// Another directory, from which entries are copied.
+    /// A second cache directory, from which missing entries are copied.
     shared: Option<PathBuf>,
-    /// Why it doesn't work, or not fully.
+    /// Why the directory is unusable or degraded, if it is.
     problem: Option<String>,
     /// Whether files are read into memory, because the file system doesn't let them be executed.
     is_noexec: bool,
-    /// Whether a failure to write was logged.
+    /// Whether a write failure has been logged. Only the first one is.
     warned: AtomicBool,
 }
 
@@ -118,7 +118,7 @@ impl Cache {
         self.problem.as_deref()
     }
 
-    /// The directory, if it is used.
+    /// Returns the cache's directory, or `None` if the cache stores nothing.
     pub(super) fn dir(&self) -> Option<&Path> {
         self.dir.as_deref()
     }
@@ -129,7 +129,7 @@ impl Cache {
         self.dir.iter().chain(&self.shared).any(has)
     }
 
-    /// The component for `key`, if its code is intact and fits `engine`.
+    /// Loads the component for `key`, if its code is intact and was compiled for `engine`.
     pub(super) fn get(&self, engine: &Engine, key: &str) -> Option<Component> {
         let dir = self.dir.as_ref()?;
         let code = code_path(dir, key);
@@ -152,7 +152,7 @@ impl Cache {
         }
     }
 
-    /// The code for `key` in the shared cache, if it is intact.
+    /// Reads the code for `key` from the shared cache, if it is there and intact.
     fn read_shared(&self, key: &str) -> Option<Compiled> {
         let shared = self.shared.as_ref()?;
         Compiled::read_verified(&code_path(shared, key), &sum_path(shared, key))
@@ -208,7 +208,8 @@ impl Cache {
         self.delete_beyond(MAX_BYTES, keys);
     }
 
-    /// Deletes the least recently used entries until all together have at most `max` bytes. Keeps those for `keys`.
+    /// Deletes the least recently used entries until the cache has at most `max` bytes. The entries for `keys` are
+    /// never deleted.
     fn delete_beyond(&self, max: u64, keys: &BTreeSet<&str>) {
         let extensions = ["cwasm", function_store::EXTENSION, COPY];
         let is_entry = |path: &PathBuf| {
@@ -245,7 +246,7 @@ impl Cache {
         }
     }
 
-    /// All files of ours.
+    /// Returns the files in the directory that have one of the cache's [`EXTENSIONS`].
     fn files(&self) -> impl Iterator<Item = PathBuf> {
         let entries = self.dir.as_ref().and_then(|dir| fs::read_dir(dir).ok()).into_iter().flatten().flatten();
         let is_ours =
@@ -260,22 +261,21 @@ impl Cache {
     }
 }
 
-/// The file with the code for `key`.
 fn code_path(dir: &Path, key: &str) -> PathBuf {
     dir.join(format!("{key}.cwasm"))
 }
 
-/// The file with its SHA-256.
+/// Returns the path of the file that contains the SHA-256 of the code for `key`.
 fn sum_path(dir: &Path, key: &str) -> PathBuf {
     dir.join(format!("{key}.sha256"))
 }
 
-/// The copy of the plugin file with this SHA-256 in hex.
+/// Returns the path of the copy of a plugin file, given the file's SHA-256 in hex.
 pub(super) fn copy_path(dir: &Path, digest: &str) -> PathBuf {
     dir.join(format!("{digest}.{COPY}"))
 }
 
-/// The SHA-256 of the plugin file whose code has this key.
+/// Returns the first part of a cache key, which is the SHA-256 of the plugin file in hex.
 fn digest_of(key: &str) -> &str {
     key.split('-').next().unwrap_or(key)
 }
@@ -284,7 +284,7 @@ fn digest_of(key: &str) -> &str {
 #[derive(Debug)]
 pub(super) enum Compiled {
     InMemory(Vec<u8>),
-    /// A file without a name.
+    /// Code in an anonymous file, which a compiler process wrote.
     InFile(File),
 }
 
@@ -293,7 +293,7 @@ impl Compiled {
     ///
     /// # Errors
     ///
-    /// Fails if it is invalid.
+    /// Fails if the component is invalid.
     pub(super) fn new(engine: &Engine, component: &[u8]) -> wasmtime::Result<Self> {
         precompile(engine, component).map(Self::InMemory)
     }
@@ -305,7 +305,7 @@ impl Compiled {
         if hex::encode(Sha256::digest(&code)) == sum { Some(Self::InMemory(code)) } else { None }
     }
 
-    /// All of it, from the start.
+    /// Returns a reader over all of the code, from its start.
     fn reader(&mut self) -> io::Result<Box<dyn Read + '_>> {
         Ok(match self {
             Self::InMemory(bytes) => Box::new(bytes.as_slice()),
@@ -335,7 +335,7 @@ fn load_mapped(engine: &Engine, code: &Path) -> wasmtime::Result<Component> {
     unsafe { Component::deserialize_file(engine, code) }
 }
 
-/// Sets the time of the last use. Fails silently in a directory that can't be written to, where it isn't needed.
+/// Marks a file as used now, by setting its modification time. A failure is ignored, because it only affects eviction.
 fn touch(code: &Path) {
     _ = File::open(code).and_then(|file| file.set_modified(SystemTime::now()));
 }
@@ -351,7 +351,7 @@ fn is_intact(code: &Path, sum: &Path) -> bool {
     io::copy(&mut file, &mut hasher).is_ok() && hex::encode(hasher.finalize()) == sum
 }
 
-/// Whether a file can be written in `dir`.
+/// Fails if a file can't be written in `dir`.
 fn probe(dir: &Path) -> io::Result<()> {
     temporary_file(dir)?.write_all(&PROBE)
 }
@@ -360,7 +360,8 @@ fn temporary_file(dir: &Path) -> io::Result<tempfile::NamedTempFile> {
     tempfile::Builder::new().suffix(".tmp").tempfile_in(dir)
 }
 
-/// Replaces `path` by rename, so that a reader sees the old file or the new one, never a part. Returns the SHA-256.
+/// Writes `content` to `path` through a rename, so that a reader never sees a partial file. Returns the content's
+/// SHA-256 in hex.
 pub(super) fn replace(dir: &Path, path: &Path, content: &mut dyn Read) -> io::Result<String> {
     let mut temporary = temporary_file(dir)?;
     let mut hasher = Sha256::new();
@@ -425,7 +426,7 @@ mod tests {
             }
         }
         write(&dir, "notes.txt", SystemTime::now() - KEPT);
-        // Each file contains its name. Room for the entry in use and the newest one.
+        // Each file contains its own name, so this leaves room for the entry in use and for the newest entry.
         let max = ("used.cwasm".len() + "newest.cwasm".len()) as u64;
         cache.delete_beyond(max, &BTreeSet::from(["used"]));
         let left = ["newest.cwasm", "newest.sha256", "notes.txt", "used.cwasm", "used.sha256"];

@@ -53,8 +53,8 @@ fn wrong_owner(path: &Path, owner: &str, is_root: bool) -> String {
 
 /// Creates the directory if it doesn't exist, closes it to others, and returns its real path.
 ///
-/// Nothing is created below a directory of another user. So if root runs a command in the directory of a service, no
-/// directory of root is left that the service can't use.
+/// Nothing is created below another user's directory. Otherwise, root could run a command in a service's directory and
+/// leave behind a cache that the service can't use.
 pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
     let user = User::current();
     let written = std::path::absolute(dir)?;
@@ -77,7 +77,7 @@ pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
     }
 
     let real = dir.canonicalize()?;
-    // Both the path as written, which may contain links, and the real one.
+    // Check the parents of both the path as written, which may contain symbolic links, and the real path.
     user.check_parents(&written)?;
     user.check_parents(&real)?;
 
@@ -90,8 +90,8 @@ pub(crate) fn private_dir(dir: &Path) -> Result<PathBuf, NotPrivate> {
     Ok(real)
 }
 
-/// Returns a file that doesn't belong to the cache. If there is one, the directory has other uses, so its mode must not
-/// change.
+/// Returns the name of a file in `dir` that doesn't belong to the cache. Such a file shows that the directory has other
+/// uses, so its mode must not be changed.
 fn file_of_others(dir: &Path) -> io::Result<Option<PathBuf>> {
     let is_ours = |path: &Path| path.extension().is_some_and(|found| EXTENSIONS.iter().any(|ours| found == *ours));
     for entry in fs::read_dir(dir)? {
@@ -103,7 +103,7 @@ fn file_of_others(dir: &Path) -> io::Result<Option<PathBuf>> {
     Ok(None)
 }
 
-/// The current user, and the users and groups of this machine.
+/// The current user's id, with the contents of `/etc/passwd` and `/etc/group`.
 struct User {
     uid: u32,
     users: String,
@@ -135,7 +135,7 @@ impl User {
         Ok(())
     }
 
-    /// A user by name and number.
+    /// Describes the user `uid` for an error message, by name if `/etc/passwd` has one.
     fn name_of(&self, uid: u32) -> String {
         let mut fields = self.users.lines().map(|user| user.split(':').collect::<Vec<_>>());
         let found = fields.find(|user| user.get(2).is_some_and(|field| field.parse() == Ok(uid)));
@@ -145,7 +145,7 @@ impl User {
         }
     }
 
-    /// Which others could replace an entry of this directory, if any.
+    /// Returns a phrase that says who else can replace entries in the directory `meta`, or `None` if nobody can.
     fn writable_by(&self, meta: &Metadata) -> Option<&'static str> {
         let is_sticky = meta.mode() & 0o1000 != 0;
         if meta.is_symlink() || is_sticky {
@@ -160,8 +160,8 @@ impl User {
         None
     }
 
-    /// Whether this user is the only member of the group. Many systems give each user a group that may write by
-    /// default.
+    /// Whether this user is the only member of the group `gid`. Many systems give each user a private group, and make
+    /// new directories writable by it.
     fn is_alone_in(&self, gid: u32) -> bool {
         // The lines are `name:password:uid:gid:…` in /etc/passwd, and `name:password:gid:members` in /etc/group.
         let has_id =

@@ -25,7 +25,7 @@ const BEFORE_KILL: u64 = 5;
 ///
 /// Fails if it can't read its input or write its output.
 pub fn compile_as_child() -> io::Result<ExitCode> {
-    // The kernel kills this process rather than its parent if memory runs out.
+    // Ask the kernel to kill this process, rather than the daemon, if memory runs out.
     _ = fs::write("/proc/self/oom_score_adj", "1000");
 
     let mut input = BufReader::new(io::stdin());
@@ -37,7 +37,7 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
     input.read_exact(&mut component)?;
     end_with_parent(input)?;
 
-    // A file, so that nothing is buffered by line.
+    // Write through a `File`, because `Stdout` is line-buffered and the output is binary.
     let mut output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let component = match componentize(&component) {
         Ok(component) => component,
@@ -76,7 +76,8 @@ fn apply_limits(request: &CompileRequest) -> io::Result<()> {
     Ok(())
 }
 
-/// Ends this process when its parent does: the parent keeps the other end of stdin open until then.
+/// Starts a thread that kills this process when its parent exits. The parent keeps stdin open, so end-of-file means
+/// that the parent is gone.
 fn end_with_parent(mut input: impl Read + Send + 'static) -> io::Result<()> {
     let wait = move || {
         _ = io::copy(&mut input, &mut io::sink());

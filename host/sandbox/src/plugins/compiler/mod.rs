@@ -21,7 +21,7 @@ use self::request::{CompileLimits, CompileRequest, Functions, REFUSED, Refusal};
 use super::cache::{Cache, Compiled};
 use crate::{LoadError, Metering, Sandbox, componentize};
 
-/// Bytes of its stderr that are read for the message.
+/// The maximum number of bytes of a compiler process's stderr to include in an error.
 const MAX_STDERR: u64 = 16 << 10;
 
 /// The smallest component whose functions are stored. Smaller ones compile in a second or two.
@@ -39,19 +39,19 @@ const ALLOCATION_FAILED: &str = "memory allocation of ";
 /// Why a component can't be compiled.
 #[derive(Debug, Error)]
 pub enum CompileError {
-    /// It isn't valid.
+    /// The component isn't valid.
     #[error(transparent)]
     Invalid(#[from] LoadError),
-    /// It is a core module that the child process couldn't make into a component.
+    /// The file is a core module that the child process couldn't convert to a component.
     #[error("{0}")]
     Unconvertible(String),
-    /// Compiling it needs too much memory.
+    /// Compiling needs more than this many bytes of memory.
     #[error(
         "compiling it needs more than {} of memory, which is the compiler's limit; add `compiler_memory = \"{}MiB\"` \
          under `[plugins]` in jobq.toml, and restart the daemon", bytesize::ByteSize::b(*.0).display().iec(), *.0 >> 19
     )]
     OutOfMemory(u64),
-    /// Compiling it takes too long.
+    /// Compiling needs more than this much CPU time.
     #[error(
         "compiling it takes more than {} of CPU time, which is the compiler's limit; add `compiler_cpu_time = \"{}\"` \
          under `[plugins]` in jobq.toml, and restart the daemon",
@@ -73,20 +73,20 @@ pub enum CompileError {
     /// The compiler ended in another way.
     #[error("the process that compiled it {how}; please report this bug{}", after_colon(stderr_text))]
     Crashed {
-        /// How it ended.
+        /// The exit status or signal, as a phrase such as "exited with status 3".
         how: String,
-        /// What it printed.
+        /// The start of the process's stderr.
         stderr_text: String,
     },
     /// The process can't be started.
     #[error("cannot start `{}` to compile it: {source}", program.display())]
     NotStarted {
-        /// The program.
+        /// The path of the compiler program.
         program: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// Its output can't be read.
+    /// Sending the component to the process, or reading its output, failed.
     #[error("cannot exchange data with the process that compiles it: {0}")]
     Io(#[from] io::Error),
 }
@@ -98,12 +98,12 @@ fn after_colon(text: &str) -> String {
 /// Compiles components. Dropping it kills any running compiler processes.
 #[derive(Debug)]
 pub struct Compiler {
-    /// `None` for this process.
+    /// The program to start for each component, or `None` to compile in this process.
     program: Option<Program>,
     children: Mutex<Children>,
 }
 
-/// What a child process runs.
+/// The command line and limits of a compiler process.
 #[derive(Debug)]
 struct Program {
     path: PathBuf,
@@ -141,7 +141,7 @@ impl Compiler {
     ///
     /// # Errors
     ///
-    /// Fails if it is invalid, or if compiling it exceeds a limit or crashes.
+    /// Fails if the component is invalid, or if the compiler exceeds a limit or crashes.
     pub(super) fn compile(
         &self,
         sandbox: &Sandbox,
@@ -181,7 +181,7 @@ impl Compiler {
         let child = Arc::new(Mutex::new(child));
         self.children.lock().add(id, &child);
 
-        // If this fails, the process has ended, and its status says why.
+        // If sending fails, the process has already ended, and its exit status says why.
         _ = send(request, component, &mut stdin);
         let stderr_text = stderr.map(read_start).transpose()?.unwrap_or_default();
         let status = child.lock().wait();
@@ -229,7 +229,8 @@ impl Program {
     fn start(&self, output: File) -> Result<(Child, ChildStdin), CompileError> {
         let not_started = |source| CompileError::NotStarted { program: self.path.clone(), source };
         let mut command = Command::new(&self.path);
-        // Secrets may be in the environment. Ctrl-C in a terminal is for the parent; then the child ends with it.
+        // The environment is cleared because it may contain secrets. The child gets its own process group so that
+        // Ctrl-C reaches only the parent, and the child then exits with the parent.
         command.arg0("jobq").args(&self.args).env_clear().current_dir("/").process_group(0);
         if let Some(libraries) = std::env::var_os("LD_LIBRARY_PATH") {
             command.env("LD_LIBRARY_PATH", libraries);
@@ -248,7 +249,8 @@ fn send(request: &CompileRequest, component: &[u8], stdin: &mut ChildStdin) -> i
     stdin.write_all(component)
 }
 
-/// The start of what it prints. Reads all of it, so that the writer isn't blocked.
+/// Returns the start of a compiler's stderr as one line. The rest is read and discarded, so that the compiler doesn't
+/// block on a full pipe.
 fn read_start(mut from: impl Read) -> io::Result<String> {
     let mut start = Vec::new();
     from.by_ref().take(MAX_STDERR).read_to_end(&mut start)?;

@@ -1,7 +1,7 @@
 //! The protocol between the daemon and a compiler process.
 //!
-//! On its stdin: the request as a line of JSON, then the component. On its stdout: the code, or a [`Refusal`] as JSON
-//! if it exits with [`REFUSED`].
+//! The process reads the request from stdin as a line of JSON, followed by the component. It writes the compiled code
+//! to stdout, or writes a [`Refusal`] as JSON and exits with [`REFUSED`].
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::CodeSettings;
 
-/// The exit status with a [`Refusal`] on stdout.
+/// The exit status of a compiler process that has written a [`Refusal`] to stdout.
 pub(crate) const REFUSED: u8 = 5;
 
-/// The longest request.
+/// The maximum length of the request line, in bytes.
 pub(crate) const MAX_REQUEST: u64 = 64 << 10;
 
 /// The resource limits of a compiler process.
@@ -36,18 +36,18 @@ impl Default for CompileLimits {
 pub(crate) struct CompileRequest {
     pub(crate) settings: CodeSettings,
     pub(crate) limits: CompileLimits,
-    /// Where the functions of earlier compilations are; `None` if the component is small.
+    /// Where to find the functions of earlier compilations. `None` if the component is small or there is no cache.
     pub(crate) functions: Option<Functions>,
     /// The size of the component in bytes.
     pub(crate) len: u64,
 }
 
-/// Functions of earlier compilations.
+/// The location of the functions that earlier compilations have stored.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Functions {
     /// The directory of the cache.
     pub(crate) dir: PathBuf,
-    /// The hash of the settings that they were compiled with.
+    /// The hash of the engine settings. Only functions that were compiled with the same settings are reused.
     pub(crate) settings: String,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct Functions {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Refusal {
     OutOfMemory,
-    /// It is a core module that can't be made into a component.
+    /// The file is a core module that can't be converted to a component.
     Unconvertible(String),
     Invalid {
         text: String,
