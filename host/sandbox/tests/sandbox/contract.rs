@@ -58,7 +58,7 @@ async fn handlers_of_0_1_0_in_other_languages_still_run() {
         ] {
             let run = Run::of(plugin.clone(), payload);
             let report = run.alone().await;
-            // JavaScript adds a stack to the message of an error that is a retry.
+            // JavaScript appends a stack trace to the message of a retryable error.
             let outcome = match report.outcome {
                 GuestOutcome::Failed { message, after } => {
                     GuestOutcome::Failed { message: message.lines().next().unwrap_or_default().into(), after }
@@ -133,7 +133,7 @@ async fn the_steps_of_0_1_1_still_work() {
             kept,
             "begin kept: duplicate",
             &format!("begin open: None interrupted {interrupted}"),
-            // The step of this name is begun and not finished when the attempt ends.
+            // The attempt ends after beginning this step and before finishing it.
             &format!("begin forgotten: None interrupted {interrupted}"),
             "finish forgotten: ok",
             "forget: ok",

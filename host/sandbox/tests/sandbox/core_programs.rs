@@ -8,7 +8,8 @@ use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
 
 use super::support::{MIB, Run, load};
 
-/// A program that imports some functions of WASI, one of them twice like those in Go. It has one page of memory and does `body`.
+/// Returns a program that has one page of memory and runs `body`. It imports some WASI functions, and imports one of
+/// them twice, as Go programs do.
 fn program(fields: &str, body: &str) -> Run {
     let text = format!(
         r#"(module
@@ -37,7 +38,7 @@ fn messages(run: &Run) -> Vec<String> {
     run.handle.take_lines().into_iter().map(|line| line.message).collect()
 }
 
-/// The runtimes of Go and TinyGo do this: whatever the memory grows by is their heap.
+/// The runtimes of Go and TinyGo treat all of their memory as their heap, including pages that others added.
 #[test]
 async fn a_program_can_use_all_of_its_memory_as_its_heap() {
     let run = program(
@@ -54,7 +55,7 @@ async fn a_program_can_use_all_of_its_memory_as_its_heap() {
     assert_eq!(report.peak_memory, 17 * (64 << 10), "nothing else is in its memory");
 }
 
-/// Rust's crate `wasip2` makes such programs, for example to open a socket.
+/// Rust programs that use the `wasip2` crate, for example to open a socket, import interfaces beside preview 1.
 #[test]
 async fn a_program_can_use_interfaces_beside_preview_1() {
     let context = "jobq:handler/context@0.1.1";

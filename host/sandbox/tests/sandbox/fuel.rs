@@ -34,7 +34,8 @@ async fn without_a_limit_no_fuel_is_counted() {
     assert_eq!(report.fuel, None);
 }
 
-/// The settings may have changed between the load of the file and the attempt.
+/// A plugin can get the other engine's limits, because the settings may change between loading the file and running a
+/// job.
 #[test]
 async fn limits_of_the_other_engine_are_ignored() {
     let mut run = burning(10);

@@ -20,7 +20,7 @@ fn grant(host: &Path, write: bool) -> DirGrant {
     DirGrant { host: host.to_path_buf(), guest: "/granted".into(), write }
 }
 
-/// The results of these operations with `dirs` granted.
+/// Runs file operations in a guest that is granted `dirs`, and returns their results.
 async fn operate(dirs: Vec<DirGrant>, operations: Value) -> Vec<String> {
     let mut run = Run::guest("files", &operations.to_string());
     run.grants.dirs = dirs;

@@ -97,7 +97,8 @@ async fn upload_after(response: &'static str, mut request: Value) -> (GuestOutco
         }
     })
     .await;
-    (request["url"], request["method"]) = (server.http().into(), "POST".into());
+    request["url"] = server.http().into();
+    request["method"] = "POST".into();
     let outcome = requesting(request, &[&server.http()]).alone().await.outcome;
     (outcome, received.recv().await.unwrap())
 }

@@ -41,7 +41,8 @@ async fn a_connection_that_the_server_ends_is_not_used_again() {
     assert_eq!(server.connections(), 3);
 }
 
-/// Responds to the first request of a connection. To the second it writes `then` and closes.
+/// Starts a server that answers the first request on each connection. After the second request, it writes `then` and
+/// closes the connection.
 async fn closing_at_the_second(then: &'static [u8]) -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&requests);

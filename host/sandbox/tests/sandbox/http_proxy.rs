@@ -14,8 +14,8 @@ use super::http_tls::secure_server;
 use super::server::{Server, head_of, ok};
 use super::support::{MIB, Run, file};
 
-/// A proxy that records the first line of each request. It responds to requests itself, and opens every tunnel to `target`,
-/// or none.
+/// Starts a proxy that records the first line of each request. It answers plain requests itself. It connects every
+/// tunnel to `target`, or refuses tunnels if `target` is `None`.
 async fn proxy(target: Option<std::net::SocketAddr>) -> (Server, Arc<Mutex<Vec<String>>>) {
     let lines = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&lines);

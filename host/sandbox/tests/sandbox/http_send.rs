@@ -16,7 +16,8 @@ use tokio::sync::mpsc::unbounded_channel;
 use super::server::{Server, head_of, header, ok};
 use super::support::Run;
 
-/// The DNS responses for names that end in `.test`, one list after the other; the last one stays.
+/// The DNS answers for names that end in `.test`. Each lookup takes the next list of addresses, and the last list
+/// repeats.
 static NAMES: LazyLock<Mutex<HashMap<String, Vec<Vec<IpAddr>>>>> = LazyLock::new(Mutex::default);
 
 struct TestResolver;
@@ -37,7 +38,7 @@ impl Resolver for TestResolver {
     }
 }
 
-/// The network of the tests: names that end in `.test`, and an authority of its own.
+/// Returns network options that resolve `.test` names and trust the tests' own certificate authority.
 pub(super) fn network() -> NetworkOptions {
     NetworkOptions { resolver: Arc::new(TestResolver), proxy: None, authorities: vec![super::http_tls::authority()] }
 }
@@ -301,7 +302,8 @@ async fn of_a_thousand_addresses_only_the_permitted_ones_are_tried() {
 
 #[test]
 async fn a_name_is_resolved_once_for_a_connection() {
-    let (granted, other): (IpAddr, IpAddr) = (Ipv4Addr::LOCALHOST.into(), Ipv4Addr::new(127, 0, 0, 9).into());
+    let granted = IpAddr::from(Ipv4Addr::LOCALHOST);
+    let other = IpAddr::from(Ipv4Addr::new(127, 0, 0, 9));
     resolves("rebinding.test", &[&[granted], &[other]]);
     let server = Server::serving(|head, _| {
         let closes = if head.contains("/close") { "connection: close\r\n" } else { "" };

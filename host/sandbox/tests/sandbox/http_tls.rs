@@ -24,7 +24,7 @@ use super::server::{Server, ok, request_of, until_closed};
 
 pub(super) type Issuer = CertifiedIssuer<'static, KeyPair>;
 
-/// The authority that the sandbox of the tests trusts.
+/// The certificate authority that the tests' sandbox trusts.
 pub(super) static AUTHORITY: LazyLock<Issuer> = LazyLock::new(|| issuer("an authority"));
 
 pub(super) fn authority() -> Vec<u8> {
@@ -71,7 +71,7 @@ async fn secure(acceptor: TlsAcceptor, response: String) -> Server {
     .await
 }
 
-/// A server that is trusted as `name`.
+/// Starts a TLS server with a trusted certificate for `name`.
 pub(super) async fn secure_server(name: &str, response: &str) -> Server {
     secure(acceptor(&AUTHORITY, name, false, &[]), ok(response)).await
 }
@@ -135,7 +135,8 @@ async fn a_redirect_away_from_tls_needs_a_grant_and_has_no_credentials() {
     assert!(head.contains("x-own: 1") && !head.contains("authorization"), "{followed}");
 }
 
-/// HTTP/2: responds with the version, the length of the body and the `host`, or with 1,000 headers or trailers.
+/// Starts an HTTP/2 server. It responds with the request's version, body length and `host`, or with 1,000 headers or
+/// trailers.
 async fn http2() -> (Server, Arc<AtomicUsize>) {
     let requests = Arc::new(AtomicUsize::new(0));
     let acceptor = acceptor(&AUTHORITY, "127.0.0.1", false, &["h2", "http/1.1"]);

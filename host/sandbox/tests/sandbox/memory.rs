@@ -23,7 +23,7 @@ async fn a_guest_within_its_limit_completes() {
     assert!(report.peak_memory >= 20 * MIB as u64 && report.peak_memory < 40 * MIB as u64, "{report:?}");
 }
 
-/// Grows by 10 MiB six times, whether or not that succeeds, and then does `end`.
+/// Returns a handler that tries six times to grow its memory by 10 MiB, ignoring failures, and then runs `end`.
 fn growing(memories: &str, grow: &str, end: &str) -> Run {
     let fields = format!("{memories} (global $left (mut i32) (i32.const 6))");
     let body = format!(
@@ -71,7 +71,7 @@ async fn tables_count_as_memory() {
     assert_out_of_memory(&report.outcome, "of its memory limit of 128.0 KiB and asked for 23.4 KiB more");
 }
 
-/// How much memory a guest gets that grows until it is refused.
+/// Returns how much memory a guest gets if it grows until it is refused.
 async fn granted_memory(name: &str, memory: usize) -> usize {
     let (report, _) = Run::guest(name, "{}").memory(memory).beside_a_neighbour().await;
     let GuestOutcome::Completed(granted_memory) = &report.outcome else { panic!("{report:?}") };
@@ -140,7 +140,8 @@ async fn an_initial_memory_over_the_limit_is_out_of_memory() {
     assert_out_of_memory(&report.outcome, "its memory limit of 32.0 MiB and asked for 62.5 MiB more");
 }
 
-/// wasmtime reports growths beyond 4 GiB as failed without asking first. They must not be subtracted.
+/// wasmtime reports a growth beyond 4 GiB as failed without asking the limiter first. Such a failure must not lower the
+/// guest's count.
 #[test]
 async fn absurd_growths_do_not_free_memory() {
     let grow = "(drop (memory.grow (i32.const 160))) (drop (memory.grow (i32.const 0x7fffffff)))";

@@ -47,7 +47,7 @@ async fn log_lines_over_the_limit_are_dropped_and_counted() {
     assert_dropped(&lines, 9_000_000);
 }
 
-/// A handler that logs a line of `bytes` NULs this many times.
+/// Returns a handler that logs `times` lines, each of `bytes` NUL bytes.
 fn logging(times: u32, bytes: usize) -> Run {
     let fields = format!(
         r#"(import "jobq:handler/log@0.1.1" "write" (func $write (param i32 i32 i32)))

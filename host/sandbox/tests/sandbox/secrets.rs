@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::support::Run;
 
-/// Contains characters that JSON escapes, so there are several ways to write it.
+/// The secret contains characters that JSON escapes, so it has several spellings.
 const VALUE: &str = "hunter2/\"q\"\\\u{e9}-0123456789";
 
 fn keeping(guest: &str, payload: Value) -> Run {
@@ -97,7 +97,7 @@ async fn no_line_contains_a_secret() {
 
 #[test]
 async fn a_long_line_is_not_split_inside_a_secret() {
-    // Lines are split at 16 KiB, which is at a different position in the secret for each of these.
+    // Lines are split at 16 KiB. Each of these lengths puts the split at a different position in the secret.
     for before in 0..VALUE.len() {
         let output = format!("{}{VALUE}{}", "x".repeat((16 << 10) - before), "y".repeat(20_000));
         let run = keeping("program", json!({"stderr": output, "exit": 1}));

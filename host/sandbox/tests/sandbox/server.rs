@@ -12,10 +12,10 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::support::TIMEOUT;
 
-/// A server on a port of its own.
+/// A test server that listens on a free port.
 pub(super) struct Server {
     pub(super) address: SocketAddr,
-    /// The number of connections.
+    /// The number of connections that the server has accepted.
     seen: Arc<AtomicUsize>,
     /// Gets a message for each connection that the other side has closed.
     closed: UnboundedReceiver<()>,
@@ -97,7 +97,7 @@ impl Server {
         tokio::time::timeout(TIMEOUT, reached).await.expect("a request");
     }
 
-    /// How many connections have been closed and not waited for.
+    /// Returns how many connections have closed since the test last waited for or counted them.
     pub(super) fn closed_now(&mut self) -> usize {
         std::iter::from_fn(|| self.closed.try_recv().ok()).count()
     }
@@ -144,7 +144,7 @@ pub(super) async fn request_of(stream: &mut (impl AsyncReadExt + Unpin)) -> Opti
 }
 
 impl Server {
-    /// Responds to every request of every connection with what `response` makes of it, and keeps connections open.
+    /// Starts a server that answers each request with the output of `response`, and keeps connections open.
     pub(super) async fn serving(response: impl Fn(&str, &[u8]) -> Vec<u8> + Send + Sync + 'static) -> Self {
         let response = Arc::new(response);
         Self::doing(move |mut stream, closed_tx| {

@@ -1,4 +1,4 @@
-//! More guests than slots wait; the pool never runs out.
+//! Guests wait when every slot is taken, so wasmtime's instance pool never runs out.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ async fn run(
 #[test(flavor = "multi_thread", worker_threads = 2)]
 async fn more_guests_than_slots_wait_for_one() {
     let (sandbox, load) = small();
-    // As many memories and tables as a guest may have. A pool sized for fewer would run out.
+    // The guest has the maximum number of memories and tables, so a pool that was sized for fewer would run out.
     let greedy = load(&handler_doing("(memory 1) (memory 1) (memory 1) (table 1 funcref) (table 1 funcref)", ""));
     let sleepy = load(&file("sleep"));
     let running: Vec<_> = (0..20)
@@ -61,7 +61,7 @@ async fn dropping_a_run_releases_its_slot() {
     let sleepy = load(&file("sleep"));
     for _ in 0..20 {
         let run = run(Arc::clone(&sandbox), sleepy.clone(), r#"{"ms":600000}"#, Arc::default());
-        // The first poll takes a slot and ends in the sleep or at a tick.
+        // The first poll takes a slot, and returns when the guest sleeps or yields at a tick.
         tokio::select! {
             biased;
             outcome = run => panic!("it has ended: {outcome:?}"),

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::support::Run;
 
-/// Does the operations and returns what each of them gave.
+/// Runs the step operations in a guest, and returns the result of each.
 async fn results(operations: &Value) -> Vec<String> {
     results_of(&Run::guest("steps", &operations.to_string())).await
 }

@@ -11,7 +11,7 @@ use super::support::Run;
 async fn stopped(run: Run) -> AttemptReport {
     let handle = Arc::clone(&run.handle);
     let running = tokio::spawn(async move { run.alone().await });
-    // This test has one thread, so the guest is polled before this returns.
+    // This test has one thread, so the guest is polled before the yield returns.
     tokio::task::yield_now().await;
     handle.stop();
     let report = running.await.expect("the host does not panic");

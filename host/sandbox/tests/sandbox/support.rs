@@ -1,4 +1,4 @@
-//! A sandbox shared by all tests, guests by name or from text, and a neighbour.
+//! The sandbox that all tests share, ways to load guests, and a well-behaved neighbour to run beside a hostile guest.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,13 +16,13 @@ use wit_component::{DecodedWasm, StringEncoding, embed_component_metadata};
 
 pub(super) const MIB: usize = 1 << 20;
 
-/// Long enough for a busy machine.
+/// A timeout that is long enough for a busy machine.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The guest that runs the commands in its arguments, as a component and as a core module.
 pub(super) const TOOLS: [&str; 2] = ["tool", "tool_p1"];
 
-/// One sandbox, so that all tests are neighbours of each other.
+/// The sandbox that all tests share, so that each test's guests run beside those of the other tests.
 pub(super) static SANDBOX: LazyLock<Sandbox> = LazyLock::new(|| {
     let sandbox =
         Sandbox::new(SandboxOptions { slots: 64, max_memory: 256 * MIB, ..Default::default() }).expect("a sandbox");
@@ -58,12 +58,13 @@ pub(crate) fn embed(mut module: Vec<u8>) -> Vec<u8> {
     module
 }
 
-/// A handler that does `body` and returns an empty result; `fields` are further fields of its module, imports first.
+/// Returns a handler that runs `body` and returns an empty result. `fields` are added to its module, and must start
+/// with any imports.
 pub(super) fn handler_doing(fields: &str, body: &str) -> Vec<u8> {
     handler(&module_doing(fields, body))
 }
 
-/// The text of its core module.
+/// Returns the text of the core module for such a handler.
 pub(crate) fn module_doing(fields: &str, body: &str) -> String {
     format!(
         r#"(module
@@ -125,7 +126,7 @@ impl FollowUps for Taken {
     }
 }
 
-/// Everything about one run.
+/// The plugin, input, limits and grants for one attempt.
 pub(super) struct Run {
     pub(super) plugin: Plugin,
     pub(super) call: Call,
@@ -183,7 +184,7 @@ impl Run {
         sandbox.run(&self.plugin, self.call.clone(), &self.limits, &self.grants, handle, services).await
     }
 
-    /// Runs it on the same thread as a neighbour, which completes at least three times.
+    /// Runs the guest on the same thread as a well-behaved neighbour, which must complete at least three times.
     pub(super) async fn beside_a_neighbour(self) -> (AttemptReport, Vec<Line>) {
         let handle = Arc::clone(&self.handle);
         let hostile = tokio::spawn(async move { self.alone().await });
@@ -196,7 +197,8 @@ impl Run {
     }
 }
 
-/// An ordinary guest: it gets its own payload back, no lines of another guest, and no memory of another guest.
+/// Runs an ordinary guest, and checks that it gets its own payload back and is charged no other guest's log lines or
+/// memory.
 async fn neighbour() {
     let run = Run::guest("echo", r#"{"to":"the neighbour"}"#);
     let report = run.alone().await;
@@ -205,7 +207,7 @@ async fn neighbour() {
     assert!(report.peak_memory < 2 * MIB as u64, "{report:?}");
 }
 
-/// The total bytes and the number of the lines of a source.
+/// Returns the total bytes and the number of the log lines that came from one source.
 pub(super) fn kept(lines: &[Line], source: Source) -> (usize, usize) {
     let of_source = lines.iter().filter(|line| line.source == source);
     of_source.fold((0, 0), |(bytes, count), line| (bytes + line.message.len(), count + 1))

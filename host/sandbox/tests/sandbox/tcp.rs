@@ -31,7 +31,7 @@ fn log(run: &Run) -> Vec<String> {
     run.handle.take_lines().into_iter().map(|line| line.message).collect()
 }
 
-/// Greets, returns what it gets, and says how the connection ended.
+/// Sends a greeting, and then echoes what it receives. Fails if the connection doesn't end cleanly.
 async fn echo(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> std::io::Result<()> {
     stream.write_all(b"hello").await?;
     let mut bytes = vec![0; 16 << 10];
@@ -51,7 +51,7 @@ async fn plain() -> Server {
     .await
 }
 
-/// Tells only of connections that the other side has closed as TLS demands.
+/// Starts an echo server with TLS. It reports a closed connection only if the client sent `close_notify`.
 async fn secure(acceptor: TlsAcceptor) -> Server {
     Server::doing(move |stream, closed_tx| {
         let acceptor = acceptor.clone();
@@ -88,7 +88,7 @@ async fn a_granted_peer_is_reached_by_name_and_by_address() {
     }
 }
 
-/// Through the C library, as all languages do that have sockets of their own.
+/// The standard library connects through the C library, as the sockets of most other languages do.
 #[test]
 async fn a_tcp_stream_of_the_standard_library_works() {
     let plain = plain().await;
@@ -114,7 +114,7 @@ async fn everything_else_is_denied_with_the_line_to_add() {
         (connect(format!("127.0.0.1:{port}")), vec![], "access-denied", format!("`tcp = [\"127.0.0.1:{port}\"]`")),
         (connect(format!("[::1]:{port}")), vec![], "access-denied", format!("`tcp = [\"[::1]:{port}\"]`")),
         (connect(named.clone()), vec![], "access-denied of the lookup", "`tcp = [\"granted.test:PORT\"]`".into()),
-        // A granted name that leads to this machine, or to the metadata of a cloud.
+        // Granted names that resolve to this machine, or to a cloud's metadata address.
         (connect(named.clone()), vec![named.clone()], "access-denied of the lookup", format!("\"127.0.0.1:{port}\"]`")),
         (
             connect("metadata.test:80".into()),
@@ -123,7 +123,7 @@ async fn everything_else_is_denied_with_the_line_to_add() {
             "resolves to 169.254.169.254, a link-local or metadata address".into(),
         ),
         (connect("169.254.169.254:80".into()), vec![named.clone()], "access-denied", "\"169.254.169.254:80\"]`".into()),
-        // Another port of a granted address, and another address.
+        // A granted address with another port, and an address that isn't granted.
         (
             connect("127.0.0.1:1".into()),
             vec![format!("127.0.0.1:{port}")],
@@ -170,7 +170,7 @@ async fn after_a_change_in_dns_only_addresses_that_were_found_are_reached() {
     let second = format!("127.0.0.2:{port}");
     let other = Server::at([127, 0, 0, 2], std::sync::Arc::new(|stream, _| tokio::spawn(async { drop(stream) }))).await;
     resolves("moved.test", &[&[LOCALHOST], &[[127, 0, 0, 2].into()]]);
-    // The name is granted at the port of the other server too, but leads there only after the second lookup.
+    // The name is also granted with the other server's port, but only a second lookup would resolve it to that server.
     let elsewhere = other.address.to_string();
     let also = format!("moved.test:{}", other.address.port());
     let grants = [&*named, &first, &also, &elsewhere.replace("127.0.0.2", "127.0.0.1")];
@@ -284,10 +284,10 @@ async fn sockets_and_connections_are_limited_and_closed_with_the_attempt() {
     }
 }
 
-/// A server that tells when the other side has closed, and neither reads nor writes before that.
+/// Starts a server that never reads or writes, and reports when the client has closed the connection.
 async fn silent() -> Server {
     Server::doing(|stream, closed_tx| async move {
-        // Readable only once the connection is reset, or has ended without a byte.
+        // Peek until the connection is reset or ends, so that no byte is consumed.
         loop {
             _ = stream.ready(tokio::io::Interest::ERROR | tokio::io::Interest::READABLE).await;
             let mut byte = [0];

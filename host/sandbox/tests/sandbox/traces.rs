@@ -76,7 +76,7 @@ async fn a_handle_of_the_build_is_explained() {
     assert!(text.starts_with("unknown handle index 8: a file or socket that was opened while"), "{text}");
 }
 
-/// A dead file system holds the blocking threads like this.
+/// An unresponsive file system would occupy the blocking threads in the same way.
 #[test]
 fn a_trap_is_explained_while_all_blocking_threads_hang() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(1).build();
@@ -139,7 +139,8 @@ fn custom(name: &str, data: &[u8]) -> Vec<u8> {
 async fn endlessly_nested_inlined_functions_do_no_harm() {
     const DEPTH: usize = 300_000;
     let whole_range = [0_u32.to_le_bytes(), 0x7fff_ffff_u32.to_le_bytes()].concat();
-    // The abbreviations: a unit with lines and a range, a function with a range, an inlined one with its origin.
+    // The DWARF abbreviations declare a unit with lines and a range, a function with a range, and an inlined function
+    // with its origin.
     let abbreviations = b"\x01\x11\x01\x10\x17\x11\x01\x12\x06\0\0\x02\x2e\x01\x11\x01\x12\x06\0\0\
         \x03\x1d\x01\x11\x01\x12\x06\x31\x13\0\0\0";
     let unit = [&b"\x01"[..], &0_u32.to_le_bytes(), &whole_range, b"\x02", &whole_range].concat();
