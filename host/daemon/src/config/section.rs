@@ -12,9 +12,6 @@ use super::source::span::Origin;
 use super::source::tree::{Entry, Shape, Table, Value};
 use super::suggest;
 
-/// Keys that have been renamed, as `(old, new)`.
-const RENAMED: [(&str, &str); 2] = [("per_key", "per_group"), ("hold_key_on_retry_after", "hold_group_on_retry_after")];
-
 /// A table that is being read. An invalid value is recorded as a problem, and reading continues.
 #[derive(Debug)]
 pub(super) struct Section<'a, 'f> {
@@ -112,9 +109,6 @@ impl<'a, 'f> Section<'a, 'f> {
     }
 
     fn unknown(&self, entry: &Entry) -> Unknown {
-        if let Some(problem) = self.renamed(entry) {
-            return Unknown::Explained(problem);
-        }
         let what = format!("unknown key `{}` in [{}]", shown(&entry.key), self.path);
         if suggest::closest(&entry.key, ["secrets"]).is_some() && secrets::holds_a_value(&entry.value) {
             // The line may show a secret, so it is not printed.
@@ -143,20 +137,6 @@ impl<'a, 'f> Section<'a, 'f> {
             format!("did you mean `{near}`?")
         };
         Unknown::Explained(problem.at(&entry.key_span, label))
-    }
-
-    /// Returns an error with the new name if `entry` uses the old name of one of this table's keys.
-    fn renamed(&self, entry: &Entry) -> Option<Problem> {
-        let (old, new) = RENAMED.into_iter().find(|&(old, _)| old == entry.key)?;
-        if !self.declared.iter().any(|key| key.name == new) {
-            return None;
-        }
-        let label = if entry.key_span.origin() == Origin::Variable {
-            format!("replace `{}` with `{}`", old.to_uppercase(), new.to_uppercase())
-        } else {
-            format!("replace it with `{new}`")
-        };
-        Some(Problem::new(format!("`{old}` in [{}] has been renamed to `{new}`", self.path)).at(&entry.key_span, label))
     }
 }
 
