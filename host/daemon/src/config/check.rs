@@ -47,6 +47,8 @@ pub(super) fn check_valid_parts(
     let mut findings = Findings::default();
     environment.overlay(&mut root, &names(&declared), &mut findings);
     let mut settings = Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base);
+
+    // An unknown key is often a known key in the wrong table, so the hints name the table that has it.
     for entry in root.entries.iter().filter(|entry| !names(&declared).contains(&entry.key.as_str())) {
         findings.problems.push(unknown_section(entry, &declared));
     }
@@ -62,8 +64,8 @@ pub(super) fn check_valid_parts(
     Ok((settings, findings.problems))
 }
 
-/// A table of the settings, with the keys that it may have. The tables `jobs`, `schedules` and `hooks` have those of a
-/// `[jobs.NAME]`, a `[schedules.NAME]` and a `[hooks.NAME]`.
+/// A top-level table of the settings, with the keys that it may have. For `jobs`, `schedules` and `hooks`, these are
+/// the keys of each subtable, such as `[jobs.NAME]`.
 #[derive(Debug)]
 pub(super) struct DeclaredTable {
     pub(super) name: &'static str,
@@ -71,7 +73,7 @@ pub(super) struct DeclaredTable {
 }
 
 impl DeclaredTable {
-    /// Whether its keys belong to named subtables, such as `[jobs.NAME]`.
+    /// Returns whether the keys belong to named subtables, such as `[jobs.NAME]`.
     pub(super) fn has_names(&self) -> bool {
         matches!(self.name, "jobs" | "schedules" | "hooks")
     }
@@ -96,7 +98,7 @@ fn names(declared: &[DeclaredTable]) -> Vec<&'static str> {
     declared.iter().map(|table| table.name).collect()
 }
 
-/// The tables that have a key, as they are written.
+/// Returns the header of each table that declares `key`, such as `[jobs.NAME]`.
 fn tables_with(declared: &[DeclaredTable], key: &str) -> Vec<String> {
     let tables = declared.iter().filter(|table| table.keys.iter().any(|known| known.name == key));
     tables.map(|table| format!("[{}]", table.path())).collect()
@@ -114,11 +116,12 @@ impl Reader<'_> {
         let queue = self.section("queue", |section| tables::queue(section, base));
         let mut worker = WorkerOptions::default();
         self.section("worker", |section| tables::worker(section, &mut worker));
-        let ((dir, fetches, cache_dir), (compile_limits, wasm_extensions)) =
-            self.section("plugins", |section| (tables::plugins(section, base), tables::compiling(section)));
+        let tables::Plugins { dir, fetches, cache_dir, compile_limits, wasm_extensions } =
+            self.section("plugins", |section| tables::plugins(section, base));
         let proxy = self.section("http", tables::http);
         let server = self.section("server", |section| server::read(section, base));
         worker.retention = self.section("retention", tables::retention);
+
         let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
         let metering = default.limits.metering();
         let admission = jobs::admission(&default);
@@ -130,15 +133,19 @@ impl Reader<'_> {
             max_payload: queue.max_payload,
             completed_kept: worker.retention.completed,
         };
+
         let schedules =
             schedules::read(self.root.get("schedules").map(|entry| &entry.value), queue.max_payload, self.findings);
         self.declared.push(DeclaredTable { name: "schedules", keys: schedules.keys });
         worker.schedules = Some(schedules.specs);
+
         let hooks = hooks::read(self.root.get("hooks").map(|entry| &entry.value), &worker.job_types, self.findings);
         self.declared.push(DeclaredTable { name: "hooks", keys: hooks.keys });
         worker.hooks = hooks.all;
+
         note_unused_limits(&worker, self.findings);
         note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
+
         let plugins =
             PluginOptions { dir, fetches, cache_dir, shared_cache_dir: None, types: jobs.sources, metering, admission };
         Settings {
@@ -184,16 +191,17 @@ fn unknown_section(entry: &Entry, declared: &[DeclaredTable]) -> Problem {
     }
 }
 
-/// Notes the grants that jobq can't enforce, or won't honour.
+/// Warns about network grants that jobq can't enforce because of a proxy, or that it will refuse at run time.
 fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::Server, findings: &mut Findings) {
-    let unauthenticated_api = server.listen.filter(|_| server.tokens.is_empty());
     for (name, options) in &job_types.by_type {
-        if let Some(grant) = options.grants.http.iter().find(|grant| has_proxy && grant.is_any_public_host()) {
+        if has_proxy && let Some(grant) = options.grants.http.iter().find(|grant| grant.is_any_public_host()) {
             findings.notes.push(format!(
                 "`{name}` is granted {grant}, but `http.proxy` resolves the names, so the proxy must block private addresses"
             ));
         }
-        if let Some(address) = unauthenticated_api.filter(|address| options.grants.names_listener(*address)) {
+        if let Some(address) = server.unauthenticated_address()
+            && options.grants.names_listener(address)
+        {
             findings.notes.push(format!(
                 "`{name}` is granted the daemon's own address, {address}, which is refused while no tokens are set; \
                  create one with `jobq token new NAME`"
@@ -206,18 +214,22 @@ fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::S
 /// type's.
 fn note_unused_limits(options: &WorkerOptions, findings: &mut Findings) {
     for (name, own_options) in &options.job_types.by_type {
-        let all = own_options.policy.max_attempts;
-        let by_outcome = &own_options.policy.by_outcome;
-        for (outcome, own) in by_outcome.iter().filter_map(|(outcome, policy)| Some((outcome, policy.max_attempts?))) {
-            if own > all {
+        let type_max = own_options.policy.max_attempts;
+        for (outcome, policy) in own_options.policy.by_outcome.iter() {
+            if let Some(outcome_max) = policy.max_attempts
+                && outcome_max > type_max
+            {
                 findings.notes.push(format!(
-                    "`{name}` allows {own} attempts with the outcome {outcome}, but its max_attempts is {all}"
-                ));
+                    "`{name}` allows {outcome_max} attempts with the outcome {outcome}, but its max_attempts is {type_max}"
+        ));
             }
         }
-        if let Some(own) = own_options.concurrency.filter(|own| *own > options.concurrency) {
-            let all = options.concurrency;
-            findings.notes.push(format!("`{name}` has a concurrency of {own}, but worker.concurrency is {all}"));
+
+        let total = options.concurrency;
+        if let Some(own) = own_options.concurrency
+            && own > total
+        {
+            findings.notes.push(format!("`{name}` has a concurrency of {own}, but worker.concurrency is {total}"));
         }
     }
 }

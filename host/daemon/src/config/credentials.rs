@@ -7,31 +7,36 @@ pub(super) const MASK: &str = "***";
 
 /// Returns `text` up to where a password could start, followed by `***` if anything was cut.
 pub fn redact(text: &str) -> String {
-    password_start(text).map_or_else(|| text.to_owned(), |start| format!("{}{MASK}", &text[..start]))
+    match password_start(text) {
+        Some(start) => format!("{}{MASK}", &text[..start]),
+        None => text.to_owned(),
+    }
 }
 
 /// Whether `text` is a URL or a `keyword=value` string instead of a path. A leading `./` marks an unusual name as a
 /// path.
 pub fn is_connection_string(text: &str) -> bool {
     let is_explicit_path = text.starts_with(['/', '.']) && !text.starts_with("//");
-    let first = text.split('/').next().unwrap_or_default();
-    text.contains("://") || !is_explicit_path && (first.contains([':', '=']) || password_start(text).is_some())
+    let first_segment = text.split('/').next().unwrap_or_default();
+    let looks_like_login = first_segment.contains([':', '=']) || password_start(text).is_some();
+    text.contains("://") || (looks_like_login && !is_explicit_path)
 }
 
-/// The first byte offset at which a password could start.
+/// Returns the first byte offset at which a password could start.
 pub(super) fn password_start(text: &str) -> Option<usize> {
     let text = text.to_ascii_lowercase();
     [after_user(&text), after_keyword(&text), after_database_scheme(&text)].into_iter().flatten().min()
 }
 
-/// `user:password@`
+/// Finds the password in `user:password@`.
 fn after_user(text: &str) -> Option<usize> {
     let login = &text[..text.rfind('@')?];
     let scheme = login.find("://");
     login.match_indices(':').find(|(colon, _)| Some(*colon) != scheme).map(|(colon, _)| colon + 1)
 }
 
-/// `password=…` or `"password": …`, unless a table follows, as in the declaration of a secret.
+/// Finds the value in `password=…` or `"password": …`. A value that is a table is skipped, because it only says where a
+/// secret is stored.
 fn after_keyword(text: &str) -> Option<usize> {
     let has_keyword = |before: &str| {
         let key = before.trim_end().trim_end_matches(['"', '\'']);
@@ -41,7 +46,8 @@ fn after_keyword(text: &str) -> Option<usize> {
     starts.map(|(sign, _)| sign + 1).find(|start| !text[*start..].trim_start().starts_with('{'))
 }
 
-/// Any PostgreSQL URL, which may be truncated or percent-encoded.
+/// Finds the end of a PostgreSQL URL's scheme. Everything after it is hidden, because the URL may be truncated or
+/// percent-encoded.
 fn after_database_scheme(text: &str) -> Option<usize> {
     let scheme = text.find("postgres")?;
     let end_of = |separator: &str| Some(scheme + text[scheme..].find(separator)? + separator.len());

@@ -15,43 +15,42 @@ use super::setting::Setting;
 use super::source::tree::Shape;
 use super::suggest;
 
-/// What a value may be.
+/// A type of setting, such as a duration: how to read a value of it, and its JSON Schema.
 pub(super) struct Kind<'k, T> {
     schema: Json,
     read: Reader<'k, T>,
 }
 
-/// Reads a value; `None` if nothing of it can be used.
+/// Reads a value and records its problems. Returns `None` if no part of the value is usable.
 type Reader<'k, T> = Box<dyn Fn(&Setting<'_>, &mut Findings) -> Option<T> + 'k>;
 
 impl<'k, T: 'k> Kind<'k, T> {
-    /// A kind whose values have at most one problem.
+    /// Creates a kind whose values have at most one problem.
     pub(super) fn new(schema: Json, read: impl Fn(&Setting<'_>) -> Result<T, Problem> + 'k) -> Self {
         Self::with_findings(schema, move |setting, findings| findings.take(read(setting)))
     }
 
-    /// A kind whose values can have several problems. `read` returns `None` if nothing of the value can be used.
+    /// Creates a kind whose values can have several problems. `read` returns `None` if no part of the value is usable.
     pub(super) fn with_findings(schema: Json, read: impl Fn(&Setting<'_>, &mut Findings) -> Option<T> + 'k) -> Self {
         Self { schema, read: Box::new(read) }
     }
 
-    /// Reads a value; `None` if it is wrong.
+    /// Reads a value and adds its problems to `findings`. Returns `None` if no part of the value is usable.
     pub(super) fn read(&self, setting: &Setting<'_>, findings: &mut Findings) -> Option<T> {
         (self.read)(setting, findings)
     }
 
-    /// The kind as JSON Schema.
     pub(super) fn schema(&self) -> &Json {
         &self.schema
     }
 
-    /// The same values, converted.
+    /// Returns a kind that accepts the same values and passes each through `convert`.
     pub(super) fn map<U: 'k>(self, convert: impl Fn(T) -> U + 'k) -> Kind<'k, U> {
         let read = self.read;
         Kind::with_findings(self.schema, move |setting, findings| read(setting, findings).map(&convert))
     }
 
-    /// Allows a word too, such as `"auto"`.
+    /// Also accepts `word`, such as `"auto"`, and reads it as `meaning`.
     pub(super) fn or_word(self, word: &'static str, meaning: T) -> Self
     where
         T: Clone,
@@ -82,7 +81,7 @@ impl<'k, T: 'k> Kind<'k, T> {
     }
 }
 
-/// One of a few words.
+/// A string that must be one of `words`. It is read as the value that is paired with it.
 pub(super) fn word<T: Copy>(words: &'static [(&'static str, T)]) -> Kind<'static, T> {
     let names: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
     Kind::new(json!({ "enum": names }), |setting| {
@@ -100,10 +99,11 @@ pub(super) fn word<T: Copy>(words: &'static [(&'static str, T)]) -> Kind<'static
     })
 }
 
-/// Durations such as `1h 30m`.
+/// The schema's pattern for durations such as `1h 30m`.
 const DURATION: &str = r"^\s*(0|([0-9]+(\.[0-9]+)?\s*[A-Za-zµ]+\s*)+)\s*$";
 
-/// A duration within `range`, with its unit. `default` shows which unit a number without one most likely means.
+/// A duration within `range`. A number without a unit is refused, and the hint guesses the unit from the size of
+/// `default`.
 pub(super) fn duration<'k>(range: RangeInclusive<Duration>, default: Duration) -> Kind<'k, Duration> {
     Kind::new(json!({ "type": "string", "pattern": DURATION }), move |setting| {
         let expected = "a duration such as \"30s\" or \"1h30m\"";
@@ -118,29 +118,31 @@ pub(super) fn duration<'k>(range: RangeInclusive<Duration>, default: Duration) -
             Ok(duration) => within(setting, duration, &range, |bound| jobq_duration::format(*bound)),
             Err(error) => {
                 let problem = setting.problem("is not a duration", format!("expected {expected}"));
-                Err(match (text.trim().parse(), error) {
-                    (Ok(number @ 1..), _) => problem.with_help(with_unit(number, default)),
-                    (_, ParseDurationError::CapitalM | ParseDurationError::Calendar) => {
-                        problem.with_help(error.to_string())
-                    }
-                    _ => problem,
-                })
+                if let Ok(number @ 1..) = text.trim().parse() {
+                    Err(problem.with_help(with_unit(number, default)))
+                } else if matches!(error, ParseDurationError::CapitalM | ParseDurationError::Calendar) {
+                    Err(problem.with_help(error.to_string()))
+                } else {
+                    Err(problem)
+                }
             }
         }
     })
 }
 
 fn with_unit(number: i64, default: Duration) -> String {
-    let (unit, name) = match default {
-        _ if default < Duration::from_secs(1) => ("ms", "millisecond"),
-        _ if default < Duration::from_secs(86_400) => ("s", "second"),
-        _ => ("d", "day"),
+    let (unit, name) = if default < Duration::from_secs(1) {
+        ("ms", "millisecond")
+    } else if default < Duration::from_secs(86_400) {
+        ("s", "second")
+    } else {
+        ("d", "day")
     };
     let plural = if number == 1 { "" } else { "s" };
     format!("write the unit: \"{number}{unit}\" is {number} {name}{plural}")
 }
 
-/// Sizes as bytesize reads them, such as `1.5 MiB`.
+/// The schema's pattern for the sizes that `bytesize` parses, such as `1.5 MiB`.
 const SIZE: &str = r"^\s*[0-9][0-9.]*\s*([KMGTPEkmgtpe][iI]?)?[bB]?\s*$";
 
 /// A number of bytes within `range`, with a unit or without.
@@ -156,7 +158,7 @@ pub(super) fn size<'k>(range: RangeInclusive<u64>) -> Kind<'k, usize> {
                 Ok(size) => size.as_u64(),
                 Err(_) => return Err(setting.problem("is not a size", format!("expected {expected}"))),
             },
-            // Numbers that are negative or too long for 64 bits are outside of every range.
+            // A number that doesn't fit into a `u64` becomes `u64::MAX`, so that it is reported as out of range.
             Shape::Integer(number) => number.and_then(|number| u64::try_from(number).ok()).unwrap_or(u64::MAX),
             _ => return Err(setting.mismatch(expected)),
         };
@@ -203,12 +205,12 @@ pub(super) fn fraction<'k>() -> Kind<'k, f64> {
     })
 }
 
-/// A switch that is off unless it is written.
+/// A boolean whose default is `false`.
 pub(super) fn boolean<'k>() -> Kind<'k, bool> {
     switch(false)
 }
 
-/// `true` or `false`. `default` is only for the schema.
+/// A boolean. `default` only appears in the schema; the caller applies it.
 pub(super) fn switch<'k>(default: bool) -> Kind<'k, bool> {
     Kind::new(json!({ "type": "boolean", "default": default }), |setting| match &setting.value.shape {
         Shape::Boolean => Ok(setting.value.span.text() == "true"),

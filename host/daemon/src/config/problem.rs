@@ -19,17 +19,16 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// A problem that `message` describes.
     pub(super) fn new(message: impl Into<String>) -> Self {
         Self { message: printable(&message.into()), span: None, label: None, help: None }
     }
 
-    /// Points at `span`; `label` says what would be right there.
+    /// Places the problem at `span`. `label` appears under the source line and says what was expected there.
     pub(super) fn at(self, span: &Span, label: impl Into<String>) -> Self {
         Self { span: Some(span.redacted()), label: Some(printable(&label.into())), ..self }
     }
 
-    /// Says what to do, unless the problem already does.
+    /// Adds a hint, unless the problem already has one.
     pub(super) fn with_help(mut self, help: impl Into<String>) -> Self {
         self.help.get_or_insert_with(|| printable(&help.into()));
         self
@@ -73,12 +72,13 @@ impl Diagnostic for Problem {
     }
 }
 
-/// The first 60 characters of a text, without passwords and control characters, to quote in a message.
+/// Makes user input safe to quote in a message: at most 60 characters, without passwords or control characters.
 pub(super) fn shown(text: &str) -> String {
     redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }
 
-/// Problems are rendered in colour, so they can't be escaped afterwards, and they may quote names from a plugin.
+/// Replaces control characters, which a name from a plugin could contain. This can't wait until after rendering, which
+/// adds escape codes for colour.
 fn printable(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
 }
@@ -102,14 +102,17 @@ pub struct ConfigError {
 /// Sorts problems by location: first the file, then the variables.
 pub(super) fn sort(problems: &mut [Problem]) {
     problems.sort_by_key(|problem| {
-        let span = problem.span.as_ref();
-        let variable = |span: &Span| (span.origin() == Origin::Variable).then(|| span.source.text.inner().clone());
-        span.map(|span| (variable(span), span.range.start))
+        let span = problem.span.as_ref()?;
+        let variable = match span.origin() {
+            Origin::File => None,
+            Origin::Variable => Some(span.source.text.inner().clone()),
+        };
+        Some((variable, span.range.start))
     });
 }
 
 impl ConfigError {
-    /// The problems, sorted by location.
+    /// Creates the error, and sorts `problems` by location.
     pub(super) fn new(mut problems: Vec<Problem>) -> Self {
         sort(&mut problems);
         Self { problems }
@@ -149,7 +152,7 @@ pub fn render(problems: &[Problem], style: RenderStyle) -> String {
 /// What a check has found so far.
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
-    /// The settings are refused because of these.
+    /// Errors, any of which makes the settings invalid.
     pub(super) problems: Vec<Problem>,
     /// Unknown keys with no close match in their table. They are reported once it is known whether another table has
     /// them.
@@ -163,14 +166,20 @@ pub(crate) struct Findings {
 pub(super) struct UnknownKey {
     pub(super) key: String,
     pub(super) problem: Problem,
-    /// What to say if no other table has the key.
+    /// The hint to give if no other table has the key.
     pub(super) help: String,
 }
 
 impl Findings {
-    /// Takes a value, or keeps the problem with it.
+    /// Returns the value of `result`, or records its problem and returns `None`.
     pub(super) fn take<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
-        result.map_err(|problem| self.problems.push(problem)).ok()
+        match result {
+            Ok(value) => Some(value),
+            Err(problem) => {
+                self.problems.push(problem);
+                None
+            }
+        }
     }
 
     /// Adds a note about what is written at `span`.

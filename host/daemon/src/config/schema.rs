@@ -62,13 +62,14 @@ pub fn keys() -> Vec<String> {
     keys
 }
 
-/// Adds a key, and those of its inline table.
+/// Adds `key` to `keys`, followed by the keys of its inline table if it has one.
 fn add_keys(key: String, schema: &Value, keys: &mut Vec<String>) {
     let properties = ["/properties", "/items/properties"].iter().find_map(|path| schema.pointer(path)?.as_object());
-    let inner = properties.into_iter().flatten();
-    let inner: Vec<_> = inner.map(|(name, schema)| (format!("{key}.{name}"), schema)).collect();
-    keys.push(key);
-    inner.into_iter().for_each(|(key, schema)| add_keys(key, schema, keys));
+    keys.push(key.clone());
+    let Some(properties) = properties else { return };
+    for (name, schema) in properties {
+        add_keys(format!("{key}.{name}"), schema, keys);
+    }
 }
 
 /// The keys of the documented settings file, including those that are commented out.
@@ -108,42 +109,56 @@ impl Document {
         Self { entries }
     }
 
-    /// The schema of a key with its description, and its default or an example.
+    /// Returns the schema of a key, extended with its description and with its default or an example.
     fn described(&self, table: &str, key: &DeclaredKey) -> Value {
         let mut schema = key.schema.clone();
-        let find = |is_own: &dyn Fn(&str) -> bool| {
-            self.entries.iter().find(|entry| is_own(&entry.section) && entry.key == key.name)
-        };
-        let own = match table {
-            "jobs" => find(&|section| Some(section) == self.example_of_a_type()).or_else(|| {
-                // `handler` excludes most of the other keys, so it has an example of its own.
-                find(&|section| section.starts_with("jobs."))
-                    .filter(|_| find(&|section| section == "defaults").is_none())
-            }),
-            "schedules" | "hooks" => find(&|section| section.split('.').next() == Some(table)),
-            _ => find(&|section| section == table),
-        };
-        if let Some(entry) = own {
+        if let Some(entry) = self.own_entry(table, key.name) {
             schema["description"] = json!(entry.description);
             if let Some(value) = &entry.value {
-                let is_example = matches!(table, "jobs" | "schedules" | "hooks");
-                let (name, value) = if is_example { ("examples", json!([value])) } else { ("default", value.clone()) };
-                schema[name] = value;
+                if matches!(table, "jobs" | "schedules" | "hooks") {
+                    schema["examples"] = json!([value]);
+                } else {
+                    schema["default"] = value.clone();
+                }
             }
-        } else if let Some(entry) = find(&|section| section == "defaults").filter(|_| table == "jobs") {
+        } else if table == "jobs"
+            && let Some(entry) = self.find(key.name, |section| section == "defaults")
+        {
             schema["description"] = json!(entry.description);
         }
         schema
     }
 
-    /// The table that documents the keys of a `[jobs.NAME]`: the one with `plugin`.
+    /// Finds where `key` is documented for `table` itself. A key that `[jobs.NAME]` inherits may have no such entry.
+    fn own_entry(&self, table: &str, key: &str) -> Option<&Documented> {
+        match table {
+            "jobs" => {
+                if let Some(entry) = self.find(key, |section| Some(section) == self.example_of_a_type()) {
+                    return Some(entry);
+                }
+                if self.find(key, |section| section == "defaults").is_some() {
+                    return None;
+                }
+                // `handler` excludes most of the other keys, so it has an example of its own.
+                self.find(key, |section| section.starts_with("jobs."))
+            }
+            "schedules" | "hooks" => self.find(key, |section| section.split('.').next() == Some(table)),
+            _ => self.find(key, |section| section == table),
+        }
+    }
+
+    fn find(&self, key: &str, is_in_section: impl Fn(&str) -> bool) -> Option<&Documented> {
+        self.entries.iter().find(|entry| is_in_section(&entry.section) && entry.key == key)
+    }
+
+    /// Returns the main example of a `[jobs.NAME]` table, which is the one that sets `plugin`.
     fn example_of_a_type(&self) -> Option<&str> {
         let example = self.entries.iter().find(|entry| entry.section.starts_with("jobs.") && entry.key == "plugin")?;
         Some(&example.section)
     }
 }
 
-/// A TOML value as JSON.
+/// Converts the text of a TOML value to JSON.
 fn json_of(value: &str) -> Option<Value> {
     let parsed: toml::Table = toml::from_str(&format!("value = {value}")).ok()?;
     serde_json::to_value(parsed.get("value")?).ok()

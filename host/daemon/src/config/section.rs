@@ -25,12 +25,12 @@ pub(super) struct Section<'a, 'f> {
 #[derive(Clone, Debug)]
 pub(super) struct DeclaredKey {
     pub(super) name: &'static str,
-    /// What its value may be, as JSON Schema.
+    /// The JSON Schema of the key's value.
     pub(super) schema: Json,
 }
 
 impl<'a, 'f> Section<'a, 'f> {
-    /// The table `value`, or an empty one.
+    /// Starts reading the table `value`. A missing table is read as an empty one.
     pub(super) fn open(path: String, value: Option<&'a Value>, findings: &'f mut Findings) -> Self {
         let table = value.and_then(|value| {
             let expected = format!("a [{path}] table");
@@ -39,24 +39,27 @@ impl<'a, 'f> Section<'a, 'f> {
         Self { path, table, declared: Vec::new(), findings }
     }
 
-    /// Declares a key and reads it into `slot`, which keeps its value if the key is absent or wrong.
+    /// Declares a key and reads it into `slot`. `slot` is left unchanged if the key is absent or invalid.
     pub(super) fn key<T>(&mut self, name: &'static str, kind: Kind<'_, T>, slot: &mut T) {
         if let Some(value) = self.optional(name, kind) {
             *slot = value;
         }
     }
 
-    /// Declares a key and reads it; `None` if it is absent or wrong.
+    /// Declares a key and reads it. Returns `None` if the key is absent or invalid.
     pub(super) fn optional<T>(&mut self, name: &'static str, kind: Kind<'_, T>) -> Option<T> {
         self.declared.push(DeclaredKey { name, schema: kind.schema().clone() });
         let setting = self.setting(name)?;
         kind.read(&setting, self.findings)
     }
 
-    /// Refuses two durations of which the first is longer than the second.
+    /// Reports a problem if the duration of the key `low` is longer than that of the key `high`.
     pub(super) fn in_order(&mut self, (low, low_value): (&str, Duration), (high, high_value): (&str, Duration)) {
+        if low_value <= high_value {
+            return;
+        }
         let written: Vec<_> = [low, high].iter().filter_map(|name| self.setting(name)).collect();
-        let Some(setting) = written.first().filter(|_| low_value > high_value) else { return };
+        let Some(setting) = written.first() else { return };
         let set_both = if written.len() < 2 { ": set both" } else { "" };
         let low_value = jobq_duration::format(low_value);
         let high_value = jobq_duration::format(high_value);
@@ -66,24 +69,28 @@ impl<'a, 'f> Section<'a, 'f> {
         self.findings.problems.push(problem);
     }
 
-    /// Refuses a key that has no effect without another one.
+    /// Reports a problem if the key `name` is set but `other` is not.
     pub(super) fn requires(&mut self, name: &str, other: &str) {
-        let (Some(setting), None) = (self.setting(name), self.setting(other)) else { return };
-        let problem = setting.problem("has no effect", format!("expected {other} to be set too"));
-        self.findings.problems.push(problem);
+        if let Some(setting) = self.setting(name)
+            && self.setting(other).is_none()
+        {
+            let problem = setting.problem("has no effect", format!("expected {other} to be set too"));
+            self.findings.problems.push(problem);
+        }
     }
 
-    /// Refuses keys that have no effect here.
+    /// Reports each of the keys `names` that is set as having no effect, for the reason `why`.
     pub(super) fn without_effect(&mut self, names: &[&str], why: &str) {
-        let written: Vec<_> = names.iter().filter_map(|name| self.setting(name)).collect();
-        let problems = written.iter().map(|setting| setting.problem("has no effect", why));
-        self.findings.problems.extend(problems);
+        for name in names {
+            self.refuse(name, |setting| setting.problem("has no effect", why));
+        }
     }
 
     /// Rejects a key's value because it conflicts with other keys.
     pub(super) fn refuse(&mut self, name: &str, problem: impl FnOnce(&Setting<'_>) -> Problem) {
-        let problem = self.setting(name).map(|setting| problem(&setting));
-        self.findings.problems.extend(problem);
+        if let Some(setting) = self.setting(name) {
+            self.findings.problems.push(problem(&setting));
+        }
     }
 
     /// Adds a note about the value of a key.
@@ -98,7 +105,7 @@ impl<'a, 'f> Section<'a, 'f> {
         Some(Setting { path: format!("{}.{name}", self.path), value: &entry.value })
     }
 
-    /// Reports the keys that were not declared, and returns those that were.
+    /// Reports the table's unknown keys, and returns the declared keys.
     pub(super) fn close(self) -> Vec<DeclaredKey> {
         for entry in self.table.into_iter().flat_map(|table| &table.entries) {
             if !self.declared.iter().any(|key| key.name == entry.key) {
@@ -121,7 +128,9 @@ impl<'a, 'f> Section<'a, 'f> {
         let names = || self.declared.iter().map(|key| key.name);
         let Some(near) = suggest::closest(&entry.key, names()) else {
             let problem = problem.at(&entry.key_span, "no such setting");
-            if let (Some(name), Shape::Table(_)) = (self.path.strip_prefix("jobs."), &entry.value.shape) {
+            if let Some(name) = self.path.strip_prefix("jobs.")
+                && matches!(entry.value.shape, Shape::Table(_))
+            {
                 let quoted = format!("[jobs.\"{name}.{}\"]", shown(&entry.key));
                 return Unknown::Explained(
                     problem.with_help(format!("a type with a dot in its name needs quotes: {quoted}")),
@@ -140,9 +149,11 @@ impl<'a, 'f> Section<'a, 'f> {
     }
 }
 
-/// An unknown key: explained by this table, or perhaps a key of another one.
+/// The diagnosis of an unknown key.
 enum Unknown {
+    /// The cause is clear, such as a typo of one of this table's keys.
     Explained(Problem),
+    /// The key resembles none of this table's keys, so it may belong in another table.
     Unrelated(UnknownKey),
 }
 
@@ -155,7 +166,7 @@ impl Unknown {
     }
 }
 
-/// A value that is a table with keys of its own: `declare` declares and reads them into a default value.
+/// Creates the kind of an inline table. `declare` declares its keys and reads them into `T::default()`.
 pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, &mut T) + 'k) -> Kind<'k, T> {
     let read = move |path: String, value: Option<&Value>, findings: &mut Findings| {
         let mut read = T::default();
@@ -163,9 +174,11 @@ pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, 
         declare(&mut section, &mut read);
         (read, section.close())
     };
+    // Reading an absent table collects the declared keys for the schema.
     let (_, keys) = read(String::new(), None, &mut Findings::default());
     Kind::with_findings(table_schema(&keys), move |setting, findings| {
-        Some(read(setting.path.clone(), Some(setting.value), findings).0)
+        let (value, _) = read(setting.path.clone(), Some(setting.value), findings);
+        Some(value)
     })
 }
 
@@ -187,7 +200,12 @@ pub(super) fn complete_table<'k, T: Default + 'k>(
     })
 }
 
-/// A table with these keys, as JSON Schema.
+/// Returns the path of a named subtable as TOML writes it, such as `jobs.resize` or `jobs."image.resize"`.
+pub(super) fn subtable_path(table: &str, name: &str) -> String {
+    if name.contains('.') { format!("{table}.\"{name}\"") } else { format!("{table}.{name}") }
+}
+
+/// Returns the JSON Schema of a table that allows only `keys`.
 pub(super) fn table_schema(keys: &[DeclaredKey]) -> Json {
     let properties: Map<String, Json> = keys.iter().map(|key| (key.name.to_owned(), key.schema.clone())).collect();
     json!({ "type": "object", "properties": properties, "additionalProperties": false })

@@ -1,10 +1,10 @@
-//! A value that is written under a key: access to it, and the problems it can have.
+//! Typed access to the value of one key, with problems that point at that value.
 
 use super::problem::Problem;
 use super::source::span::Origin;
 use super::source::tree::{Shape, Table, Value};
 
-/// A value that is written under a key.
+/// The value of one key, with the key's path for messages.
 #[derive(Clone, Debug)]
 pub(super) struct Setting<'a> {
     /// The key with its section, such as `worker.lease`.
@@ -13,12 +13,13 @@ pub(super) struct Setting<'a> {
 }
 
 impl<'a> Setting<'a> {
-    /// A problem with a value of the right type: "`worker.lease` {what}".
+    /// Creates a problem at the value. Its message is the key's path followed by `what`, as in "`worker.lease` is out
+    /// of range".
     pub(super) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
         Problem::new(format!("`{}` {what}", self.path)).at(&self.value.span, expected)
     }
 
-    /// The problem that the value has the wrong type.
+    /// Creates the problem for a value of the wrong type.
     pub(super) fn mismatch(&self, expected: &str) -> Problem {
         self.problem(&format!("cannot be {}", self.value.describe()), format!("expected {expected}"))
     }
@@ -27,11 +28,11 @@ impl<'a> Setting<'a> {
         self.value.span.origin() == Origin::Variable
     }
 
-    /// A string. A variable always is one, even if its text looks like a number.
+    /// Returns the value as a string. An environment variable always has one, even if its text looks like a number.
     ///
     /// # Errors
     ///
-    /// Fails if the file has anything but a string there.
+    /// Fails if the value is a table, or if it comes from the file and isn't a string.
     pub(super) fn text(&self, expected: &str) -> Result<&'a str, Problem> {
         match &self.value.shape {
             Shape::Text(text) => Ok(text),
@@ -47,7 +48,7 @@ impl<'a> Setting<'a> {
         matches!(&self.value.shape, Shape::Text(text) if text == word)
     }
 
-    /// The items of a list. In a variable, a list may also be words separated by commas.
+    /// Returns the items of a list. An environment variable may also separate them with commas, without brackets.
     ///
     /// # Errors
     ///
@@ -73,7 +74,7 @@ impl<'a> Setting<'a> {
         items
     }
 
-    /// A table.
+    /// Returns the value as a table.
     ///
     /// # Errors
     ///

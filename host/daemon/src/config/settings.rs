@@ -20,7 +20,7 @@ pub struct Settings {
     pub file: Option<PathBuf>,
     /// Where the jobs are kept.
     pub queue: Queue,
-    /// How they are run: concurrency, polling, leases, retention, and the options of each type.
+    /// How jobs are run: concurrency, polling, leases, retention, and the options of each type.
     pub worker: jobq_worker::WorkerOptions,
     /// Where the handlers are, and which type uses which.
     pub plugins: plugins::PluginOptions,
@@ -45,7 +45,7 @@ pub struct Queue {
     pub database: Database,
     /// The schema of the table, if it is in PostgreSQL. Default `jobq`.
     pub schema: TableName,
-    /// The table in it. Default `jobs`.
+    /// The name of the jobs table. Default `jobs`.
     pub table: TableName,
     /// How durable an acknowledged write is. By default, each commit is synced to disk.
     pub durability: Durability,
@@ -78,11 +78,11 @@ impl Settings {
             max_memory: self.max_memory(),
             max_table_elements: self.max_table_elements(),
             wasm_extensions: self.wasm_extensions,
-            // No grant may contain the cache, so no guest can see another's `/tmp`.
+            // Guests' `/tmp` directories go in the cache. No grant may contain it, so no guest can see another's.
             tmp_dir: Some(self.plugins.cache_dir.clone()),
         })?;
         let sandbox = sandbox.with_network(NetworkOptions::through(self.proxy.clone()));
-        sandbox.set_unauthenticated_api(self.server.listen.filter(|_| self.server.tokens.is_empty()));
+        sandbox.set_unauthenticated_api(self.server.unauthenticated_address());
         Ok(sandbox)
     }
 
@@ -124,13 +124,15 @@ impl Settings {
             ("max_table_elements", self.max_table_elements() < new.max_table_elements()),
         ]
         .into_iter()
-        .filter_map(|(key, differs)| differs.then_some(key))
+        .filter(|(_, differs)| *differs)
+        .map(|(key, _)| key)
         .collect()
     }
 
     /// Returns the tables and job types that differ in `new`, including types that only inherit a change to
     /// `[defaults]`.
     pub fn changes(&self, new: &Self) -> Vec<String> {
+        // These options also hold settings from other tables, which are compared separately below.
         let without_types = |settings: &Self| {
             let mut worker = settings.worker.clone();
             let mut plugins = settings.plugins.clone();
@@ -185,27 +187,27 @@ impl Settings {
     ///
     /// Returns a problem for each secret that is missing or unusable, for example because it is too short to redact.
     pub fn with_secrets(mut self, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
-        let (mut found, mut findings) = (BTreeMap::<JobType, Vec<(String, Secret)>>::new(), Findings::default());
+        let mut variables = BTreeMap::<JobType, Vec<(String, Secret)>>::new();
+        let mut findings = Findings::default();
         for source in &self.secrets {
             let Some(value) = findings.take(source.value(&variable)) else { continue };
             if let Some(origin) = source.origin() {
-                let header = findings.take(source.header(origin, &value));
-                if let Some(options) = self.worker.job_types.by_type.get_mut(source.job_type()) {
-                    Arc::make_mut(options).grants.headers.extend(header);
+                if let Some(header) = findings.take(source.header(origin, &value))
+                    && let Some(options) = self.worker.job_types.by_type.get_mut(source.job_type())
+                {
+                    Arc::make_mut(options).grants.headers.push(header);
                 }
             } else {
-                found
-                    .entry(source.job_type().clone())
-                    .or_default()
-                    .push((source.name().to_owned(), Secret::new(&value)));
+                let of_type = variables.entry(source.job_type().clone()).or_default();
+                of_type.push((source.name().to_owned(), Secret::new(&value)));
             }
-            source.note_if_open(&mut findings);
+            source.note_if_world_readable(&mut findings);
         }
         if !findings.problems.is_empty() {
             return Err(ConfigError::new(findings.problems));
         }
         self.notes.extend(findings.notes);
-        for (job_type, secrets) in found {
+        for (job_type, secrets) in variables {
             if let Some(options) = self.worker.job_types.by_type.get_mut(&job_type) {
                 Arc::make_mut(options).grants.secrets = secrets.into_iter().collect();
             }

@@ -8,19 +8,19 @@ pub fn closest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
     if word.len() > MAX_LEN {
         return None;
     }
-    let word = normal(word);
+    let word = normalize(word);
     candidates
         .into_iter()
-        .map(|candidate| (strsim::damerau_levenshtein(&word, &normal(candidate)), candidate))
+        .map(|candidate| (strsim::damerau_levenshtein(&word, &normalize(candidate)), candidate))
         .filter(|(distance, candidate)| *distance <= (word.chars().count().max(candidate.len()) / 3).max(1))
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, candidate)| candidate)
 }
 
-/// Computing the distance costs the product of both lengths; longer words are not typos.
+/// Longer words get no suggestion, because the cost of comparing two words is the product of their lengths.
 const MAX_LEN: usize = 200;
 
-fn normal(word: &str) -> String {
+fn normalize(word: &str) -> String {
     word.to_lowercase().replace('-', "_")
 }
 

@@ -61,7 +61,7 @@ fn another_value(schema: &Value, default: &Value) -> String {
         return word.as_str().unwrap().to_owned();
     }
     let has_default = default.as_object().is_some_and(|table| !table.is_empty());
-    if let Some(properties) = schema["properties"].as_object().filter(|_| !has_default) {
+    if !has_default && let Some(properties) = schema["properties"].as_object() {
         let (key, inner) = properties.iter().next().unwrap();
         let value = another_value(inner, &Value::Null);
         return if inner["type"] == "string" {

@@ -8,7 +8,7 @@ use jobq_queue::{Digest, ScheduleSpec, TrialRules};
 use jobq_sandbox::plugins::Admission;
 use jobq_worker::{JobTypeOptions, ServedTypes, auto_concurrency};
 
-/// Every setting, one a line; of a job type only what differs from the defaults.
+/// Renders one line per setting. For a job type, only the settings that differ from the defaults are shown.
 pub(super) fn render(settings: &Settings) -> String {
     let mut lines = general(settings);
     let default = &settings.worker.job_types.default;

@@ -13,7 +13,7 @@ use super::environment;
 
 const VALUE: &str = "hunter2hunter2";
 
-/// Settings with one secret, `KEY` of the type `a`, from `from`, beside a directory that holds `key`.
+/// Returns settings in which the type `a` has the secret `KEY`, read from `from`. Paths are relative to `dir`.
 fn settings(dir: &TempDir, from: &str) -> Settings {
     let text = format!("[jobs.a]\nsecrets = {{ KEY = {from} }}\n");
     check(&text, "jobq.toml", dir.path(), &environment(&[])).unwrap()

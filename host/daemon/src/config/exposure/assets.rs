@@ -17,6 +17,7 @@ pub(super) enum Access {
     Read,
 }
 
+/// A file or directory that guests must not change, and perhaps not even read.
 #[derive(Clone, Debug)]
 pub(super) struct Asset {
     /// A description such as "the database".
@@ -24,7 +25,7 @@ pub(super) struct Asset {
     pub(super) path: PathBuf,
     pub(super) route: Route,
     pub(super) access: Access,
-    /// The setting that moves it, if there is one.
+    /// The setting that chooses this path, if there is one. Hints name it.
     pub(super) setting: Option<&'static str>,
 }
 
@@ -61,9 +62,14 @@ pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset>
     add("the daemon's memory and environment in", Path::new("/proc"), Access::None, None);
     add("the settings", file, Access::Read, Some("--config"));
     add("the plugins in", &settings.plugins.dir, Access::Read, Some("plugins.dir"));
-    let plugins = fs::read_dir(&settings.plugins.dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    for link in plugins.filter(|path| path.is_symlink() && path.extension().is_some_and(|suffix| suffix == "wasm")) {
-        add("the plugin", &link, Access::Read, None);
+    // A plugin can be a symbolic link to a file outside the plugin directory.
+    if let Ok(entries) = fs::read_dir(&settings.plugins.dir) {
+        for entry in entries.flatten() {
+            let path = entry.path();
+            if path.is_symlink() && path.extension().is_some_and(|suffix| suffix == "wasm") {
+                add("the plugin", &path, Access::Read, None);
+            }
+        }
     }
     if let Ok(executable) = std::env::current_exe() {
         add("the executable", &executable, Access::Read, None);

@@ -3,7 +3,7 @@
 mod assets;
 mod route;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use jobq_queue::JobType;
 
@@ -21,7 +21,8 @@ pub struct Exposure {
     shared_cache: Option<PathBuf>,
     /// The assets at startup. A reload doesn't move the database, cache or plugins.
     initial_assets: Vec<Asset>,
-    /// Every grant that has been in effect. An attempt may still hold it, or may have left symbolic links in it.
+    /// Every grant that has been in effect since startup. A running attempt may still use such a grant, and a finished
+    /// one may have left symbolic links in its directory.
     earlier_grants: Vec<Grant>,
 }
 
@@ -54,20 +55,28 @@ impl Exposure {
         let assets = assets::of(settings, self.shared_cache.as_deref());
         let grants = grants(settings);
         let written = Written::of(settings);
-        let removed = self.earlier_grants.iter().filter(|grant| !grants.contains(grant));
+
         let mut problems = Vec::new();
         for grant in &grants {
-            let conflict = grant.conflict(&assets, &grants);
-            let earlier = || grant.conflict(&self.initial_assets, &self.earlier_grants).map(Conflict::until_restart);
-            problems.extend(conflict.or_else(earlier).map(|conflict| (grant, conflict)));
+            if let Some(conflict) = grant.conflict(&assets, &grants) {
+                problems.push((grant, conflict));
+            } else if let Some(conflict) = grant.conflict(&self.initial_assets, &self.earlier_grants) {
+                problems.push((grant, conflict.until_restart()));
+            }
         }
-        problems.extend(removed.filter_map(|grant| Some((grant, grant.conflict(&assets, &[])?.until_restart()))));
+        for earlier in &self.earlier_grants {
+            let is_removed = !grants.contains(earlier);
+            if is_removed && let Some(conflict) = earlier.conflict(&assets, &[]) {
+                problems.push((earlier, conflict.until_restart()));
+            }
+        }
         if !problems.is_empty() {
             let problems = problems.into_iter().map(|(grant, Conflict { message, help })| {
                 written.problem(&["jobs", grant.job_type.as_str(), "dirs"], message, "granted here", &help)
             });
             return Err(ConfigError::new(problems.collect()));
         }
+
         if self.initial_assets.is_empty() {
             self.initial_assets = assets;
         }
@@ -78,35 +87,44 @@ impl Exposure {
 }
 
 fn grants(settings: &Settings) -> Vec<Grant> {
-    let dirs = settings.worker.job_types.by_type.iter().flat_map(|(job_type, options)| {
-        options.grants.dirs.iter().map(|dir| Grant {
-            job_type: job_type.clone(),
-            path: dir.host.clone(),
-            route: Route::of(&dir.host),
-            is_writable: dir.write,
-        })
-    });
-    dirs.collect()
+    let mut grants = Vec::new();
+    for (job_type, options) in &settings.worker.job_types.by_type {
+        for dir in &options.grants.dirs {
+            grants.push(Grant {
+                job_type: job_type.clone(),
+                path: dir.host.clone(),
+                route: Route::of(&dir.host),
+                is_writable: dir.write,
+            });
+        }
+    }
+    grants
 }
 
 impl Grant {
     fn conflict(&self, assets: &[Asset], grants: &[Self]) -> Option<Conflict> {
         let mut conflicts = assets.iter().filter_map(|asset| self.exposes(asset));
-        let exposed = conflicts.next().map(|first| match conflicts.next() {
-            // Moving one file would only reveal the next problem.
-            Some(_) => Conflict { help: OWN_DIRECTORY.to_owned(), ..first },
-            None => first,
-        });
-        exposed.or_else(|| grants.iter().find_map(|outer| self.is_redirected_by(outer)))
+        let Some(first) = conflicts.next() else {
+            return grants.iter().find_map(|outer| self.redirection_by(outer));
+        };
+        if conflicts.next().is_some() {
+            // With several files exposed, advice to move the first would only lead to the next error.
+            return Some(Conflict { help: OWN_DIRECTORY.to_owned(), ..first });
+        }
+        Some(first)
     }
 
     fn exposes(&self, asset: &Asset) -> Option<Conflict> {
         let Asset { what, path, route, access, setting } = asset;
-        let verb = match access {
-            Access::None if self.route.contains(route) || route.contains(&self.route) => "read",
-            _ if self.is_writable && (self.route.contains(route) || self.route.can_redirect(route)) => "replace",
-            _ => return None,
+        let contains_asset = self.route.contains(route);
+        let verb = if *access == Access::None && (contains_asset || route.contains(&self.route)) {
+            "read"
+        } else if self.is_writable && (contains_asset || self.route.can_redirect(route)) {
+            "replace"
+        } else {
+            return None;
         };
+
         let job_type = &self.job_type;
         let dir = self.path.display();
         let path = path.display();
@@ -118,14 +136,20 @@ impl Grant {
         })
     }
 
-    fn is_redirected_by(&self, outer: &Self) -> Option<Conflict> {
-        let [dir, outer_dir] = [&self.path, &outer.path].map(|path| Path::display(path));
-        (outer.is_writable && outer.route.can_redirect(&self.route)).then(|| Conflict {
+    fn redirection_by(&self, outer: &Self) -> Option<Conflict> {
+        if !outer.is_writable || !outer.route.can_redirect(&self.route) {
+            return None;
+        }
+        let dir = self.path.display();
+        let outer_dir = outer.path.display();
+        Some(Conflict {
             message: format!(
                 "`{}` is granted `{dir}`, which `{}` could replace with a symbolic link, because it can write to `{outer_dir}`",
                 self.job_type, outer.job_type
             ),
-            help: format!("move `{dir}` out of `{outer_dir}` so that they are side by side, or grant `{outer_dir}` itself instead"),
+            help: format!(
+                "move `{dir}` out of `{outer_dir}` so that they are side by side, or grant `{outer_dir}` itself instead"
+            ),
         })
     }
 }

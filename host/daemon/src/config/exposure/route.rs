@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 /// The number of symbolic links after which Linux returns `ELOOP`.
 const MAX_LINKS: u32 = 40;
 
-/// Where a path leads. It doesn't have to exist.
+/// The target of a path, and the directories on the way to it. The target doesn't have to exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Route {
     /// The target first, then each directory above it.
@@ -18,9 +18,9 @@ pub(super) struct Route {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Place {
-    /// Absolute, without symbolic links.
+    /// The absolute path, with symbolic links resolved.
     path: PathBuf,
-    /// Device and inode, which also match across bind mounts and case-insensitive names.
+    /// The device and inode, if the file exists. They identify it even through a bind mount or a case-insensitive name.
     identity: Option<(u64, u64)>,
 }
 

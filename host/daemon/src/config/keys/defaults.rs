@@ -17,7 +17,7 @@ use crate::config::{kind, section, suggest};
 
 const TIMEOUT: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(366 * 86_400);
 const DELAY: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(366 * 86_400);
-/// From one page of WebAssembly to a whole 32-bit address space.
+/// The memory limit ranges from one WebAssembly page to a whole 32-bit address space.
 const MEMORY: RangeInclusive<u64> = 64 << 10..=4 << 30;
 const STEPS: &[(&str, StepReuse)] = &[("any_version", StepReuse::AnyVersion), ("same_version", StepReuse::SameVersion)];
 const MAX_BYTES: u64 = 512 << 20;
@@ -100,12 +100,14 @@ fn follow_ups<'k>() -> Kind<'k, FollowUpLimits> {
     })
 }
 
-/// Overrides per outcome. The table replaces the inherited one.
+/// The value of `retry`: a retry policy for each outcome. A type's table replaces the table in `[defaults]`.
 fn by_outcome<'k>() -> Kind<'k, BTreeMap<Outcome, OutcomePolicy>> {
     section::table(|section, policies: &mut BTreeMap<_, _>| {
         for outcome in Outcome::ALL.into_iter().filter(|outcome| outcome.is_failure()) {
             let kind = after_outcome().doc(&format!("Overrides for attempts that end as `{outcome}`."));
-            policies.extend(section.optional(outcome.as_str(), kind).map(|policy| (outcome, policy)));
+            if let Some(policy) = section.optional(outcome.as_str(), kind) {
+                policies.insert(outcome, policy);
+            }
         }
     })
 }
@@ -121,7 +123,7 @@ fn after_outcome<'k>() -> Kind<'k, OutcomePolicy> {
     })
 }
 
-/// An outcome that `fits`; `mismatch_message` says what is wrong with the others.
+/// The name of an outcome for which `fits` returns `true`. Any other outcome is refused with `mismatch_message`.
 fn outcome<'k>(fits: fn(Outcome) -> bool, mismatch_message: &'static str) -> Kind<'k, Outcome> {
     let names = move || Outcome::ALL.into_iter().filter(move |outcome| fits(*outcome)).map(Outcome::as_str);
     let read = move |setting: &Setting<'_>| -> Result<Outcome, Problem> {
@@ -142,7 +144,8 @@ fn outcome<'k>(fits: fn(Outcome) -> bool, mismatch_message: &'static str) -> Kin
     Kind::new(json!({ "enum": names().collect::<Vec<_>>() }), read)
 }
 
-/// The delay between attempts. A table replaces the inherited one; keys that it leaves out have the built-in defaults.
+/// The value of `backoff`. A type's table replaces the table in `[defaults]`, so a key that it omits gets the built-in
+/// default.
 fn backoff<'k>() -> Kind<'k, Backoff> {
     section::table(|section, backoff: &mut Backoff| {
         let base = duration(DELAY, backoff.base).doc("The delay before the second attempt.");
@@ -161,7 +164,8 @@ struct Trial {
     is_off: bool,
 }
 
-/// The trial of new versions; `None` if it is off. Like [`backoff`], a table replaces the inherited one.
+/// The value of `trial`, which is `None` with `off = true`. As with [`backoff`], a type's table replaces the table in
+/// `[defaults]`.
 fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
     let table = section::table(|section, Trial { rules, is_off }: &mut Trial| {
         let attempts = count(1, "a number of attempts")
@@ -179,7 +183,7 @@ fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
         section.key("then", kind::word(THEN).doc("What to do when a version fails its trial."), &mut rules.then);
         section.key("off", kind::boolean().doc("Whether to skip the trial for new versions."), is_off);
     });
-    table.map(|trial| (!trial.is_off).then_some(trial.rules))
+    table.map(|trial| if trial.is_off { None } else { Some(trial.rules) })
 }
 
 fn count<'k>(min: i64, expected: &'static str) -> Kind<'k, u32> {
@@ -194,9 +198,10 @@ fn bad_outcomes<'k>() -> Kind<'k, BTreeSet<Outcome>> {
     let mut schema = outcomes.schema().clone();
     schema["minItems"] = json!(1);
     Kind::with_findings(schema, move |setting, findings| {
-        let before = findings.problems.len();
+        let problems_before = findings.problems.len();
         let outcomes = outcomes.read(setting, findings)?;
-        if outcomes.is_empty() && findings.problems.len() == before {
+        // A list is also empty if every item was invalid, which has already been reported.
+        if outcomes.is_empty() && findings.problems.len() == problems_before {
             let problem =
                 setting.problem("is empty, so no version could fail its trial", "expected a list of outcomes");
             findings.problems.push(problem.with_help("to disable the trial, set `off = true`"));

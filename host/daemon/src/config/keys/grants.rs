@@ -48,8 +48,9 @@ fn env<'k>() -> Kind<'k, BTreeMap<String, String>> {
                 findings.problems.push(Problem::new(message).at(&entry.key_span, "expected a name such as API_KEY"));
             }
             let path = format!("{}.{}", setting.path, shown(&entry.key));
-            let value = findings.take(variable_value(&Setting { path, value: &entry.value }));
-            variables.extend(value.map(|value| (entry.key.clone(), value)));
+            if let Some(value) = findings.take(variable_value(&Setting { path, value: &entry.value })) {
+                variables.insert(entry.key.clone(), value);
+            }
         }
         Some(variables)
     })
@@ -95,7 +96,7 @@ fn dirs(base: &Path) -> Kind<'_, Vec<DirGrant>> {
     })
 }
 
-/// A [`DirGrant`] that is not complete yet.
+/// A [`DirGrant`] while it is being read, when its required keys may still be missing.
 #[derive(Default)]
 struct Dir {
     host: Option<PathBuf>,
@@ -117,7 +118,8 @@ fn dir(base: &Path) -> Kind<'_, DirGrant> {
     })
 }
 
-/// Where the guest sees a directory: an absolute path without `.` and `..`, so that equal paths are written alike.
+/// The path at which the guest sees a directory. It must be absolute and without `.` or `..`, so that two grants of the
+/// same path compare equal.
 fn guest_path<'k>() -> Kind<'k, String> {
     Kind::new(json!({ "type": "string", "pattern": "^/" }), |setting| {
         let expected = "an absolute path such as \"/data\"";
@@ -127,16 +129,15 @@ fn guest_path<'k>() -> Kind<'k, String> {
             return Err(problem("is not an absolute path"));
         };
         let inside = inside.strip_suffix('/').unwrap_or(inside);
-        if text.contains(['\0', '\\'])
-            || (!inside.is_empty() && inside.split('/').any(|part| matches!(part, "" | "." | "..")))
-        {
+        let has_odd_segment = !inside.is_empty() && inside.split('/').any(|part| matches!(part, "" | "." | ".."));
+        if has_odd_segment || text.contains(['\0', '\\']) {
             return Err(problem("is not a normalised path"));
         }
         Ok(format!("/{inside}"))
     })
 }
 
-/// The peers that the type may connect to, each only once: with `/tls` or without.
+/// The value of `tcp`. A peer can't be granted both with and without `/tls`.
 fn tcp_peers<'k>() -> Kind<'k, Vec<TcpGrant>> {
     let one = tcp_peer();
     Kind::with_findings(json!({ "type": "array", "items": one.schema() }), move |setting, findings| {

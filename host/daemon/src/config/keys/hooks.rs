@@ -12,7 +12,7 @@ use super::tables::served_types;
 use crate::config::kind;
 use crate::config::kind::{Kind, duration, list, word};
 use crate::config::problem::{Findings, Problem, shown};
-use crate::config::section::{DeclaredKey, Section};
+use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Shape, Value};
 
@@ -23,7 +23,7 @@ const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Durat
 #[derive(Debug, Default)]
 pub(crate) struct Hooks {
     pub(crate) all: Vec<HookOptions>,
-    /// The keys that each of them may have; none if there is no hook.
+    /// The keys that a `[hooks.NAME]` table may have. Empty if there are no hooks.
     pub(crate) keys: Vec<DeclaredKey>,
 }
 
@@ -32,18 +32,19 @@ pub(crate) fn read(hooks: Option<&Value>, job_types: &JobTypes, findings: &mut F
     let mut read = Hooks::default();
     let Some(value) = hooks else { return read };
     let setting = Setting { path: "hooks".to_owned(), value };
-    let table = findings.take(setting.table("a [hooks.NAME] table for each hook"));
-    for entry in table.into_iter().flat_map(|table| &table.entries) {
+    let Some(table) = findings.take(setting.table("a [hooks.NAME] table for each hook")) else { return read };
+    for entry in &table.entries {
         if JobType::parse(&entry.key).is_err() {
             let problem = Problem::new(format!("`{}` is not a valid hook name", shown(&entry.key)));
             findings.problems.push(problem.at(&entry.key_span, JobType::EXPECTED));
             continue;
         }
-        let path =
-            if entry.key.contains('.') { format!("hooks.\"{}\"", entry.key) } else { format!("hooks.{}", entry.key) };
+        let path = subtable_path("hooks", &entry.key);
         require_url(entry, &path, findings);
         let mut section = Section::open(path, Some(&entry.value), findings);
-        read.all.extend(read_one(&mut section, &entry.key, job_types));
+        if let Some(hook) = read_one(&mut section, &entry.key, job_types) {
+            read.all.push(hook);
+        }
         read.keys = section.close();
     }
     read

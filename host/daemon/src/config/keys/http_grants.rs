@@ -13,7 +13,7 @@ use crate::config::section;
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Shape, Value};
 
-/// One item of the list.
+/// One item of `http`: an origin with its secret headers.
 #[derive(Default)]
 struct Item {
     origin: Option<HttpGrant>,
@@ -24,7 +24,8 @@ struct Item {
 pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<HttpGrant>, Vec<SecretSource>)> {
     let items = list("a list such as [\"https://api.example.com\"]", item(job_type, base));
     Kind::with_findings(items.schema().clone(), move |setting, findings| {
-        // Any other error would quote the line, including the secret.
+        // A secret that is written out must be the only problem reported, because any other message would quote its
+        // line.
         if let Some(value) = literal_header(setting.value) {
             findings.problems.push(secrets::written_out(&format!("{}.headers", setting.path), &value.span));
             return None;
@@ -32,7 +33,9 @@ pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<H
         let mut origins = Vec::new();
         let mut headers = Vec::<SecretSource>::new();
         for item in items.read(setting, findings)? {
-            origins.extend(item.origin);
+            if let Some(origin) = item.origin {
+                origins.push(origin);
+            }
             for header in item.headers {
                 if headers.iter().any(|other| other.is_same_header(&header)) {
                     findings.problems.push(header.problem("is set twice for this origin", "remove one of them"));
@@ -44,7 +47,8 @@ pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<H
     })
 }
 
-/// Finds a `headers` table, perhaps misspelt, that contains a value instead of a reference to one.
+/// Finds a `headers` table that contains a secret itself instead of its location. Every inner table is checked, in case
+/// `headers` is misspelt.
 fn literal_header(value: &Value) -> Option<&Value> {
     match &value.shape {
         Shape::List(items) => items.iter().find_map(literal_header),

@@ -16,11 +16,11 @@ use super::{command, defaults, grants, limits, secrets};
 use crate::config::kind;
 use crate::config::kind::{Kind, concurrency, duration};
 use crate::config::problem::{Findings, Problem, shown};
-use crate::config::section::{DeclaredKey, Section};
+use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Value};
 
-/// Whether the jobs of a type are left to external workers.
+/// The values of `handler`, each with whether it leaves the jobs to external workers.
 const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
 
 /// The keys that only concern plugins.
@@ -59,7 +59,7 @@ pub(crate) struct Jobs {
     pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
     pub(crate) sources: BTreeMap<String, Source>,
     pub(crate) secrets: Vec<SecretSource>,
-    /// The keys that each of them may have; none if there is no type.
+    /// The keys that a `[jobs.NAME]` table may have. Empty if there are no such tables.
     pub(crate) keys: Vec<DeclaredKey>,
 }
 
@@ -68,8 +68,8 @@ pub(crate) fn read(jobs: Option<&Value>, default: &JobTypeOptions, base: &Path, 
     let mut read = Jobs::default();
     let Some(value) = jobs else { return read };
     let setting = Setting { path: "jobs".to_owned(), value };
-    let table = findings.take(setting.table("a [jobs.NAME] table for each job type"));
-    for entry in table.into_iter().flat_map(|table| &table.entries) {
+    let Some(table) = findings.take(setting.table("a [jobs.NAME] table for each job type")) else { return read };
+    for entry in &table.entries {
         match JobType::parse(&entry.key) {
             Ok(job_type) => read.add(entry, job_type, default, base, findings),
             Err(_) => findings.problems.push(bad_name(entry)),
@@ -87,7 +87,7 @@ impl Jobs {
         base: &Path,
         findings: &mut Findings,
     ) {
-        let mut section = Section::open(path(&entry.key), Some(&entry.value), findings);
+        let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&entry.value), findings);
         let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
         let file = section.optional("plugin", plugin()).unwrap_or_else(|| format!("{}.wasm", entry.key));
         let slots =
@@ -115,8 +115,13 @@ impl Jobs {
             ..inherited
         };
         self.keys = section.close();
-        self.secrets.extend(secrets.into_iter().flatten().chain(headers));
-        let admission = pinned.map_or_else(|| admission(&options), Admission::Pinned);
+
+        self.secrets.extend(secrets.unwrap_or_default());
+        self.secrets.extend(headers);
+        let admission = match pinned {
+            Some(digest) => Admission::Pinned(digest),
+            None => admission(&options),
+        };
         if !is_external {
             self.sources.insert(entry.key.clone(), Source { file, metering: options.limits.metering(), admission });
         }
@@ -124,18 +129,13 @@ impl Jobs {
     }
 }
 
-/// Which versions serve a type that pins none.
+/// Returns which plugin versions may serve a type that has no `digest` setting.
 pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
     if options.trial.is_some() { Admission::Named } else { Admission::Every }
 }
 
 fn bad_name(entry: &Entry) -> Problem {
     Problem::new(format!("`{}` is not a valid job type name", shown(&entry.key))).at(&entry.key_span, JobType::EXPECTED)
-}
-
-/// How messages write the table of a type.
-fn path(name: &str) -> String {
-    if name.contains('.') { format!("jobs.\"{name}\"") } else { format!("jobs.{name}") }
 }
 
 /// A file name in the plugin directory.

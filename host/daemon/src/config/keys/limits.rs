@@ -33,17 +33,24 @@ fn quota(section: &mut Section<'_, '_>, quota: &mut Quota) {
         "burst",
         count("a number of jobs").doc("The maximum number of jobs that the rate limit lets start in a burst."),
     );
-    if let (Some(rate), Some(burst)) = (&mut quota.rate, burst) {
+    if let Some(rate) = &mut quota.rate
+        && let Some(burst) = burst
+    {
         rate.burst = burst;
     }
     section.requires("burst", "rate");
 }
 
 fn count<'k>(expected: &'static str) -> Kind<'k, NonZeroU32> {
-    integer(COUNT, expected).map(|count| u32::try_from(count).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN))
+    integer(COUNT, expected).map(non_zero)
 }
 
-/// Starts per interval, such as `100/1m`.
+/// Converts a number that is known to be within [`COUNT`].
+fn non_zero(count: i64) -> NonZeroU32 {
+    u32::try_from(count).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN)
+}
+
+/// A rate limit, written as the number of starts per interval, such as `100/1m`.
 fn rate<'k>() -> Kind<'k, Rate> {
     Kind::new(json!({ "type": "string", "pattern": r"^\s*[0-9]+\s*/\s*[0-9].*$" }), |setting: &Setting<'_>| {
         let expected = "starts per interval, such as \"100/1m\"";
@@ -58,10 +65,10 @@ fn rate<'k>() -> Kind<'k, Rate> {
                 .problem("would never let a job start", format!("expected {expected}"))
                 .with_help(PAUSE));
         }
-        let Some(starts) = u32::try_from(starts).ok().and_then(NonZeroU32::new).filter(|_| COUNT.contains(&starts))
-        else {
+        if !COUNT.contains(&starts) {
             return Err(setting.problem("is out of range", format!("expected 1 to {} starts", COUNT.end())));
-        };
+        }
+        let starts = non_zero(starts);
         if !PERIOD.contains(&period) {
             let min = jobq_duration::format(*PERIOD.start());
             let max = jobq_duration::format(*PERIOD.end());

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::config::credentials::redact;
 use crate::config::kind::{Kind, duration, word};
 use crate::config::problem::{Findings, Problem, shown};
-use crate::config::section::{DeclaredKey, Section};
+use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Shape, Value};
 use crate::config::{kind, suggest};
@@ -19,7 +19,7 @@ use crate::config::{kind, suggest};
 #[derive(Debug, Default)]
 pub(crate) struct Schedules {
     pub(crate) specs: Vec<ScheduleSpec>,
-    /// The keys that each of them may have; none if there is no schedule.
+    /// The keys that a `[schedules.NAME]` table may have. Empty if there are no schedules.
     pub(crate) keys: Vec<DeclaredKey>,
 }
 
@@ -28,18 +28,22 @@ pub(crate) fn read(schedules: Option<&Value>, max_payload: usize, findings: &mut
     let mut read = Schedules::default();
     let Some(value) = schedules else { return read };
     let setting = Setting { path: "schedules".to_owned(), value };
-    let table = findings.take(setting.table("a [schedules.NAME] table for each schedule"));
-    for entry in table.into_iter().flat_map(|table| &table.entries) {
+    let Some(table) = findings.take(setting.table("a [schedules.NAME] table for each schedule")) else { return read };
+    for entry in &table.entries {
         if JobType::parse(&entry.key).is_err() {
             let problem = Problem::new(format!("`{}` is not a valid schedule name", shown(&entry.key)));
             findings.problems.push(problem.at(&entry.key_span, JobType::EXPECTED));
             continue;
         }
-        let mut section = Section::open(path(&entry.key), Some(&entry.value), findings);
+        let mut section = Section::open(subtable_path("schedules", &entry.key), Some(&entry.value), findings);
         let spec = read_one(&mut section, &entry.key, max_payload);
         read.keys = section.close();
         check_type_and_times(entry, findings);
-        read.specs.extend(spec.filter(|spec| Plan::of(spec).is_ok()));
+        if let Some(spec) = spec
+            && Plan::of(&spec).is_ok()
+        {
+            read.specs.push(spec);
+        }
     }
     read
 }
@@ -70,15 +74,10 @@ fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// How messages write the table of a schedule.
-fn path(name: &str) -> String {
-    if name.contains('.') { format!("schedules.\"{name}\"") } else { format!("schedules.{name}") }
-}
-
 /// Reports keys that are missing or mutually exclusive.
 fn check_type_and_times(entry: &Entry, findings: &mut Findings) {
     let Shape::Table(table) = &entry.value.shape else { return };
-    let path = path(&entry.key);
+    let path = subtable_path("schedules", &entry.key);
     let missing = |what: &str, expected: &str| {
         Problem::new(format!("`{path}` {what}")).at(&entry.key_span, format!("expected {expected}"))
     };
@@ -139,7 +138,7 @@ fn zone<'k>() -> Kind<'k, String> {
     })
 }
 
-/// The zone that a misspelt name means, or a city without its continent.
+/// Suggests a time zone for a misspelt name, or for a city without its continent.
 fn similar_zone(name: &str) -> Option<String> {
     let zones: Vec<String> = jiff::tz::db().available().map(|zone| zone.as_str().to_owned()).collect();
     // Names without a continent are mostly abbreviations, which resemble each other too much.
@@ -152,7 +151,7 @@ fn similar_zone(name: &str) -> Option<String> {
     zones.iter().find(|(_, other)| *other == city).map(|(zone, _)| (*zone).clone())
 }
 
-/// A table, or JSON text.
+/// A schedule's payload. A string is taken as JSON text, and any other TOML value is converted to JSON.
 fn payload<'k>(max: usize) -> Kind<'k, String> {
     Kind::new(json!({ "type": ["object", "array", "string", "number", "boolean"] }), move |setting| {
         let expected = "a table such as { full = true }, or JSON text";
@@ -171,7 +170,7 @@ fn payload<'k>(max: usize) -> Kind<'k, String> {
     })
 }
 
-/// The same value in JSON. `None` for numbers that JSON does not have.
+/// Converts a TOML value to JSON. Returns `None` if it contains NaN, infinity or an integer beyond 64 bits.
 fn to_json(value: &Value) -> Option<Json> {
     Some(match &value.shape {
         Shape::Text(text) => json!(text),

@@ -87,12 +87,15 @@ impl fmt::Debug for SecretSource {
 
 impl PartialEq for SecretSource {
     fn eq(&self, other: &Self) -> bool {
-        (&self.job_type, &self.name, &self.origin, &self.from)
-            == (&other.job_type, &other.name, &other.origin, &other.from)
+        // The span is ignored, because moving a setting within the file doesn't change it.
+        self.job_type == other.job_type
+            && self.name == other.name
+            && self.origin == other.origin
+            && self.from == other.from
     }
 }
 
-/// Where to find the secrets of a type. A name in `env` already has a plain value, and cannot be a secret too.
+/// The value of `secrets`: where to find each secret of a type. A name can't be both here and in `env`.
 pub(crate) fn kind<'k>(
     job_type: &'k JobType,
     base: &'k Path,
@@ -106,7 +109,8 @@ pub(crate) fn kind<'k>(
     Kind::with_findings(schema, |setting, findings| Some(read(setting, job_type, base, env, findings)))
 }
 
-/// Where to find the headers for `origin`, which is `None` if it is invalid.
+/// The value of `headers`: where to find each header for `origin`. `origin` is `None` if the origin was invalid, and
+/// then no header is read.
 pub(super) fn headers<'k>(
     job_type: &'k JobType,
     base: &'k Path,
@@ -128,6 +132,7 @@ pub(super) fn headers<'k>(
                 from,
                 span,
             };
+            // The value isn't read yet, but the header's name can already be checked.
             source.header(origin, "").map(|_| source)
         };
         Some(table.entries.iter().filter_map(|entry| findings.take(header(entry))).collect())
@@ -154,7 +159,7 @@ fn read(
         findings.problems.push(written_out(&setting.path, &setting.value.span));
         return Vec::new();
     };
-    // A line with a value must not be printed, so the other problems of this table are not reported.
+    // Other messages quote their line, which could show a secret. So if a secret is written out, report only that.
     let written: Vec<_> = table.entries.iter().filter(|entry| !is_source(&entry.value)).collect();
     if !written.is_empty() {
         let problem = |entry: &&Entry| written_out(&format!("{}.{}", setting.path, shown(&entry.key)), &entry.key_span);
@@ -189,7 +194,8 @@ fn is_source(value: &Value) -> bool {
     table.entries.iter().all(|entry| matches!(entry.key.as_str(), "env" | "file"))
 }
 
-/// A secret that is written out in the settings. The message names the line but does not show it.
+/// Returns the problem for a secret that is written out in the settings. The message gives the line number but doesn't
+/// quote the line.
 pub(super) fn written_out(path: &str, span: &Span) -> Problem {
     let (line, _) = span.line_and_column();
     Problem::new(format!("{}:{line}: `{path}` does not say where to find the secret", span.source.text.name()))
@@ -233,7 +239,8 @@ fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
     }
 }
 
-/// The name replaces the value in results, also inside JSON strings, so it contains nothing that JSON escapes.
+/// Returns whether `name` can name a secret. Redaction replaces a secret with its name, even inside JSON strings, so
+/// the name must not need escaping.
 fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -244,19 +251,27 @@ impl SecretSource {
     ///
     /// # Errors
     ///
-    /// Fails if it is missing, or cannot be kept secret.
+    /// Fails if the value is missing, isn't text, or is too short or too long to be redacted.
     pub(crate) fn value(&self, variable: impl Fn(&str) -> Option<OsString>) -> Result<String, Problem> {
         let bytes = match &self.from {
-            Store::Env(name) => variable(name).map(|value| value.into_encoded_bytes()).ok_or_else(|| {
-                let hint = format!(
-                    "start jobq with {name} in its environment; a reload does not change the environment of a running daemon"
-                );
-                self.problem("is not set", "no such variable in the environment").with_help(hint)
-            })?,
-            Store::File(file) => without_newline(read_file(file).map_err(|error| {
-                self.problem(&format!("cannot be read: {error}"), format!("this is `{}`", file.display()))
-            })?),
+            Store::Env(name) => {
+                let Some(value) = variable(name) else {
+                    let hint = format!(
+                        "start jobq with {name} in its environment; a reload does not change the environment of a \
+                         running daemon"
+                    );
+                    return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
+                };
+                value.into_encoded_bytes()
+            }
+            Store::File(file) => {
+                let content = read_file(file).map_err(|error| {
+                    self.problem(&format!("cannot be read: {error}"), format!("this is `{}`", file.display()))
+                })?;
+                without_newline(content)
+            }
         };
+
         let value = String::from_utf8(bytes).map_err(|_| self.problem("is not UTF-8", "expected text"))?;
         if value.is_empty() {
             return Err(self.problem("is empty", "expected a value"));
@@ -283,7 +298,7 @@ impl SecretSource {
     }
 
     /// Adds a note if every user of this machine can read the file.
-    pub(crate) fn note_if_open(&self, findings: &mut Findings) {
+    pub(crate) fn note_if_world_readable(&self, findings: &mut Findings) {
         let Store::File(file) = &self.from else { return };
         let mode = std::fs::metadata(file).map_or(0, |metadata| metadata.permissions().mode());
         if mode & 0o004 != 0 {
@@ -296,7 +311,7 @@ impl SecretSource {
     }
 }
 
-/// Reads a little more than a secret may have, to detect a file that is too long.
+/// Reads up to the maximum length of a secret, plus a line ending, plus one byte to detect a file that is too long.
 fn read_file(file: &Path) -> io::Result<Vec<u8>> {
     read_regular_file(file, MAX_SECRET_LEN as u64 + 3)
 }

@@ -8,10 +8,9 @@ use jobq_queue::JobType;
 use serde_json::json;
 
 use crate::config::kind::{Kind, integer, list, word};
-use crate::config::problem::{Findings, Problem, shown};
+use crate::config::problem::{Problem, shown};
 use crate::config::section::Section;
 use crate::config::setting::Setting;
-use crate::config::source::tree::Entry;
 use crate::config::{kind, section};
 
 /// `[server]`: the daemon's HTTP server.
@@ -34,7 +33,7 @@ pub struct Server {
 pub struct TlsFiles {
     /// The certificate, followed by any intermediate certificates.
     pub cert: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
 }
 
@@ -43,7 +42,7 @@ pub struct TlsFiles {
 pub struct AccessToken {
     /// The SHA-256 of the token.
     pub sha256: [u8; 32],
-    /// What its holder may do.
+    /// What the token's holder may do.
     pub roles: Vec<Role>,
     /// The job types that its roles apply to. `None`, the default, means all types.
     pub types: Option<BTreeSet<JobType>>,
@@ -77,6 +76,13 @@ impl Role {
     /// Returns the role's name in the settings.
     pub fn as_str(self) -> &'static str {
         Self::WORDS.iter().find(|(_, role)| *role == self).map_or("", |(word, _)| word)
+    }
+}
+
+impl Server {
+    /// Returns the address to listen on if the API needs no token there. Guests must not reach such an address.
+    pub(crate) fn unauthenticated_address(&self) -> Option<SocketAddr> {
+        if self.tokens.is_empty() { self.listen } else { None }
     }
 }
 
@@ -140,7 +146,7 @@ fn address<'k>() -> Kind<'k, SocketAddr> {
     })
 }
 
-/// A name without a port, as it is in the header `Host`.
+/// A host name as it appears in the `Host` header, but without a port.
 fn host_name<'k>() -> Kind<'k, String> {
     Kind::new(json!({ "type": "string", "pattern": "^[A-Za-z0-9._-]+$" }), |setting| {
         let text = setting.text("the name of a host")?;
@@ -152,12 +158,12 @@ fn host_name<'k>() -> Kind<'k, String> {
     })
 }
 
-/// Letters, digits, `.`, `_` and `-`.
+/// Returns whether `name` is non-empty and has only letters, digits, `.`, `_` and `-`.
 fn is_plain(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'))
 }
 
-/// [`TlsFiles`] that are not complete yet.
+/// [`TlsFiles`] while they are being read, when a required key may still be missing.
 #[derive(Default)]
 struct Files {
     cert: Option<PathBuf>,
@@ -188,21 +194,24 @@ fn tokens<'k>() -> Kind<'k, BTreeMap<String, AccessToken>> {
     });
     Kind::with_findings(schema, move |setting, findings| {
         let table = findings.take(setting.table("a table for each token: [server.tokens.NAME]"))?;
-        let named = |entry: &Entry, findings: &mut Findings| {
+        let mut tokens = BTreeMap::new();
+        for entry in &table.entries {
             if !is_plain(&entry.key) {
                 let problem = Problem::new(format!("`{}` is not a valid token name", shown(&entry.key)));
                 findings.problems.push(problem.at(&entry.key_span, "expected letters, digits, `.`, `_` and `-`"));
             }
             let path = format!("{}.{}", setting.path, shown(&entry.key));
-            Some((entry.key.clone(), one.read(&Setting { path, value: &entry.value }, findings)?))
-        };
-        Some(table.entries.iter().filter_map(|entry| named(entry, findings)).collect())
+            if let Some(token) = one.read(&Setting { path, value: &entry.value }, findings) {
+                tokens.insert(entry.key.clone(), token);
+            }
+        }
+        Some(tokens)
     })
 }
 
-/// An [`AccessToken`] that is not complete yet.
+/// An [`AccessToken`] while it is being read, when its required keys may still be missing.
 #[derive(Default)]
-struct Written {
+struct PartialToken {
     sha256: Option<[u8; 32]>,
     roles: Vec<Role>,
     types: Option<BTreeSet<JobType>>,
@@ -210,7 +219,7 @@ struct Written {
 
 fn token<'k>() -> Kind<'k, AccessToken> {
     let expected = "a table such as { sha256 = \"…\", roles = [\"read\"] }";
-    let token = section::complete_table(expected, &["sha256", "roles"], |section, token: &mut Written| {
+    let token = section::complete_table(expected, &["sha256", "roles"], |section, token: &mut PartialToken| {
         token.sha256 = section.optional("sha256", digest().doc("The SHA-256 of the token, in hex."));
         let roles = list("a list such as [\"read\", \"enqueue\"]", word(Role::WORDS));
         section.key("roles", roles.doc("The roles that the token grants."), &mut token.roles);
@@ -218,7 +227,7 @@ fn token<'k>() -> Kind<'k, AccessToken> {
         token.types = section.optional("types", types.doc("The job types that its roles apply to. Default: all."));
     });
     Kind::with_findings(token.schema().clone(), move |setting, findings| {
-        let Written { sha256, roles, types } = token.read(setting, findings)?;
+        let PartialToken { sha256, roles, types } = token.read(setting, findings)?;
         Some(AccessToken { sha256: sha256?, roles, types })
     })
 }

@@ -69,7 +69,7 @@ fn table_name<'k>() -> Kind<'k, TableName> {
     Kind::new(json!({ "type": "string", "pattern": "^(?!.*__)[A-Za-z_][A-Za-z0-9_]{0,47}$" }), read)
 }
 
-/// SQLite index names are case-insensitive, so the tags must be unique ignoring case.
+/// The value of `indexed_tags`. SQLite's index names are case-insensitive, so the tags must differ in more than case.
 fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
     let name = Kind::new(json!({ "type": "string", "pattern": JobType::PATTERN }), |setting| {
         let name = setting.text("the name of a tag")?;
@@ -111,9 +111,10 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
     let mut schema = types.schema().clone();
     schema["minItems"] = json!(1);
     let types = Kind::with_findings(schema, move |setting, findings| {
-        let before = findings.problems.len();
+        let problems_before = findings.problems.len();
         let types = types.read(setting, findings)?;
-        if types.is_empty() && findings.problems.len() == before {
+        // A list is also empty if every item was invalid, which has already been reported.
+        if types.is_empty() && findings.problems.len() == problems_before {
             let expected = "expected \"all\", or a list of job types";
             findings.problems.push(setting.problem("is empty, so no job would run", expected));
         }
@@ -122,26 +123,31 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
     types.or_word("all", ServedTypes::All)
 }
 
-/// Reads `[plugins]`: the directory of the handlers, whether they are fetched from the queue, and the directory of
-/// their compiled code.
-pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> (PathBuf, bool, PathBuf) {
+/// The settings in `[plugins]`.
+pub(crate) struct Plugins {
+    pub(crate) dir: PathBuf,
+    /// Whether plugins that were pushed to the database are fetched into `dir`.
+    pub(crate) fetches: bool,
+    pub(crate) cache_dir: PathBuf,
+    pub(crate) compile_limits: CompileLimits,
+    pub(crate) wasm_extensions: bool,
+}
+
+/// Reads `[plugins]`: where the handlers come from, and how they are compiled.
+pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path) -> Plugins {
     let mut dir = base.join("plugins");
     let mut fetches = false;
     let mut cache_dir = base.join(".jobq/cache");
     section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
     section.key("source", word(&[("directory", false), ("database", true)]), &mut fetches);
     section.key("cache_dir", kind::path("the path of a directory, such as \".jobq/cache\"", base), &mut cache_dir);
-    (dir, fetches, cache_dir)
-}
 
-/// Reads the compiler's limits and `wasm_extensions` from `[plugins]`.
-pub(crate) fn compiling(section: &mut Section<'_, '_>) -> (CompileLimits, bool) {
     let mut limits = CompileLimits::default();
     let mut wasm_extensions = true;
     section.key("compiler_memory", size(64 << 20..=1 << 40).map(|bytes| bytes as u64), &mut limits.memory);
     section.key("compiler_cpu_time", duration(Duration::from_secs(1)..=DAY, limits.cpu_time), &mut limits.cpu_time);
     section.key("wasm_extensions", kind::switch(wasm_extensions), &mut wasm_extensions);
-    (limits, wasm_extensions)
+    Plugins { dir, fetches, cache_dir, compile_limits: limits, wasm_extensions }
 }
 
 /// Reads `[http]`: how the requests of handlers reach the network.

@@ -20,22 +20,34 @@ impl Environment {
             .collect()
     }
 
-    /// Sets the keys that the variables name, over those of the file. `sections` are the tables that exist.
+    /// Overrides the keys in `root` that the variables name. `sections` are the names of the valid top-level tables.
     pub(crate) fn overlay(&self, root: &mut Table, sections: &[&str], findings: &mut Findings) {
         for (name, value) in &self.0 {
             let Some((section, key)) = name["JOBQ_".len()..].split_once("__") else { continue };
             let (name_span, value) = from_variable(name, value);
-            match path(root, sections, &section.to_lowercase(), key, &name_span) {
-                Ok(Some(_)) if value.span.text().contains('\u{fffd}') => {
-                    let problem = Problem::new(format!("`{name}` is not UTF-8")).at(&value.span, "expected UTF-8");
-                    findings.problems.push(problem);
+            let path = match path(root, sections, &section.to_lowercase(), key, &name_span) {
+                Ok(Some(path)) => path,
+                Ok(None) => {
+                    if let Some(note) = note_typo(name, sections, section, key) {
+                        findings.notes.push(note);
+                    }
+                    continue;
                 }
-                Ok(Some(path)) if root.set(&path, &name_span, value) => {}
-                Ok(Some(_)) => findings
-                    .problems
-                    .push(Problem::new("the variable does not name a key").at(&name_span, "no such setting")),
-                Ok(None) => findings.notes.extend(note_typo(name, sections, section, key)),
-                Err(problem) => findings.problems.push(problem),
+                Err(problem) => {
+                    findings.problems.push(problem);
+                    continue;
+                }
+            };
+
+            if value.span.text().contains('\u{fffd}') {
+                let problem = Problem::new(format!("`{name}` is not UTF-8")).at(&value.span, "expected UTF-8");
+                findings.problems.push(problem);
+                continue;
+            }
+            let was_set = root.set(&path, &name_span, value);
+            if !was_set {
+                let problem = Problem::new("the variable does not name a key").at(&name_span, "no such setting");
+                findings.problems.push(problem);
             }
         }
     }
@@ -60,7 +72,7 @@ impl FromIterator<(String, String)> for Environment {
 #[derive(Clone, Copy)]
 struct NamedTables {
     section: &'static str,
-    /// What such a table is about.
+    /// What each table configures, for messages, such as "job type".
     what: &'static str,
 }
 
@@ -70,7 +82,7 @@ const NAMED: [NamedTables; 3] = [
     NamedTables { section: "hooks", what: "hook" },
 ];
 
-/// The path of the key that a variable sets; `None` if there is no such section.
+/// Returns the path of the key that a variable sets, or `None` if there is no such section.
 fn path(
     root: &Table,
     sections: &[&str],
@@ -82,18 +94,21 @@ fn path(
         let (table, key) = named_table(kind, root, key, name)?;
         return Ok(Some([vec![section.to_owned(), table], inner_path(key)].concat()));
     }
-    Ok(sections.contains(&section).then(|| [vec![section.to_owned()], inner_path(key)].concat()))
+    if !sections.contains(&section) {
+        return Ok(None);
+    }
+    Ok(Some([vec![section.to_owned()], inner_path(key)].concat()))
 }
 
-/// `BACKOFF__BASE` is `backoff.base`; the names after `ENV__` and `SECRETS__` keep their case.
+/// Splits the end of a variable's name into keys: `BACKOFF__BASE` becomes `backoff.base`. The names after `ENV__` and
+/// `SECRETS__` keep their case.
 fn inner_path(key: &str) -> Vec<String> {
     match key.split_once("__") {
         Some((first, rest)) if first.eq_ignore_ascii_case("env") => vec!["env".to_owned(), rest.to_owned()],
-        Some((first, rest)) if first.eq_ignore_ascii_case("secrets") => {
-            let (name, key) =
-                rest.rsplit_once("__").map_or((rest, None), |(name, key)| (name, Some(key.to_lowercase())));
-            [Some("secrets".to_owned()), Some(name.to_owned()), key].into_iter().flatten().collect()
-        }
+        Some((first, rest)) if first.eq_ignore_ascii_case("secrets") => match rest.rsplit_once("__") {
+            Some((name, key)) => vec!["secrets".to_owned(), name.to_owned(), key.to_lowercase()],
+            None => vec!["secrets".to_owned(), rest.to_owned()],
+        },
         _ => key.split("__").map(str::to_lowercase).collect(),
     }
 }
@@ -108,6 +123,7 @@ fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) 
     let intended =
         |table: &&str| key_of(table).is_some() && variable_name(&text[..table.len()]) == variable_name(table);
     let found: Vec<&str> = tables.iter().copied().filter(intended).collect();
+    // A table's name may itself contain `__`, so the longest match wins.
     let longest = found.iter().map(|table| table.len()).max();
     match found.iter().filter(|table| Some(table.len()) == longest).collect::<Vec<_>>()[..] {
         [table] => Ok((table.to_string(), key_of(table).unwrap_or_default())),
@@ -119,7 +135,7 @@ fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) 
     }
 }
 
-/// How the name of a variable writes the name of a table.
+/// Returns a table's name as it is spelt in a variable: `send-email` becomes `SEND_EMAIL`.
 fn variable_name(table: &str) -> String {
     table.to_uppercase().replace(['-', '.'], "_")
 }
@@ -137,7 +153,8 @@ fn unknown_table(kind: NamedTables, text: &str, tables: &[&str], name: &Span) ->
         .with_help(format!("a variable can change a {what} only if the file has a [{section}.NAME] for it"))
 }
 
-/// A note about a variable that looks like a typo. It may belong to another program, so it isn't an error.
+/// Returns a note if the variable's section looks like a typo. This isn't an error, because the variable may belong to
+/// another program.
 fn note_typo(name: &str, sections: &[&str], section: &str, key: &str) -> Option<String> {
     let near = suggest::closest(section, sections.iter().copied())?;
     Some(format!("the variable {name} has no effect: did you mean JOBQ_{}__{key}?", near.to_uppercase()))

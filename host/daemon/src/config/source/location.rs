@@ -43,7 +43,7 @@ impl Location {
         }
     }
 
-    /// Reads the file; `None` if it is the default one and does not exist.
+    /// Reads the file. Returns `None` if no file was named and `jobq.toml` doesn't exist.
     pub(crate) fn read(&self) -> Result<Option<Text>, Problem> {
         let path = match self {
             Self::Named { path, .. } => path,

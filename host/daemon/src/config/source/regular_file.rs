@@ -11,7 +11,7 @@ use rustix::fs::OFlags;
 ///
 /// # Errors
 ///
-/// Fails if it cannot be read, or is a pipe, a device or anything else but a regular file.
+/// Fails if the file can't be read, or isn't a regular file.
 pub(crate) fn read_regular_file(path: &Path, max: u64) -> io::Result<Vec<u8>> {
     // Opening a pipe without a writer would otherwise block.
     let flags = OFlags::NONBLOCK.bits().cast_signed();

@@ -1,4 +1,4 @@
-//! Where a setting is written: a text with a name, and the part of it that holds the setting.
+//! Source locations of settings, for messages that quote the file or a variable.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(crate) enum Origin {
     Variable,
 }
 
-/// A text that holds settings.
+/// The text of the settings file or of one environment variable.
 #[derive(Debug)]
 pub(crate) struct Source {
     pub(crate) origin: Origin,
@@ -24,7 +24,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// A text, with the name that messages use for it.
+    /// Creates a source that messages call `name`.
     pub(crate) fn new(origin: Origin, name: &str, text: String) -> Arc<Self> {
         Arc::new(Self { origin, text: NamedSource::new(name, text) })
     }
@@ -57,12 +57,12 @@ fn lines_around(text: &str, Range { start, end }: Range<usize>) -> Range<usize> 
 #[derive(Clone, Debug)]
 pub(crate) struct Span {
     pub(crate) source: Arc<Source>,
-    /// In bytes; always within the text and on character boundaries.
+    /// The byte range, which is always within the text and on character boundaries.
     pub(crate) range: Range<usize>,
 }
 
 impl Span {
-    /// The bytes `range` of `source`, clamped to the text and widened to character boundaries.
+    /// Creates a span for the bytes `range` of `source`, clamped to the text and widened to character boundaries.
     pub(crate) fn new(source: &Arc<Source>, range: Range<usize>) -> Self {
         let text = source.text.inner();
         let start = text.floor_char_boundary(range.start);
@@ -75,13 +75,12 @@ impl Span {
         &self.source.text.inner()[self.range.clone()]
     }
 
-    /// The part `range` of [`text`](Self::text).
+    /// Returns a smaller span. `range` is relative to the start of this span.
     pub(crate) fn part(&self, range: Range<usize>) -> Self {
         Self::new(&self.source, self.range.start + range.start..self.range.start + range.end)
     }
 
-    /// The bytes to underline. An empty span at the end of a line cannot be underlined, so the last character before it
-    /// is.
+    /// Returns the bytes to underline. An empty span at the end of a line has none, so the preceding character is used.
     pub(crate) fn underlined(&self) -> Range<usize> {
         let text = self.source.text.inner();
         let Range { start, end } = self.range;
@@ -92,7 +91,7 @@ impl Span {
         before.char_indices().next_back().map_or(start..end, |(last, _)| last..before.len())
     }
 
-    /// The same span in a copy of the source, truncated where a password could start in these lines.
+    /// Returns this span in a copy of the source that is cut off where a password could start in the span's lines.
     pub(crate) fn redacted(&self) -> Self {
         let text = self.source.text.inner();
         let lines = lines_around(text, self.underlined());
@@ -103,12 +102,11 @@ impl Span {
         Self::new(&source, self.range.start.min(cut)..self.range.end)
     }
 
-    /// The kind of text that it is part of.
     pub(crate) fn origin(&self) -> Origin {
         self.source.origin
     }
 
-    /// Line and column, both from 1; the column counts characters.
+    /// Returns the one-based line and column of the span's start. The column counts characters, not bytes.
     pub(crate) fn line_and_column(&self) -> (usize, usize) {
         let before = &self.source.text.inner()[..self.range.start];
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);

@@ -17,11 +17,11 @@ pub(crate) struct Value {
     pub(crate) span: Span,
 }
 
-/// What a value is.
+/// The TOML type of a value, with its content. Booleans and dates are read from the value's span.
 #[derive(Clone, Debug)]
 pub(crate) enum Shape {
     Text(String),
-    /// `None` if it does not fit into 64 bits.
+    /// An integer, or `None` if it doesn't fit into 64 bits.
     Integer(Option<i64>),
     Float(f64),
     Boolean,
@@ -31,7 +31,7 @@ pub(crate) enum Shape {
 }
 
 impl Value {
-    /// Describes the value, for "cannot be …".
+    /// Describes the value, to complete a message such as "`worker.lease` cannot be …".
     pub(crate) fn describe(&self) -> String {
         match self.shape {
             Shape::List(_) => "a list".to_owned(),
@@ -57,7 +57,6 @@ pub(crate) struct Entry {
 }
 
 impl Table {
-    /// The entry of `key`.
     pub(crate) fn get(&self, key: &str) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.key == key)
     }
@@ -65,14 +64,19 @@ impl Table {
     /// Sets the value at `path`, creating tables on the way. Returns `false` if something on the way is not a table.
     pub(crate) fn set(&mut self, path: &[String], key_span: &Span, value: Value) -> bool {
         let Some((key, rest)) = path.split_first() else { return false };
-        let index = self.entries.iter().position(|entry| entry.key == *key).unwrap_or_else(|| {
-            let empty = Value { shape: Shape::Table(Self::default()), span: value.span.clone() };
-            self.entries.push(Entry { key: key.clone(), key_span: key_span.clone(), value: empty });
-            self.entries.len() - 1
-        });
+        let index = match self.entries.iter().position(|entry| entry.key == *key) {
+            Some(index) => index,
+            None => {
+                let empty = Value { shape: Shape::Table(Self::default()), span: value.span.clone() };
+                self.entries.push(Entry { key: key.clone(), key_span: key_span.clone(), value: empty });
+                self.entries.len() - 1
+            }
+        };
+
         let entry = &mut self.entries[index];
         if rest.is_empty() {
-            (entry.key_span, entry.value) = (key_span.clone(), value);
+            entry.key_span = key_span.clone();
+            entry.value = value;
             return true;
         }
         match &mut entry.value.shape {
@@ -86,7 +90,7 @@ impl Table {
 ///
 /// # Errors
 ///
-/// Fails if it is not TOML: every syntax error that the parser finds.
+/// Returns every syntax error that the parser finds.
 pub(crate) fn parse(source: &Arc<Source>) -> Result<Table, Vec<Problem>> {
     let (document, errors) = DeTable::parse_recoverable(source.text.inner());
     if errors.is_empty() {
@@ -122,7 +126,7 @@ fn table(written: &DeTable<'_>, source: &Arc<Source>) -> Table {
     Table { entries }
 }
 
-/// A value of a parsed text. The parser limits the nesting, so this recursion is limited too.
+/// Converts a value from the TOML parser. The parser limits nesting, so this recursion can't overflow the stack.
 fn value(written: &Spanned<DeValue<'_>>, source: &Arc<Source>) -> Value {
     let shape = match written.get_ref() {
         DeValue::String(text) => Shape::Text(text.to_string()),
@@ -136,7 +140,7 @@ fn value(written: &Spanned<DeValue<'_>>, source: &Arc<Source>) -> Value {
     Value { shape, span: Span::new(source, written.span()) }
 }
 
-/// The name and the value of `NAME=value`, a variable.
+/// Parses an environment variable, and returns the span of its name and its value.
 ///
 /// A text that is a single TOML value, such as `8` or `["a", "b"]`, is that value; any other text is a string without
 /// quotes.

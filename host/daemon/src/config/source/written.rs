@@ -41,6 +41,14 @@ impl Written {
     }
 
     fn nearest(&self, path: &[&str]) -> Option<&Span> {
+        // If the file has no table for this type, the nearest key is `jobs` in another type's header, which would
+        // mislead.
+        if let ["jobs", job_type, ..] = path
+            && !self.names(job_type)
+        {
+            return None;
+        }
+
         let mut table = Some(&self.root);
         let mut nearest = None;
         for key in path {
@@ -51,8 +59,7 @@ impl Written {
                 _ => None,
             };
         }
-        // Another type's `[jobs.OTHER]` is the wrong location for a type that is not written.
-        nearest.filter(|_| path.len() < 2 || path[0] != "jobs" || self.names(path[1]))
+        nearest
     }
 
     fn names(&self, job_type: &str) -> bool {
